@@ -23,7 +23,7 @@ else
     linker=(-C "link-arg=-Wl,-z,pack-relative-relocs")
     if [ "$machine" = x86_64 ]; then linker+=(-C "link-arg=-Wl,--icf=all"); fi
 fi
-program=target/$target/release/cachebench
+program=target/$target/dist/cachebench
 out=$PWD/target/package
 files=$(mktemp -d)
 trap 'rm -rf "$files"' EXIT
@@ -94,8 +94,7 @@ python3 -m venv target/maturin
 python=$PWD/target/maturin/bin/python
 "$python" -m pip install --quiet 'maturin>=1.7,<2' wheel
 
-# A single codegen unit also makes the program smaller, but takes longer to compile.
-options=(--release --locked --target "$target" --config 'profile.release.package.cachebench.codegen-units=1')
+options=(--profile dist --locked --target "$target")
 cargo rustc "${options[@]}" --bin cachebench -- "${linker[@]}"
 version=$("$program" --version | cut -d ' ' -f 2)
 rm -rf "$out"

@@ -163,7 +163,7 @@ conda_server() {
     done
 }
 
-# The versions of redis-py and ioredis are those of the emulated clients in src/requests/workload/client_libraries.rs.
+# The versions of redis-py and ioredis are those of the emulated clients in src/workload/client_libraries.rs.
 redis_py() {
     local version=8.2.1 python=$peers/python/bin/python
     if ! "$python" -c "import redis; assert redis.__version__ == '$version'" 2>/dev/null; then

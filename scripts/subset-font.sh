@@ -12,5 +12,5 @@ for font in DejaVuSans.ttf DejaVuSans-Bold.ttf; do
     # The renderer uses no hinting, and reads kerning only from the table `kern`.
     python3 -m fontTools.subset "$fonts/$font" --unicodes="$letters,$signs" --no-hinting --legacy-kern \
         --layout-features= --drop-tables+=GPOS,GSUB,GDEF,MATH,FFTM --name-IDs+=13,14 \
-        --output-file="$(dirname "$0")/../src/output/plot/png/$font"
+        --output-file="$(dirname "$0")/../src/plot/png/$font"
 done

@@ -65,12 +65,11 @@ fi
 
 # With `--package` instead of `--workspace`, dependencies would have other features, and would be built again.
 cargo_test=(cargo test --locked --workspace)
-# Data for incremental builds take a quarter of the time for building, and only later builds use them. So the first build writes
-# none. A change of the setting compiles a crate again, which is why only the root crate, where most edits are, gets them later.
+# Data for incremental builds take a quarter of the time for building. CARGO_INCREMENTAL=1 turns them on.
 cargo_test+=(--config profile.dev.incremental=false)
-if [ -e target/build.log ]; then cargo_test+=(--config profile.dev.package.cachebench.incremental=true); fi
 # Debug assertions make the standard library check each of its own pointers. The server has unsafe code, and keeps them.
-cargo_test+=(--config 'profile.dev.package."*".debug-assertions=false' --config profile.dev.package.cachebench.debug-assertions=false)
+cargo_test+=(--config profile.dev.debug-assertions=false)
+for crate in embedded-server eviction; do cargo_test+=(--config "profile.dev.package.$crate.debug-assertions=true"); done
 export CACHEBENCH_ASSERTIONS=1
 
 if $is_quick; then programs=(--lib --test pure --test tidy); else programs=(--all-targets); fi

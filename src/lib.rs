@@ -34,15 +34,9 @@
 //!
 //! The other public modules are internals, and hidden from this documentation. Programs that use them keep compiling.
 
+#![warn(missing_docs)]
+
 mod command_line;
-mod load;
-mod model;
-mod output;
-mod prediction;
 mod released;
-mod requests;
-mod stored;
-mod support;
-mod verdicts;
 
 pub use released::*;

@@ -56,6 +56,8 @@
 //! `net` reads from the sockets, `resp` parses commands, `command` executes them, and `keyspace` stores the data. `server` contains
 //! the state that they share. Each server runs on one thread.
 
+#![warn(missing_docs)]
+
 #[doc(hidden)]
 pub mod acl;
 #[doc(hidden)]

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use crate::load::origin::Page;
-use crate::requests::traffic::KeyNames;
+use crate::origin::Page;
+use cachebench_traffic::KeyNames;
 
 /// What stands for the version of a row that has none.
 const NO_VERSION: &[u8] = b"-";

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::model::plan::{
+use cachebench_model::plan::{
     Application, Balance, CachePlace, Database, LocalCache, LocalCapacity, OnWrite, Origin,
 };
 

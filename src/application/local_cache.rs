@@ -13,9 +13,9 @@ use std::time::{Duration, Instant};
 use quick_cache::unsync::{Cache, DefaultLifecycle};
 use quick_cache::{OptionsBuilder, Weighter};
 
-use crate::load::origin::Page;
-use crate::model::plan;
-use crate::model::plan::LocalCapacity;
+use crate::origin::Page;
+use cachebench_model::plan;
+use cachebench_model::plan::LocalCapacity;
 
 /// Number of counters for invalidations. Pages with the same counter only prevent each other from being kept for the
 /// moment in which one of them is read.

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use crate::model::recording::application::CacheMemory;
+use cachebench_model::recording::application::CacheMemory;
 
 /// The pages in the cache of one application server: the name of each, and the size of name and page in bytes.
 pub(super) type LocalPages = Vec<(Arc<[u8]>, u64)>;

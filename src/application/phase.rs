@@ -14,15 +14,17 @@ use tokio::time::{Interval, MissedTickBehavior, interval, timeout};
 use super::cached_page::PageKey;
 use super::server::{AppServer, Database, Failure};
 use super::statistics::{Statistics, Tier};
-use crate::load::loadgen::counters::{Measured, WorkerCounters};
-use crate::load::loadgen::schedule::{PreciseSleep, Schedule, nanoseconds};
-use crate::load::loadgen::{Limits, LoadError, PhaseProgress, StopFlag};
-use crate::load::origin::OriginError;
-use crate::model::plan::{Balance, Effect};
-use crate::requests::phase::phase_traffic::PhaseTraffic;
-use crate::requests::phase::requested_keys::RegeneratedRequests;
-use crate::requests::traffic::rng::{below, mix};
-use crate::requests::traffic::{KeyNames, Stream};
+use crate::origin::OriginError;
+use cachebench_loadgen::ScheduleExt as _;
+use cachebench_loadgen::counters::{Measured, WorkerCounters};
+use cachebench_loadgen::schedule::{PreciseSleep, Schedule, nanoseconds};
+use cachebench_loadgen::{Limits, LoadError, PhaseProgress, StopFlag};
+use cachebench_model::plan::{Balance, Effect};
+use cachebench_traffic::RegeneratedRequestsExt as _;
+use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
+use cachebench_traffic::phase::requested_keys::RegeneratedRequests;
+use cachebench_traffic::rng::{below, mix};
+use cachebench_traffic::{KeyNames, Stream};
 
 /// Interval at which the progress is reported.
 const TICK: Duration = Duration::from_millis(100);
@@ -464,13 +466,13 @@ impl Balancer {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::load::application::fixture::settings;
-    use crate::load::application::local_cache::LocalCache;
-    use crate::load::origin::{Answer, Page};
-    use crate::model::plan::{
+    use crate::fixture::settings;
+    use crate::local_cache::LocalCache;
+    use crate::origin::{Answer, Page};
+    use cachebench_model::plan::{
         CachePlace, KeySpace, Load, Operation, PhaseEnd, Rate, Template, Values,
     };
-    use crate::support::test_runtime::limited;
+    use cachebench_support::test_runtime::limited;
 
     const LIMITS: Limits = Limits {
         reply: Duration::from_secs(20),

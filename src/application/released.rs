@@ -4,8 +4,10 @@
 use std::time::Instant;
 
 use super::Application;
-use crate::load::loadgen::{Limits, LoadError, PhaseProgress, PhaseResult, StopFlag};
-use crate::requests::phase::released::PhaseTraffic;
+use crate::ApplicationExt as _;
+use cachebench_loadgen::{Limits, LoadError, PhaseProgress, PhaseResult, StopFlag};
+use cachebench_traffic::PhaseTrafficExt as _;
+use cachebench_traffic::phase::released::PhaseTraffic;
 
 impl Application {
     pub fn run(
@@ -20,4 +22,3 @@ impl Application {
         self.serve(traffic.with(&load), limits, origin, interrupt, progress)
     }
 }
-

@@ -17,9 +17,9 @@ use super::local_cache::{LeaseToken, LocalCache};
 use super::shared_cache::SharedCache;
 use super::single_flight::SingleFlight;
 use super::statistics::{Statistics, Tier};
-use crate::load::origin::{Answer, OriginError, Page, Pool};
-use crate::model::plan;
-use crate::model::plan::{CachePlace, OnWrite};
+use crate::origin::{Answer, OriginError, Page, Pool};
+use cachebench_model::plan;
+use cachebench_model::plan::{CachePlace, OnWrite};
 
 /// The database as an application server uses it. Tests use one whose answers they control.
 pub(super) trait Database: Send + Sync + 'static {
@@ -208,11 +208,11 @@ mod tests {
     use tokio::time::sleep;
 
     use super::*;
-    use crate::load::application::fixture::settings;
-    use crate::load::application::shared_contents::master;
-    use crate::load::loadgen::Access;
-    use crate::load::loadgen::cluster::Map;
-    use crate::support::test_runtime::{LIMIT, limited, run};
+    use crate::fixture::settings;
+    use crate::shared_contents::master;
+    use cachebench_loadgen::Access;
+    use cachebench_loadgen::cluster::Map;
+    use cachebench_support::test_runtime::{LIMIT, limited, run};
 
     /// Rows in memory. While a test holds the write lock of `gate`, queries do not end.
     #[derive(Default)]

@@ -22,8 +22,8 @@ use super::cached_page::{decode, encode};
 use super::local_cache::LocalCache;
 use super::shared_contents::master;
 use super::statistics::Statistics;
-use crate::load::loadgen::{Access, LoadError, open_connection};
-use crate::load::origin::Page;
+use crate::origin::Page;
+use cachebench_loadgen::{Access, LoadError, open_connection};
 
 /// Time to live of the empty value that a page gets before it is deleted, if the deletion fails.
 const GONE_MS: u64 = 1000;

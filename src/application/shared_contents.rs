@@ -9,9 +9,9 @@ use redis::{AsyncConnectionConfig, RedisConnectionInfo};
 use tokio::task::JoinHandle;
 
 use super::cached_page::PageKey;
-use crate::load::loadgen::{Access, open_connection};
-use crate::model::plan::KeySpace;
-use crate::requests::traffic::{KeyNames, slot};
+use cachebench_loadgen::{Access, open_connection};
+use cachebench_model::plan::KeySpace;
+use cachebench_traffic::{KeyNames, slot};
 
 /// Maximum number of keys that are looked up. The pages of further keys are not counted.
 const KEYS_MAX: u64 = 1 << 20;

@@ -89,7 +89,7 @@ mod tests {
     use tokio::task::{JoinSet, yield_now};
 
     use super::*;
-    use crate::support::test_runtime::run;
+    use cachebench_support::test_runtime::run;
 
     type Shared = SingleFlight<u64, Result<u32, &'static str>>;
 

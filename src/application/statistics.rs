@@ -9,10 +9,12 @@ use hdrhistogram::Histogram;
 use hdrhistogram::errors::CreationError;
 
 use super::staleness::{Commit, RowVersions};
-use crate::load::loadgen::schedule::nanoseconds;
-use crate::load::origin::{Answer, Page};
-use crate::model::recording::application::{ApplicationRecord, ApplicationServer, OriginInterval};
-use crate::model::recording::records::Latency;
+use crate::origin::{Answer, Page};
+use cachebench_loadgen::schedule::nanoseconds;
+use cachebench_model::recording::application::{
+    ApplicationRecord, ApplicationServer, OriginInterval,
+};
+use cachebench_model::recording::records::Latency;
 
 /// Maximum time in the histograms. Longer times count as 100 s.
 const TIME_MAX_NS: u64 = 100_000_000_000;

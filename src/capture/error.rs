@@ -2,8 +2,8 @@
 
 use std::path::PathBuf;
 
-use crate::load::targets::TargetError;
-use crate::support::words::monitor_risk;
+use cachebench_runner::targets::TargetError;
+use cachebench_support::words::monitor_risk;
 
 /// The rights that an ACL user needs for a capture.
 const RIGHTS: &str = "ACL SETUSER USER ~* +ping +info +select +randomkey +object +memory +pttl +type +monitor +cluster|slots +cluster|shards +readonly";

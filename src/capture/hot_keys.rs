@@ -7,13 +7,14 @@ use std::io::Read;
 use super::node::THOROUGH;
 use super::server::GROUP_KEYS_MAX;
 use super::topology::{Topology, without_advice};
-use crate::load::loadgen::resp::value::Value;
-use crate::load::targets::TargetError;
-use crate::model::command_table::Command;
-use crate::prediction::sizing::capture::HotKey;
-use crate::requests::key_uses::key_uses;
-use crate::requests::trace::{Action, Format, Key, Trace};
-use crate::requests::traffic::belady::Use;
+use cachebench_loadgen::resp::value::Value;
+use cachebench_model::command_table::Command;
+use cachebench_runner::targets::TargetError;
+use cachebench_sizing::capture::HotKey;
+use cachebench_traces::TraceExt as _;
+use cachebench_traces::key_uses::key_uses;
+use cachebench_traces::trace::{Action, Format, Key, Trace};
+use cachebench_traffic::belady::Use;
 
 /// The number of keys that are asked for. They take as many commands as one second of sampling.
 const KEYS_MAX: usize = 500;
@@ -22,11 +23,11 @@ const COMMANDS_MAX: usize = 200_000;
 
 /// The reads of each key, by the index of its master, its database and its name.
 #[derive(Default)]
-pub(crate) struct KeyReads(BTreeMap<(usize, u32, Vec<u8>), u32>);
+pub struct KeyReads(BTreeMap<(usize, u32, Vec<u8>), u32>);
 
 impl KeyReads {
     /// Counts the reads of whole values in the `log` of a `master` or of one of its replicas. The size of a hash says nothing about HGET.
-    pub(crate) fn count(&mut self, master: usize, log: impl Read + Send + 'static) {
+    pub fn count(&mut self, master: usize, log: impl Read + Send + 'static) {
         // Whoever uses the log reports what is wrong with it.
         let Ok(mut trace) = Trace::of_format("", log, &Format::Monitor) else {
             return;
@@ -52,7 +53,7 @@ impl KeyReads {
     }
 
     /// Returns the hottest keys that still exist, the hottest first, or a remark if a server cannot be asked.
-    pub(crate) fn sizes(self, topology: &Topology) -> Result<Vec<HotKey>, String> {
+    pub fn sizes(self, topology: &Topology) -> Result<Vec<HotKey>, String> {
         self.ask(topology).map_err(|error| {
             format!(
                 "The sizes of the most read keys are unknown: {}.",

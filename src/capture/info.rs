@@ -6,8 +6,9 @@ use thiserror::Error;
 
 use super::node::Reads;
 use super::{bandwidth, key_memory};
-use crate::load::targets::{Info, usable_limit};
-use crate::prediction::sizing::capture::{Activity, MasterMemory};
+use cachebench_runner::InfoExt as _;
+use cachebench_runner::targets::{Info, usable_limit};
+use cachebench_sizing::capture::{Activity, MasterMemory};
 
 /// Fields that an output has once: the first ones of its sections, and those that a plan needs.
 const ONCE: [&str; 8] = [
@@ -88,7 +89,7 @@ fn keys_without_ttl(info: &Info) -> f64 {
 }
 
 /// Whether a text that begins like this is the output of INFO.
-pub(crate) fn is_info(begin: &str) -> bool {
+pub fn is_info(begin: &str) -> bool {
     let lines = begin.lines().map(str::trim).filter(|line| !line.is_empty());
     let headings = ["# Server", "# Clients", "# Memory", "# Stats"];
     // A prompt may come first.
@@ -158,7 +159,7 @@ fn by_server(texts: &[String]) -> Result<Vec<Vec<Info>>, InfoError> {
 
 /// Why the output of INFO cannot be used.
 #[derive(Debug, Error)]
-pub(crate) enum InfoError {
+pub enum InfoError {
     #[error(
         "an output of INFO lacks `keyspace_hits` or `uptime_in_seconds`; save all of it, as with `redis-cli INFO > info.txt`"
     )]
@@ -171,28 +172,28 @@ pub(crate) enum InfoError {
 
 /// What the saved outputs of INFO say about all their nodes together.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Saved {
-    pub(crate) keys: u64,
+pub struct Saved {
+    pub keys: u64,
     /// Absent if a node hides it.
-    pub(crate) maxmemory_bytes: Option<u64>,
-    pub(crate) policy: String,
-    pub(crate) reads_per_s: f64,
-    pub(crate) misses_per_s: f64,
+    pub maxmemory_bytes: Option<u64>,
+    pub policy: String,
+    pub reads_per_s: f64,
+    pub misses_per_s: f64,
     /// The traffic of the clients in both directions; absent if a node hides it.
-    pub(crate) network_bytes_per_s: Option<f64>,
+    pub network_bytes_per_s: Option<f64>,
     /// The replicas that the servers count, minus those whose outputs are there.
-    pub(crate) missing_replicas: i64,
+    pub missing_replicas: i64,
     /// Absent unless there are two outputs of each node. The rates are then means since the start of the server.
-    pub(crate) activity: Option<Activity>,
-    pub(crate) masters: Vec<Master>,
+    pub activity: Option<Activity>,
+    pub masters: Vec<Master>,
 }
 
 /// A master's figures from one INFO reply. Fields that the server omits are `None` or 0.
 #[derive(Debug, Clone)]
-pub(crate) struct Master {
-    pub(crate) memory: MasterMemory,
-    pub(crate) evicted_per_s: Option<f64>,
-    pub(crate) expired_per_s: Option<f64>,
+pub struct Master {
+    pub memory: MasterMemory,
+    pub evicted_per_s: Option<f64>,
+    pub expired_per_s: Option<f64>,
 }
 
 impl Master {
@@ -212,7 +213,7 @@ impl Master {
 }
 
 /// Evaluates outputs of INFO. Of those with the same `run_id`, the first and the last one give the rates of that node.
-pub(crate) fn saved(texts: &[String]) -> Result<Saved, InfoError> {
+pub fn saved(texts: &[String]) -> Result<Saved, InfoError> {
     let uptime_s = |info: &Info| info.count("uptime_in_seconds");
     let (mut all, mut activities) = (Saved::default(), Vec::new());
     all.maxmemory_bytes = Some(0);

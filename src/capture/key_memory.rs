@@ -1,7 +1,7 @@
 //! The memory of sampled keys, corrected so that all keys together need what the server reports.
 
-use crate::load::targets::Info;
-use crate::prediction::sizing::capture::CHANCE_MAX;
+use cachebench_runner::targets::Info;
+use cachebench_sizing::capture::CHANCE_MAX;
 
 /// The largest difference in bytes per key that is explained by the server's hash tables. MEMORY USAGE omits them, and they cost
 /// 18 bytes for a key, or 61 with a TTL (Redis 7.0).

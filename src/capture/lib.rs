@@ -1,22 +1,22 @@
 //! Samples the keys of a production server or of an RDB file, so that the size of a cache can be planned from them.
 //!
-//! The result is a [`KeySample`](crate::prediction::sizing::key_sample::KeySample). A server gets only commands that read, at a steady
+//! The result is a [`KeySample`](cachebench_sizing::key_sample::KeySample). A server gets only commands that read, at a steady
 //! rate, and none of them changes the idle time of a key: [`server`] lists them. [`monitor`] records the commands of all clients
 //! instead, which is a burden for the server and therefore has to be asked for.
 
 mod bandwidth;
 mod error;
-pub(crate) mod hot_keys;
-pub(crate) mod info;
+pub mod hot_keys;
+pub mod info;
 mod key_memory;
-pub(crate) mod key_sizes;
-pub(crate) mod monitor;
-pub(crate) mod names;
+pub mod key_sizes;
+pub mod monitor;
+pub mod names;
 mod node;
-pub(crate) mod rdb;
+pub mod rdb;
 mod read_counts;
 mod replica;
-pub(crate) mod server;
-pub(crate) mod topology;
+pub mod server;
+pub mod topology;
 
 pub use error::CaptureError;

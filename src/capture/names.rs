@@ -3,20 +3,20 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::prediction::sizing::capture::KeyKind;
-use crate::requests::traffic::slot::{self, SLOTS};
+use cachebench_sizing::capture::KeyKind;
+use cachebench_traffic::slot::{self, SLOTS};
 
 /// Keys in fewer hash slots do not show which slots their server has.
 const SLOTS_MIN: usize = 300;
 /// A run of empty slots belongs to another node if it is this number of times as long as the mean one, which chance does not cause.
 const GAP_MIN: usize = 20;
 /// Keys in a larger share of the slots are taken for those of a whole cache.
-pub(crate) const WHOLE: f64 = 0.9;
+pub const WHOLE: f64 = 0.9;
 
 /// Returns the share of the hash slots to which `names` belong, if that is clearly not all of them.
-pub(crate) fn slot_share<'a>(names: impl Iterator<Item = &'a Vec<u8>>) -> Option<f64> {
+pub fn slot_share<'a>(names: impl Iterator<Item = &'a Vec<u8>>) -> Option<f64> {
     // A longer name has been cut, which changes its slot.
-    let whole = names.filter(|name| name.len() <= crate::requests::key_pattern::NAME_BYTES_MAX);
+    let whole = names.filter(|name| name.len() <= cachebench_traces::key_pattern::NAME_BYTES_MAX);
     let used: BTreeSet<usize> = whole.map(|name| usize::from(slot::of_key(name))).collect();
     let all = usize::from(SLOTS);
     let next = used.iter().skip(1).copied().chain([used.first()? + all]);
@@ -28,14 +28,14 @@ pub(crate) fn slot_share<'a>(names: impl Iterator<Item = &'a Vec<u8>>) -> Option
 
 /// What a source tells about the value of a key. What is unknown is empty or 0.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Content {
-    pub(crate) value_type: Cow<'static, str>,
-    pub(crate) encoding: Cow<'static, str>,
-    pub(crate) elements: usize,
+pub struct Content {
+    pub value_type: Cow<'static, str>,
+    pub encoding: Cow<'static, str>,
+    pub elements: usize,
 }
 
 /// Describes the keys of each pattern. Each item has the pattern, the name and the content of a key.
-pub(crate) fn kinds<'a>(
+pub fn kinds<'a>(
     keys: impl Iterator<Item = (&'a str, &'a [u8], &'a Content)>,
 ) -> BTreeMap<String, KeyKind> {
     let mut found = BTreeMap::<&str, Vec<(usize, &Content)>>::new();

@@ -9,9 +9,9 @@ use super::error::missing_rights;
 use super::names::Content;
 use super::read_counts::ReadCounts;
 use super::{CaptureError, key_memory};
-use crate::load::loadgen::resp::value::Value;
-use crate::load::targets::{Control, Info, TargetError};
-use crate::model::server_memory;
+use cachebench_loadgen::resp::value::Value;
+use cachebench_model::server_memory;
+use cachebench_runner::targets::{Control, Info, TargetError};
 
 /// The commands with which keys are sampled and logged.
 const SAMPLING: [&str; 7] = [

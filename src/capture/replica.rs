@@ -6,8 +6,9 @@ use super::bandwidth::Meter;
 use super::node::{Answers, Reads};
 use super::read_counts::ReadCounts;
 use super::topology::{Server, without_advice};
-use crate::load::loadgen::resp::value::Value;
-use crate::load::targets::{Control, Info};
+use cachebench_loadgen::resp::value::Value;
+use cachebench_runner::InfoExt as _;
+use cachebench_runner::targets::{Control, Info};
 
 pub(super) struct Replica<'a> {
     pub(super) server: &'a Server,

@@ -13,16 +13,16 @@ use super::read_counts::ReadCounts;
 use super::replica::Replica;
 use super::topology::{Server, Topology};
 use super::{CaptureError, info, key_memory, names};
-use crate::load::loadgen::StopFlag;
-use crate::load::targets::{Info, product};
-use crate::model::plan::Endpoint;
-use crate::model::stats::format;
-use crate::prediction::sizing::capture::{Activity, Capture, unreached_replicas};
-use crate::prediction::sizing::key_sample::{KeySample, SCHEMA, SampledKey};
-use crate::requests::key_pattern;
+use cachebench_loadgen::StopFlag;
+use cachebench_model::plan::Endpoint;
+use cachebench_model::stats::format;
+use cachebench_runner::targets::{Info, product};
+use cachebench_sizing::capture::{Activity, Capture, unreached_replicas};
+use cachebench_sizing::key_sample::{KeySample, SCHEMA, SampledKey};
+use cachebench_traces::key_pattern;
 
 /// Maximum number of sampled keys. A longer capture samples fewer keys per second.
-pub(crate) const KEYS_MAX: u64 = 100_000;
+pub const KEYS_MAX: u64 = 100_000;
 /// Maximum number of keys in a group, whose commands delay other clients by about 0.1 ms.
 pub(super) const GROUP_KEYS_MAX: u32 = 20;
 /// Number of groups per second in which keys are sampled. Low rates have fewer groups, and high rates have more, since the size
@@ -83,7 +83,7 @@ impl Pace {
 /// # Errors
 ///
 /// When the server cannot be reached, has no keys, or rejects a command that is needed.
-pub(crate) fn capture(
+pub fn capture(
     endpoint: &Endpoint,
     pace: Pace,
     interrupt: &StopFlag,
@@ -99,7 +99,7 @@ pub(crate) fn capture(
 }
 
 /// Like [`capture`], with what the server did meanwhile and the types of its keys.
-pub(crate) fn capture_all(
+pub fn capture_all(
     (endpoint, topology): (&Endpoint, &Topology),
     pace: Pace,
     interrupt: &StopFlag,

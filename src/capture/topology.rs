@@ -5,17 +5,21 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use super::CaptureError;
-use crate::load::loadgen::Access;
-use crate::load::targets::{BufferAllowance, Control, Info, TargetError, external, replication};
-use crate::model::plan::Endpoint;
+use cachebench_loadgen::Access;
+use cachebench_model::plan::Endpoint;
+use cachebench_runner::ControlExt as _;
+use cachebench_runner::InfoExt as _;
+use cachebench_runner::targets::{
+    BufferAllowance, Control, Info, TargetError, external, replication,
+};
 
 /// The time limit for a replica. Hosted services announce addresses of their own network, to which nothing answers from outside.
 const REPLICA_TIMEOUT: Duration = Duration::from_secs(2);
 
-pub(crate) struct Server {
+pub struct Server {
     pub(super) access: Access,
     /// For a replica, the index of its master.
-    pub(crate) master: Option<usize>,
+    pub master: Option<usize>,
     /// Whether a log has changed its traffic since the sampler began to measure rates.
     pub(super) is_disturbed: AtomicBool,
     own_commands: AtomicU64,
@@ -59,17 +63,17 @@ impl Server {
     }
 }
 
-pub(crate) struct Topology {
+pub struct Topology {
     /// The masters come first.
-    pub(crate) servers: Vec<Server>,
+    pub servers: Vec<Server>,
     /// The replicas that cannot be captured, each with the reason.
-    pub(crate) unreached: Vec<String>,
+    pub unreached: Vec<String>,
     /// A master that cannot evict and is so full that even the sampling can make it refuse writes.
-    pub(crate) nearly_full: Option<String>,
+    pub nearly_full: Option<String>,
 }
 
 impl Topology {
-    pub(crate) fn of(endpoint: &Endpoint) -> Result<Self, CaptureError> {
+    pub fn of(endpoint: &Endpoint) -> Result<Self, CaptureError> {
         let (access, mut control) = external::connect_to_redis(endpoint, "`cachebench capture`")?;
         let masters = if control.info()?.is_cluster_node() {
             external::connect_to_masters(&access, &mut control)?
@@ -120,7 +124,7 @@ impl Topology {
     }
 
     /// Whether the rates of the sample include a time in which a log did harm.
-    pub(crate) fn is_disturbed(&self) -> bool {
+    pub fn is_disturbed(&self) -> bool {
         self.servers
             .iter()
             .any(|server| server.is_disturbed.load(Ordering::Relaxed))
@@ -132,7 +136,7 @@ impl Topology {
         }
     }
 
-    pub(crate) fn masters(&self) -> usize {
+    pub fn masters(&self) -> usize {
         self.servers
             .partition_point(|server| server.master.is_none())
     }

@@ -9,13 +9,14 @@ use serde::Serialize;
 use super::output_format::Format;
 use super::workload_args::WorkloadArgs;
 use super::{Exit, exit_code, resources, run, terminal};
-use crate::load::runner::needs::Needs;
-use crate::load::runner::trace_summary::{TraceSummary, summaries};
-use crate::model::plan::Plan;
-use crate::requests::check_traces::look;
-use crate::requests::workload::permission::flush;
-use crate::requests::workload::{Problems, describe, warnings};
-use crate::support::input::BadInput;
+use cachebench_model::plan::Plan;
+use cachebench_runner::needs::Needs;
+use cachebench_runner::trace_summary::{TraceSummary, summaries};
+use cachebench_stored::plan::frozen;
+use cachebench_support::input::BadInput;
+use cachebench_traces::check_traces::look;
+use cachebench_workload::permission::flush;
+use cachebench_workload::{Problems, describe, warnings};
 
 /// The name and version of the JSON format that `cachebench check` prints.
 const SCHEMA: &str = "cachebench.check/1";
@@ -46,7 +47,7 @@ struct Finding {
     /// The path of the workload file.
     file: String,
     /// The plan, if the file is valid.
-    plan: Option<Plan>,
+    plan: Option<frozen::Plan>,
     /// The memory and the disk space that a run needs, if the file is valid.
     needs: Option<Needs>,
     /// All errors in the file; empty if it is valid.
@@ -85,7 +86,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
 type Checked = (Plan, Vec<String>, Vec<TraceSummary>);
 
 fn with_traces(mut plan: Plan) -> anyhow::Result<Checked> {
-    plan.try_change_all(crate::load::runner::own_data::describe_value_files)
+    plan.try_change_all(cachebench_runner::own_data::describe_value_files)
         .map_err(BadInput)?;
     let look = look(&plan).map_err(BadInput)?;
     let too_large = resources::warnings(&plan, &Needs::of(&plan), Path::new(run::REPORTS_FOLDER));
@@ -97,7 +98,7 @@ fn with_traces(mut plan: Plan) -> anyhow::Result<Checked> {
     let advice = flushes
         .into_iter()
         .chain(warnings(&plan))
-        .chain(crate::load::targets::missing_policies(&plan))
+        .chain(cachebench_runner::targets::missing_policies(&plan))
         .chain(look.remarks)
         .chain(too_large)
         .collect();
@@ -143,8 +144,8 @@ fn finding(file: &Path, loaded: anyhow::Result<Checked>) -> Finding {
         file: file.display().to_string(),
         advice,
         needs: plan.as_ref().map(Needs::of),
+        plan: plan.as_ref().map(Into::into),
         traces,
-        plan,
         problems,
     }
 }

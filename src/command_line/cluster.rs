@@ -85,7 +85,7 @@ fn directive(text: &str) -> Result<(String, String), String> {
 /// Starts the cluster, prints its nodes, and waits for Ctrl-C or SIGTERM.
 pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     // All nodes and their clients share the limit, which is only 256 on macOS.
-    crate::support::system::raise_open_files_limit();
+    cachebench_support::system::raise_open_files_limit();
     // The temporary folder, if there is one, is deleted when this function returns.
     let temporary;
     let folder = match &arguments.folder {

@@ -5,12 +5,14 @@ use std::path::PathBuf;
 use super::output_format::ReportFormat;
 use super::png_args::PngArgs;
 use super::{Exit, run};
-use crate::model::recording::records::{Outcome, Recording};
-use crate::output::report::comparison;
-use crate::output::report::comparison::{ComparisonFigures, WithAnswer};
-use crate::stored::read;
-use crate::support::input::BadInput;
-use crate::verdicts::gate::comparable::{Aspect, Difference, differences, matching_variants};
+use cachebench_model::recording::records::{Outcome, Recording};
+use cachebench_report::ComparisonFiguresExt as _;
+use cachebench_report::ComparisonFiguresSectionsExt as _;
+use cachebench_report::comparison;
+use cachebench_report::comparison::{ComparisonFigures, WithAnswer};
+use cachebench_stored::read;
+use cachebench_support::input::BadInput;
+use cachebench_verdicts::gate::comparable::{Aspect, Difference, differences, matching_variants};
 
 /// Maximum number of recordings in a comparison, which is the number of distinguishable colours in a plot.
 const RECORDINGS_MAX: usize = 7;
@@ -145,7 +147,7 @@ fn incomparable_message(name: &str, other: &str, found: &[Difference]) -> String
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::recording::fixture;
+    use cachebench_model::recording::fixture;
 
     #[test]
     fn every_difference_to_an_incomplete_run_is_doubtful() {

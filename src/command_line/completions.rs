@@ -9,7 +9,7 @@ use serde::Serialize;
 
 use super::output_format::Format;
 use super::{Arguments as CommandLine, Exit, terminal};
-use crate::stored::write::write_file;
+use cachebench_files::write::write_file;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Completions {

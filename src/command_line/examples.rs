@@ -6,8 +6,8 @@ use serde::Serialize;
 use super::exit_code::Exit;
 use super::output_format::Format;
 use super::terminal;
-use crate::output::report::text::wrap;
-use crate::requests::workload::examples;
+use cachebench_report::text::wrap;
+use cachebench_workload::examples;
 
 /// The name and version of the JSON format that `cachebench examples` prints.
 const SCHEMA: &str = "cachebench.examples/1";

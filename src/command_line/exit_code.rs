@@ -2,8 +2,8 @@
 
 use std::io;
 
-use crate::requests::workload::Problems;
-use crate::support::input::BadInput;
+use cachebench_support::input::BadInput;
+use cachebench_workload::Problems;
 
 /// An exit code of cachebench.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -5,13 +5,13 @@ use std::path::PathBuf;
 use super::exit_code::Exit;
 use super::output_format::Format;
 use super::terminal;
-use crate::model::plan::Better;
-use crate::model::plan::metric::AnyMetric;
-use crate::model::recording::records::{Outcome, Recording};
-use crate::output::report::export;
-use crate::requests::workload::objectives;
-use crate::stored::read;
-use crate::support::input::BadInput;
+use cachebench_model::plan::Better;
+use cachebench_model::plan::metric::AnyMetric;
+use cachebench_model::recording::records::{Outcome, Recording};
+use cachebench_report::export;
+use cachebench_stored::read;
+use cachebench_support::input::BadInput;
+use cachebench_workload::objectives;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {

@@ -3,9 +3,9 @@
 use std::io::BufRead;
 use std::path::Path;
 
-use crate::prediction::planning::files;
-use crate::requests::trace::{decompressed, no_traffic};
-use crate::support::input::{self, BadInput};
+use cachebench_planning::files;
+use cachebench_support::input::{self, BadInput};
+use cachebench_traces::trace::{decompressed, no_traffic};
 
 /// Returns the first bytes of the content, and all of it.
 fn open(path: &Path) -> Option<(Vec<u8>, Box<dyn BufRead + Send>)> {

@@ -13,12 +13,12 @@ use super::long_step::LongStep;
 use super::output_format::Format;
 use super::plan_sources::SourceArgs;
 use super::terminal;
-use crate::prediction::planning::patterns::PatternRules;
-use crate::prediction::sizing::details::KeySpaceName;
-use crate::prediction::workload_writer::{Traffic, names};
-use crate::requests::workload::{self, Overrides, describe};
-use crate::support::input::BadInput;
-use crate::support::shell;
+use cachebench_planning::patterns::PatternRules;
+use cachebench_planning::workload_writer::{Traffic, names};
+use cachebench_sizing::details::KeySpaceName;
+use cachebench_support::input::BadInput;
+use cachebench_support::shell;
+use cachebench_workload::{self as workload, Overrides, describe};
 
 /// The name and version of the JSON format that `cachebench fit` prints.
 const SCHEMA: &str = "cachebench.fit/1";

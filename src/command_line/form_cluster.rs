@@ -7,8 +7,8 @@ use std::time::{Duration, Instant};
 use redis::{Connection, FromRedisValue};
 
 use super::terminal;
-use crate::model::plan::SLOTS;
-use crate::support::input::BadInput;
+use cachebench_model::plan::SLOTS;
+use cachebench_support::input::BadInput;
 
 /// Minimum number of masters. With fewer, no majority is left when one fails.
 const MASTERS_MIN: usize = 3;

@@ -14,7 +14,7 @@ const LIMIT: Duration = Duration::from_secs(1);
 
 /// Succeeds if a server in this container answers, or if there is none because a workload is running.
 pub(super) fn run() -> anyhow::Result<Exit> {
-    let ports = crate::support::system::listening_ports().context(
+    let ports = cachebench_support::system::listening_ports().context(
         "cannot list the open ports; check the server with `cachebench redis-cli -p PORT ping`",
     )?;
     if ports.is_empty() || ports.iter().any(|port| answers(*port)) {

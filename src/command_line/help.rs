@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use clap::Subcommand as _;
 
 use super::{Command, terminal};
-use crate::output::report::text::wrap;
+use cachebench_report::text::wrap;
 
 const JOBS: [(&str, &[&str]); 6] = [
     ("Measure a cache", &["run", "bench", "memtier"]),

@@ -12,9 +12,9 @@ use super::exit_code::Exit;
 use super::output_format::Format;
 use super::terminal;
 use super::workload_args::read_example;
-use crate::requests::workload::examples::{self, BuiltIn};
-use crate::requests::workload::{Overrides, schema};
-use crate::support::input::BadInput;
+use cachebench_support::input::BadInput;
+use cachebench_workload::examples::{self, BuiltIn};
+use cachebench_workload::{Overrides, schema};
 
 /// The name and version of the JSON format that `cachebench init` prints.
 const SCHEMA: &str = "cachebench.init/1";

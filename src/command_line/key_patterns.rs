@@ -7,20 +7,21 @@ use serde::{Deserialize, Serialize};
 
 use super::long_step::LongStep;
 use super::terminal;
-use crate::model::plan::{Load, Plan, RecordedTrace, Speed, TraceFormat};
-use crate::model::recording::records::Recording;
-use crate::model::usage::Usage;
-use crate::prediction::sizing::contents::LargeKey;
-use crate::prediction::usage::table::KeyTable;
-use crate::prediction::usage::{self, Log};
-use crate::requests::key_pattern::with_short_ids;
-use crate::requests::reactions::Reactions;
-use crate::requests::trace::recognize;
-use crate::requests::traces;
-use crate::stored::own_files::remove_stale;
-use crate::stored::write::write_file;
-use crate::support::input;
-use crate::support::input::BadInput;
+use cachebench_files::own_files::remove_stale;
+use cachebench_files::write::write_file;
+use cachebench_model::plan::{Load, Plan, RecordedTrace, Speed, TraceFormat};
+use cachebench_model::recording::records::Recording;
+use cachebench_model::usage::Usage;
+use cachebench_sizing::contents::LargeKey;
+use cachebench_support::input;
+use cachebench_support::input::BadInput;
+use cachebench_traces::TraceExt as _;
+use cachebench_traces::key_pattern::with_short_ids;
+use cachebench_traces::reactions::Reactions;
+use cachebench_traces::trace::recognize;
+use cachebench_traces::traces;
+use cachebench_traces::usage::table::KeyTable;
+use cachebench_traces::usage::{self, Log};
 
 /// The file beside a recording with the tables of its traces, so that the report can be made again without them.
 const TABLES_FILE: &str = "key_patterns.json";
@@ -226,7 +227,9 @@ pub(super) fn save(recording: &Recording, folder: &Path, names: NameArgs) -> Vec
     all.tables.iter_mut().for_each(|table| names.apply(table));
     if !all.tables.is_empty() {
         let written = write_file(&folder.join(TABLES_FILE), |out| {
-            out.write_all(crate::support::mask::in_json(&serde_json::to_string(&all)?).as_bytes())
+            out.write_all(
+                cachebench_support::mask::in_json(&serde_json::to_string(&all)?).as_bytes(),
+            )
         });
         if let Err(error) = written {
             warn(&error.to_string());

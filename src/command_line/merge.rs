@@ -6,13 +6,13 @@ use std::path::PathBuf;
 use super::key_patterns::NameArgs;
 use super::report::Output;
 use super::{Exit, run};
-use crate::model::recording::merge::{add_recording, have_common_run};
-use crate::model::recording::records::{MergedRecord, PartRecord, Recording};
-use crate::model::stats::format::seconds;
-use crate::stored::read;
-use crate::support::input::BadInput;
-use crate::verdicts::gate::comparable::{Aspect, plan_differences};
-use crate::verdicts::gate::expectations;
+use cachebench_model::recording::merge::{add_recording, have_common_run};
+use cachebench_model::recording::records::{MergedRecord, PartRecord, Recording};
+use cachebench_model::stats::format::seconds;
+use cachebench_stored::read;
+use cachebench_support::input::BadInput;
+use cachebench_verdicts::gate::comparable::{Aspect, plan_differences};
+use cachebench_verdicts::gate::expectations;
 
 /// Maximum number of recordings.
 const RECORDINGS_MAX: usize = 1_000;
@@ -219,8 +219,8 @@ fn name_warnings(recording: &mut Recording, name: &str) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::plan::{Address, Endpoint, Target};
-    use crate::model::recording::fixture;
+    use cachebench_model::plan::{Address, Endpoint, Target};
+    use cachebench_model::recording::fixture;
 
     #[test]
     fn a_recording_is_refused_wherever_it_is_repeated() {

@@ -68,7 +68,7 @@ use std::ffi::OsString;
 
 use clap::{Parser, Subcommand};
 
-use crate::stored::own_files;
+use cachebench_files::own_files;
 pub use exit_code::Exit;
 
 /// Benchmark Redis, Valkey and memcached: hit ratio, eviction, latency and memory
@@ -161,7 +161,7 @@ pub fn main(args: impl IntoIterator<Item = OsString>) -> Exit {
         Ok(arguments) => {
             let result = dispatch(arguments.command);
             stale_files::tell(&own_files::command::end());
-            for text in crate::load::targets::take_unrestored() {
+            for text in cachebench_runner::targets::take_unrestored() {
                 terminal::warning(&text);
             }
             end(result)

@@ -3,12 +3,12 @@
 use std::path::Path;
 
 use super::terminal;
-use crate::model::plan::metric::PhaseMeasure;
-use crate::model::recording::metric::Scope;
-use crate::model::recording::search::{Found, Limit};
-use crate::requests::workload;
-use crate::stored::read;
-use crate::support::input::BadInput;
+use cachebench_model::plan::metric::PhaseMeasure;
+use cachebench_model::recording::metric::Scope;
+use cachebench_model::recording::search::{Found, Limit};
+use cachebench_stored::read;
+use cachebench_support::input::BadInput;
+use cachebench_workload as workload;
 
 /// Returns the requests per second that one node serves.
 ///

@@ -1,8 +1,8 @@
 //! Raises the limit on open files. Every connection needs an open file, and many systems allow only 1024 by default.
 
-use crate::model::plan::{Plan, Target};
-use crate::support::input::BadInput;
-use crate::support::system;
+use cachebench_model::plan::{Plan, Target};
+use cachebench_support::input::BadInput;
+use cachebench_support::system;
 
 /// Number of open files needed besides the connections of clients, for example for reports and the administrative
 /// connection.

@@ -5,8 +5,8 @@ use std::path::Path;
 use serde::Serialize;
 
 use super::terminal;
-use crate::output::report::document::one_screen::{self, Screen};
-use crate::output::report::document::{self, Document};
+use cachebench_report::document::one_screen::{self, Screen};
+use cachebench_report::document::{self, Document};
 
 /// The `--output-format` option, shared by the subcommands that print a result.
 #[derive(Debug, Clone, Copy, clap::Args)]
@@ -166,5 +166,5 @@ fn print_json(figures: &impl Serialize) -> anyhow::Result<()> {
             "cannot format the result as JSON: {error}; use --output-format text instead"
         )
     })?;
-    Ok(terminal::result(&crate::support::mask::in_json(&text))?)
+    Ok(terminal::result(&cachebench_support::mask::in_json(&text))?)
 }

@@ -4,16 +4,18 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use super::{password, terminal};
-use crate::load::parts::{
+use cachebench_model::plan::Plan;
+use cachebench_model::plan::modes::Mode;
+use cachebench_model::recording::records::Recording;
+use cachebench_runner::MeetingExt as _;
+use cachebench_runner::parts::{
     Invitation, Meeting, PATIENCE, PartsError, Place, from_environment, from_flag,
 };
-use crate::load::runner::{StopFlag, threads};
-use crate::model::plan::Plan;
-use crate::model::plan::modes::Mode;
-use crate::model::recording::records::Recording;
-use crate::requests::check_traces::look;
-use crate::requests::workload;
-use crate::support::input::BadInput;
+use cachebench_runner::{StopFlag, threads};
+use cachebench_support::input::BadInput;
+use cachebench_traces::LookExt as _;
+use cachebench_traces::check_traces::look;
+use cachebench_workload as workload;
 
 /// The environment variable that replaces `--meet`.
 const MEET: &str = "CACHEBENCH_MEET";
@@ -39,7 +41,7 @@ impl PartArgs {
     /// # Errors
     ///
     /// [`BadInput`] when the arguments or the workload do not allow a run in parts, and
-    /// [`PartsError`](crate::load::parts::PartsError) when the parts cannot meet.
+    /// [`PartsError`](cachebench_runner::parts::PartsError) when the parts cannot meet.
     pub(super) fn join(
         &self,
         plan: &Plan,
@@ -55,7 +57,7 @@ impl PartArgs {
         // The parts compare the contents of their traces, because the paths may differ.
         let (look, mut plan) = (look(plan).map_err(BadInput)?, plan.clone());
         // The parts compare files by their contents, because their paths may differ between machines.
-        plan.try_change_all(crate::load::runner::own_data::describe_value_files)
+        plan.try_change_all(cachebench_runner::own_data::describe_value_files)
             .map_err(BadInput)?;
         let plan = &look.add_to(plan);
         let mut server =

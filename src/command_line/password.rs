@@ -7,11 +7,12 @@ use std::time::Duration;
 
 use super::password_command::PasswordCommand;
 use super::provenance::variable;
-use crate::load::{origin, targets};
-use crate::model::plan::{Database, Endpoint, Plan, Target, Timeouts};
-use crate::requests::workload;
-use crate::support::input::BadInput;
-use crate::support::mask;
+use cachebench_application::origin;
+use cachebench_model::plan::{Database, Endpoint, Plan, Target, Timeouts};
+use cachebench_runner::targets;
+use cachebench_support::input::BadInput;
+use cachebench_support::mask;
+use cachebench_workload as workload;
 
 /// The environment variable with the password of servers for which no other is given, as in redis-cli.
 pub(super) const FALLBACK: &str = "REDISCLI_AUTH";

@@ -12,9 +12,9 @@ use tokio::io::{AsyncRead, AsyncReadExt as _};
 use tokio::process::Command;
 
 use super::terminal;
-use crate::load::loadgen::renewed_password;
-use crate::support::input::BadInput;
-use crate::support::mask;
+use cachebench_loadgen::renewed_password;
+use cachebench_support::input::BadInput;
+use cachebench_support::mask;
 
 const TIME_LIMIT: Duration = Duration::from_secs(60);
 /// The longest output of the command. Tokens have up to a few KiB.

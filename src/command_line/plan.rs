@@ -8,20 +8,20 @@ use super::output_format::ScreenFormat;
 use super::plan_sources::{SourceArgs, policy, rate};
 use super::png_args::PngArgs;
 use super::{Exit, plan_sale, run, terminal};
-use crate::model::server_memory::ServerMemory;
-use crate::output::report::plan as report;
-use crate::output::report::plot_files::{ANSWER_FILE, Pngs};
-use crate::prediction::planning::patterns::PatternRules;
-use crate::prediction::planning::policy as plan_policy;
-use crate::prediction::sizing::details::{DetailedAnswer, Mismatch};
-use crate::prediction::sizing::plan::{PlanRequest, Planned, Wishes, check, plan_with};
-use crate::prediction::sizing::policy::Policy;
-use crate::prediction::sizing::price_list::{NodeType, PriceList};
-use crate::prediction::workload_writer::names;
-use crate::requests::workload::{self, objectives};
-use crate::support::input::BadInput;
-use crate::support::input::read_text;
-use crate::support::words;
+use cachebench_model::server_memory::ServerMemory;
+use cachebench_planning::patterns::PatternRules;
+use cachebench_planning::policy as plan_policy;
+use cachebench_planning::workload_writer::names;
+use cachebench_report::plan as report;
+use cachebench_report::plot_files::{ANSWER_FILE, Pngs};
+use cachebench_sizing::details::{DetailedAnswer, Mismatch};
+use cachebench_sizing::plan::{PlanRequest, Planned, Wishes, check, plan_with};
+use cachebench_sizing::policy::Policy;
+use cachebench_sizing::price_list::{NodeType, PriceList};
+use cachebench_support::input::BadInput;
+use cachebench_support::input::read_text;
+use cachebench_support::words;
+use cachebench_workload::{self as workload, objectives};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {

@@ -10,21 +10,21 @@ use super::terminal;
 use super::trace_args::TraceArgs;
 use super::workload_args::read_plan;
 use super::workload_source::{is_server, is_workload};
-use crate::model::plan::Plan;
-use crate::model::plan::modes::Mode;
-use crate::prediction::planning::files::{Files, Sampled};
-use crate::prediction::planning::loaded::{Loaded, Stated};
-use crate::prediction::planning::patterns::PatternRules;
-use crate::prediction::planning::steady_workload;
-use crate::prediction::sizing::capture::Capture;
-use crate::prediction::sizing::evidence::Given;
-use crate::requests::trace::decompressed;
-use crate::requests::workload;
-use crate::requests::workload::{Overrides, POLICIES};
-use crate::support::input;
-use crate::support::input::BadInput;
-use crate::support::shell;
-use crate::support::words;
+use cachebench_model::plan::Plan;
+use cachebench_model::plan::modes::Mode;
+use cachebench_planning::files::{Files, Sampled};
+use cachebench_planning::loaded::{Loaded, Stated};
+use cachebench_planning::patterns::PatternRules;
+use cachebench_planning::steady_workload;
+use cachebench_sizing::capture::Capture;
+use cachebench_sizing::evidence::Given;
+use cachebench_support::input;
+use cachebench_support::input::BadInput;
+use cachebench_support::shell;
+use cachebench_support::words;
+use cachebench_traces::trace::decompressed;
+use cachebench_workload as workload;
+use cachebench_workload::{Overrides, POLICIES};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct SourceArgs {

@@ -1,7 +1,7 @@
 //! `--png`: writes all plots of a report as PNG files.
 
 use super::terminal;
-use crate::output::report::plot_files::Pngs;
+use cachebench_report::plot_files::Pngs;
 
 #[derive(Debug, Clone, Copy, clap::Args)]
 pub(super) struct PngArgs {

@@ -5,13 +5,13 @@ use std::time::{Duration, Instant};
 use super::long_step::LongStep;
 use super::time_left::TimeLeft;
 use super::{progress_view, terminal};
-use crate::load::runner;
-use crate::load::runner::{Event, Observer, PhaseLength};
-use crate::model::plan::{Plan, Variant};
-use crate::model::recording::records::PhaseRecord;
-use crate::model::stats::format;
-use crate::output::report::text::wrap;
-use crate::requests::workload::outline;
+use cachebench_model::plan::{Plan, Variant};
+use cachebench_model::recording::records::PhaseRecord;
+use cachebench_model::stats::format;
+use cachebench_report::text::wrap;
+use cachebench_runner as runner;
+use cachebench_runner::{Event, Observer, PhaseLength};
+use cachebench_workload::outline;
 
 /// The most lines of notes above the live view, which can be redrawn only while it fits the terminal.
 const PASSING_LINES: usize = 10;

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use crate::load::runner::{PhaseLength, Progress};
-use crate::model::stats::format;
+use cachebench_model::stats::format;
+use cachebench_runner::{PhaseLength, Progress};
 
 /// Columns kept free at the right edge, because the terminal may print `^C` there.
 const RIGHT_MARGIN: usize = 3;
@@ -217,7 +217,7 @@ mod tests {
             "{narrow}"
         );
     }
-    use crate::load::runner::PhaseProgress;
+    use cachebench_runner::PhaseProgress;
 
     fn progress() -> Progress {
         let mut so_far = PhaseProgress {

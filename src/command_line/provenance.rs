@@ -5,7 +5,7 @@ use std::process::{Command, Stdio};
 
 use serde_json::Value;
 
-use crate::model::recording::provenance::{BEHAVIOUR, Provenance, is_commit};
+use cachebench_model::recording::provenance::{BEHAVIOUR, Provenance, is_commit};
 
 /// The variables of a CI system.
 struct System {

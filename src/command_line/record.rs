@@ -17,13 +17,13 @@ use rustix::process::{Pid, kill_process};
 
 use super::exit_code::Exit;
 use super::{passed_signals, password, record_report, record_show, terminal};
-use crate::model::plan::{Endpoint, Protocol, Timeouts};
-use crate::prediction::record::{Listen, Notice, Output, RecordError, Recorder, Server, Settings};
-use crate::requests::workload;
-use crate::requests::workload::objectives;
-use crate::stored::own_files::{self, Signature};
-use crate::support::input::BadInput;
-use crate::support::system;
+use cachebench_files::own_files::{self, Signature};
+use cachebench_model::plan::{Endpoint, Protocol, Timeouts};
+use cachebench_proxy::{Listen, Notice, Output, RecordError, Recorder, Server, Settings};
+use cachebench_support::input::BadInput;
+use cachebench_support::system;
+use cachebench_workload as workload;
+use cachebench_workload::objectives;
 
 /// How often the process looks for signals and for the end of the command.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);

@@ -4,11 +4,11 @@ use std::path::Path;
 use std::time::Duration;
 
 use super::terminal;
-use crate::model::plan::Endpoint;
-use crate::model::stats::format;
-use crate::prediction::record::{Listen, Notice, Server, Summary, Totals};
-use crate::support::shell;
-use crate::support::words::{counted, monitor_risk};
+use cachebench_model::plan::Endpoint;
+use cachebench_model::stats::format;
+use cachebench_proxy::{Listen, Notice, Server, Summary, Totals};
+use cachebench_support::shell;
+use cachebench_support::words::{counted, monitor_risk};
 
 const FOR_CLUSTERS: &str = concat!(
     "To record a whole cluster, use `cachebench capture URL --monitor`. ",

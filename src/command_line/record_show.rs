@@ -6,10 +6,11 @@ use serde_json::{Value, json};
 
 use super::exit_code::Exit;
 use super::terminal;
-use crate::requests::trace::recorded::FILLER;
-use crate::requests::trace::{Action, Exchange, Format, Outcome, Request, Trace};
-use crate::support::input::BadInput;
-use crate::support::{input, mask};
+use cachebench_support::input::BadInput;
+use cachebench_support::{input, mask};
+use cachebench_traces::TraceExt as _;
+use cachebench_traces::trace::recorded::FILLER;
+use cachebench_traces::trace::{Action, Exchange, Format, Outcome, Request, Trace};
 
 /// A longer run of the byte of which stand-ins consist is not printed.
 const FILLER_SHOWN_MAX: usize = 8;
@@ -22,7 +23,7 @@ pub(super) fn run(path: &Path) -> anyhow::Result<Exit> {
             "cannot read {name}: {error}; give the path of a trace of cachebench record"
         ))
     })?;
-    let bad = |error: crate::requests::trace::TraceError| BadInput(error.to_string());
+    let bad = |error: cachebench_traces::trace::TraceError| BadInput(error.to_string());
     let mut trace = Trace::of_format(&name, file, &Format::Monitor).map_err(bad)?;
     while let Some((request, exchange)) = trace.next_exchange().map_err(bad)? {
         terminal::result(&mask::in_json(&line(&request, &exchange).to_string()))?;

@@ -9,7 +9,7 @@ use redis::Value;
 use super::exit_code::Exit;
 use super::redis_cli_session::{ServerArgs, Session, connect, host_and_port};
 use super::{form_cluster, redis_cli_reply, signals, terminal};
-use crate::support::input::BadInput;
+use cachebench_support::input::BadInput;
 
 /// Maximum size of a value from stdin in bytes, which is also the limit of servers.
 const INPUT_BYTES_MAX: u64 = 512 * 1024 * 1024;
@@ -135,7 +135,7 @@ fn execute(
     let text = |reply: &Value| match is_raw {
         true if !arguments.raw && io::stdout().is_terminal() => {
             let text = redis_cli_reply::raw(reply);
-            crate::support::mask::for_terminal(&String::from_utf8_lossy(&text)).into_bytes()
+            cachebench_support::mask::for_terminal(&String::from_utf8_lossy(&text)).into_bytes()
         }
         true => redis_cli_reply::raw(reply),
         false => redis_cli_reply::formatted(reply).into_bytes(),

@@ -10,7 +10,7 @@ use redis::{
 
 use super::password::PasswordArgs;
 use super::terminal;
-use crate::load::loadgen::cluster::{REDIRECTIONS_MAX, Redirection};
+use cachebench_loadgen::cluster::{REDIRECTIONS_MAX, Redirection};
 
 /// Time limit for connecting. It is short, because a node of a cluster may redirect to another one that has just failed.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
@@ -69,7 +69,7 @@ pub(super) fn connect(arguments: &ServerArgs, host: &str, port: u16) -> anyhow::
         _ => arguments.variable.read()?,
     };
     if let Some(password) = password {
-        crate::support::mask::remember(&password);
+        cachebench_support::mask::remember(&password);
         let mut login = redis::cmd("AUTH");
         login.arg(&arguments.user).arg(password);
         // As in redis-cli, the command is tried without a login, because the server may need none.
@@ -179,7 +179,7 @@ pub(super) fn host_and_port(address: &str) -> anyhow::Result<(&str, u16)> {
     let parts = address.rsplit_once(':');
     let parts = parts.and_then(|(host, port)| Some((host, port.parse().ok()?)));
     parts.ok_or_else(|| {
-        crate::support::input::BadInput(format!(
+        cachebench_support::input::BadInput(format!(
             "`{address}` is not the address of a server; write HOST:PORT"
         ))
         .into()

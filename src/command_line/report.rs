@@ -8,17 +8,19 @@ use super::long_step::LongStep;
 use super::output_format::ScreenFormat;
 use super::png_args::PngArgs;
 use super::{file_kind, key_patterns, plan_sources, terminal};
-use crate::model::recording::records::Recording;
-use crate::output::report;
-use crate::output::report::contents::ContentsReport;
-use crate::output::report::document::Document;
-use crate::output::report::metric_values::WithMetrics;
-use crate::output::report::plot_files::Pngs;
-use crate::output::report::{Figures, ReportError};
-use crate::prediction::planning::{contents, files::Files};
-use crate::prediction::usage::table::KeyTable;
-use crate::stored::read;
-use crate::support::input::BadInput;
+use cachebench_model::recording::records::Recording;
+use cachebench_planning::contents;
+use cachebench_planning::files::Files;
+use cachebench_report as report;
+use cachebench_report::FiguresExt as _;
+use cachebench_report::contents::ContentsReport;
+use cachebench_report::document::Document;
+use cachebench_report::metric_values::WithMetrics;
+use cachebench_report::plot_files::Pngs;
+use cachebench_report::{Figures, ReportError};
+use cachebench_stored::read;
+use cachebench_support::input::BadInput;
+use cachebench_traces::usage::table::KeyTable;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {

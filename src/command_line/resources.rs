@@ -2,12 +2,12 @@
 
 use std::path::Path;
 
-use crate::load::runner::needs::Needs;
-use crate::model::plan::Plan;
-use crate::model::stats::format;
-use crate::requests::workload::known_length;
-use crate::stored::read::SIZE_MAX_BYTES;
-use crate::support::system::{free_disk_bytes, memory_limit};
+use cachebench_model::plan::Plan;
+use cachebench_model::stats::format;
+use cachebench_runner::needs::Needs;
+use cachebench_stored::read::SIZE_MAX_BYTES;
+use cachebench_support::system::{free_disk_bytes, memory_limit};
+use cachebench_workload::known_length;
 
 /// Returns the lines `memory` and `disk`, which continue the description of a plan.
 pub(super) fn describe(plan: &Plan, needs: &Needs) -> String {

@@ -13,20 +13,20 @@ use super::report::{Output, write_report};
 use super::workload_args::WorkloadArgs;
 use super::workload_source::example_note;
 use super::{exit_code, open_files_limit, parts, password, resources, signals, terminal};
-use crate::load::runner;
-use crate::load::runner::needs::Needs;
-use crate::load::runner::{Event, Observer, RunError, StopFlag};
-use crate::model::plan::Plan;
-use crate::model::recording::provenance::Provenance;
-use crate::model::recording::records::{Outcome, Recording};
-use crate::output::report::plot_files::Pngs;
-use crate::output::report::text::wrap;
-use crate::prediction::usage::table::KeyTable;
-use crate::requests::workload::outline;
-use crate::stored::read;
-use crate::stored::write;
-use crate::stored::write::{Saved, WriteError};
-use crate::support::input::BadInput;
+use cachebench_files::write;
+use cachebench_files::write::{Saved, WriteError};
+use cachebench_model::plan::Plan;
+use cachebench_model::recording::provenance::Provenance;
+use cachebench_model::recording::records::{Outcome, Recording};
+use cachebench_report::plot_files::Pngs;
+use cachebench_report::text::wrap;
+use cachebench_runner as runner;
+use cachebench_runner::needs::Needs;
+use cachebench_runner::{Event, Observer, RunError, StopFlag};
+use cachebench_stored::read;
+use cachebench_support::input::BadInput;
+use cachebench_traces::usage::table::KeyTable;
+use cachebench_workload::outline;
 
 /// Folder that contains the folders of all runs if `--out` is not given.
 pub(super) const REPORTS_FOLDER: &str = "reports";
@@ -362,7 +362,7 @@ pub(super) fn own_command() -> Vec<String> {
     let words = std::env::args_os().skip(1);
     let words = words.map(|word| word.to_string_lossy().into_owned());
     let words: Vec<_> = ["cachebench".to_owned()].into_iter().chain(words).collect();
-    crate::support::mask::arguments(&password::without_misplaced(words))
+    cachebench_support::mask::arguments(&password::without_misplaced(words))
 }
 
 #[cfg(test)]

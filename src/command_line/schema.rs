@@ -9,16 +9,16 @@ use super::init::Copied;
 use super::output_format::Format;
 use super::simulate::SimulationOutput;
 use super::{Exit, terminal};
-use crate::output::report::comparison::WithAnswer;
-use crate::output::report::contents::ContentsReport;
-use crate::output::report::gate::Explained;
-use crate::output::report::metric_values::WithMetrics;
-use crate::output::report::schema_of;
-use crate::output::report::trend::History;
-use crate::prediction::sizing::capture::Capture;
-use crate::prediction::sizing::details::DetailedAnswer;
-use crate::prediction::usage::table::KeyTable;
-use crate::requests::workload;
+use cachebench_report::comparison::WithAnswer;
+use cachebench_report::contents::ContentsReport;
+use cachebench_report::gate::Explained;
+use cachebench_report::metric_values::WithMetrics;
+use cachebench_report::schema_of;
+use cachebench_report::trend::History;
+use cachebench_sizing::capture::Capture;
+use cachebench_sizing::details::DetailedAnswer;
+use cachebench_traces::usage::table::KeyTable;
+use cachebench_workload as workload;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
@@ -70,7 +70,7 @@ enum Of {
 pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     let schema = match arguments.of {
         Of::Workload => workload::schema::workload(),
-        Of::Recording => crate::stored::recording::schema().to_value(),
+        Of::Recording => cachebench_stored::recording::schema().to_value(),
         Of::Summary => schema_of::<WithMetrics>().to_value(),
         Of::KeyPatterns => schema_of::<KeyTable>().to_value(),
         Of::Contents => schema_of::<ContentsReport>().to_value(),

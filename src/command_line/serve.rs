@@ -13,7 +13,7 @@ use tokio::signal::unix::{SignalKind, signal};
 
 use super::daemon::{self, Forked};
 use super::{Exit, terminal};
-use crate::support::input::BadInput;
+use cachebench_support::input::BadInput;
 
 const HELP: &str = "\
 Usage: cachebench serve [redis.conf | -] [--DIRECTIVE VALUE...]...
@@ -64,7 +64,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         _ => {
             // The embedded server needs open files for up to `maxclients` connections. If the system allows fewer,
             // later clients get an error.
-            crate::support::system::raise_open_files_limit();
+            cachebench_support::system::raise_open_files_limit();
             return serve(&words);
         }
     }
@@ -165,7 +165,7 @@ fn settings(words: &[String]) -> anyhow::Result<Settings> {
 /// Applies `defaults`, written as arguments, then the configuration file, and then the arguments.
 fn settings_with(defaults: &str, words: &[String]) -> anyhow::Result<Settings> {
     let defaults: Vec<String> = defaults.split_whitespace().map(str::to_owned).collect();
-    crate::support::mask::remember_in_arguments(&defaults);
+    cachebench_support::mask::remember_in_arguments(&defaults);
     let mut config = Config::default();
     let unknown = config
         .apply_arguments(&split_at_equals(&defaults))
@@ -189,7 +189,7 @@ fn settings_with(defaults: &str, words: &[String]) -> anyhow::Result<Settings> {
                 "{source}: {error}; name a readable configuration file, or write directives as --DIRECTIVE VALUE"
             ))
         })?;
-        crate::support::mask::remember_in_file(&String::from_utf8_lossy(&text));
+        cachebench_support::mask::remember_in_file(&String::from_utf8_lossy(&text));
         let unknown = settings
             .config
             .apply_bytes(&text, &mut included)
@@ -254,7 +254,7 @@ fn included(path: &str) -> Result<Vec<(String, Vec<u8>)>, String> {
         let name = file.display().to_string();
         match File::open(&file).and_then(read_file) {
             Ok(text) => {
-                crate::support::mask::remember_in_file(&String::from_utf8_lossy(&text));
+                cachebench_support::mask::remember_in_file(&String::from_utf8_lossy(&text));
                 Ok((name, text))
             }
             Err(error) => Err(format!("{name}: {error}")),

@@ -3,9 +3,10 @@
 use std::sync::Once;
 
 use super::terminal;
-use crate::model::server_memory::{ServerMemory, ServerVersion, stand_in};
-use crate::support::input::BadInput;
-use crate::support::words;
+use cachebench_model::ServerMemoryExt as _;
+use cachebench_model::server_memory::{ServerMemory, ServerVersion, stand_in};
+use cachebench_support::input::BadInput;
+use cachebench_support::words;
 
 pub(super) fn server_named(name: &str) -> Result<ServerMemory, BadInput> {
     version_named(name).map(ServerVersion::memory)

@@ -13,8 +13,8 @@ use tokio::time::sleep;
 
 use super::exit_code::Exit;
 use super::terminal;
-use crate::load::runner::StopFlag;
-use crate::load::targets;
+use cachebench_runner::StopFlag;
+use cachebench_runner::targets;
 
 /// A second signal within this time counts as the same request to stop. `timeout` signals the process and then its
 /// group, and a closing shell passes on the SIGHUP that the system also sends.

@@ -13,22 +13,24 @@ use super::trace_args::TraceArgs;
 use super::workload_args::{read_plan, warn_of_replaced};
 use super::workload_source::is_workload;
 use super::{Exit, run, simulate_capture, size_objective, terminal};
-use crate::load::runner::needs;
-use crate::model::plan::{Capacity, Directive, MEMORY_LIKE, Plan, Target};
-use crate::model::recording::records::Recording;
-use crate::model::recording::warning::Warning;
-use crate::model::server_memory::ServerMemory;
-use crate::model::server_memory::unmeasured;
-use crate::output::report;
-use crate::output::report::Figures;
-use crate::output::report::figures::ExpectationFigures;
-use crate::output::report::outlook::Prediction;
-use crate::output::report::simulation::{RangedCache, Simulation};
-use crate::prediction::planning::patterns::PatternRules;
-use crate::prediction::simulate::{self, CacheSetting, CacheSize, Policy, SimulateError, variants};
-use crate::prediction::usage::table::KeyTable;
-use crate::requests::workload::{self, Overrides};
-use crate::support::input::BadInput;
+use cachebench_model::plan::{Capacity, Directive, MEMORY_LIKE, Plan, Target};
+use cachebench_model::recording::records::Recording;
+use cachebench_model::recording::warning::Warning;
+use cachebench_model::server_memory::ServerMemory;
+use cachebench_model::server_memory::unmeasured;
+use cachebench_planning::patterns::PatternRules;
+use cachebench_report as report;
+use cachebench_report::Figures;
+use cachebench_report::FiguresExt as _;
+use cachebench_report::SimulationExt as _;
+use cachebench_report::figures::ExpectationFigures;
+use cachebench_report::outlook::Prediction;
+use cachebench_report::simulation::{RangedCache, Simulation};
+use cachebench_runner::needs;
+use cachebench_simulator::{self as simulate, CacheSetting, CacheSize, Policy, variants};
+use cachebench_support::input::BadInput;
+use cachebench_traces::usage::table::KeyTable;
+use cachebench_workload::{self as workload, Overrides};
 
 /// The version of the data model of the JSON output.
 const SCHEMA: &str = "cachebench.simulation/1";
@@ -390,12 +392,6 @@ impl Arguments {
         let sizes = Vec::from_iter(sizes.iter().map(|size| variants::size(*size, server)));
         let settings = variants::choose(plan, server, &policies, &sizes, self.sample);
         Ok(settings.map_err(BadInput::from)?)
-    }
-}
-
-impl From<SimulateError> for BadInput {
-    fn from(error: SimulateError) -> Self {
-        Self(error.to_string())
     }
 }
 

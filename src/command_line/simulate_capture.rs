@@ -1,16 +1,16 @@
 //! `cachebench simulate` of a capture: predicts the steady state of other sizes and policies with the model of `plan`.
 
 use super::long_step::LongStep;
-use crate::model::plan::metric::{AnyMetric, PhaseMeasure};
-use crate::model::plan::{Comparison, Side};
-use crate::output::plot::plan::words;
-use crate::output::report::figures::ExpectationFigures;
-use crate::output::report::outlook::Prediction;
-use crate::prediction::planning::loaded::Loaded;
-use crate::prediction::simulate::Policy;
-use crate::prediction::sizing::outlook::Outlook;
-use crate::requests::workload::{self, objectives};
-use crate::support::input::BadInput;
+use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure};
+use cachebench_model::plan::{Comparison, Side};
+use cachebench_planning::loaded::Loaded;
+use cachebench_report::figures::ExpectationFigures;
+use cachebench_report::outlook::Prediction;
+use cachebench_simulator::Policy;
+use cachebench_sizing::outlook::Outlook;
+use cachebench_sizing::words;
+use cachebench_support::input::BadInput;
+use cachebench_workload::{self as workload, objectives};
 
 /// Returns the hit ratio that each of the conditions in `texts` asks for.
 pub(super) fn goals(texts: &[String]) -> anyhow::Result<Vec<f64>> {

@@ -1,15 +1,15 @@
 //! `simulate --objective`: which sizes are simulated, and which of them must meet it.
 
 use super::long_step::LongStep;
-use crate::model::plan::{Capacity, Expectation, Plan};
-use crate::model::recording::records::Recording;
-use crate::model::recording::size_search::{GIVEN, SEARCHED, SIZES, WARM_UP};
-use crate::model::recording::warning::Warning;
-use crate::prediction::simulate::smallest::{self, Search};
-use crate::prediction::simulate::{CacheSetting, CacheSize, SimulateError};
-use crate::requests::workload::nominal_rate;
-use crate::requests::workload::objectives::{add_objectives, objective};
-use crate::support::input::BadInput;
+use cachebench_model::plan::{Capacity, Expectation, Plan};
+use cachebench_model::recording::records::Recording;
+use cachebench_model::recording::size_search::{GIVEN, SEARCHED, SIZES, WARM_UP};
+use cachebench_model::recording::warning::Warning;
+use cachebench_simulator::smallest::{self, Search};
+use cachebench_simulator::{CacheSetting, CacheSize, SimulateError};
+use cachebench_support::input::BadInput;
+use cachebench_workload::nominal_rate;
+use cachebench_workload::objectives::{add_objectives, objective};
 
 /// With fewer measured reads, the standard error of a hit ratio can exceed one point.
 const READS_MIN: u64 = 2500;

@@ -3,10 +3,10 @@
 use std::path::PathBuf;
 
 use super::terminal;
-use crate::output::report::{PAGE_FILE, gate};
-use crate::stored::own_files::command::FileChanges;
-use crate::stored::write::{GATE_FILE, INCOMPLETE_FOLDER, RECORDING_FILE};
-use crate::support::input::opened;
+use cachebench_files::own_files::command::FileChanges;
+use cachebench_files::write::{GATE_FILE, INCOMPLETE_FOLDER, RECORDING_FILE};
+use cachebench_report::{PAGE_FILE, gate};
+use cachebench_support::input::opened;
 
 pub(super) fn tell(changes: &FileChanges) {
     let list = |paths: &[PathBuf]| {

@@ -9,9 +9,9 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use anstyle::{AnsiColor, Style};
 
 use super::live_lines;
-use crate::output::report::document::terminal::wrap_around_code;
-use crate::requests::workload::Problems;
-use crate::support::{mask, words};
+use cachebench_report::document::terminal::wrap_around_code;
+use cachebench_support::{mask, words};
+use cachebench_workload::Problems;
 
 const ERROR: Style = AnsiColor::Red.on_default().bold();
 const WARNING: Style = AnsiColor::Yellow.on_default().bold();
@@ -137,7 +137,7 @@ pub(super) fn warning(text: &str) {
 
 /// Warns of an option that has no effect. This is no error, because the result is still true, and scripts may rely on the exit code.
 pub(super) fn ignored(option: &str, why: &str) {
-    warning(&crate::requests::workload::unused::warning(option, why));
+    warning(&cachebench_workload::unused::warning(option, why));
 }
 
 /// Prints an error with its causes to stderr. Every problem of a workload is printed as an error of its own.

@@ -1,7 +1,7 @@
 //! Estimates how long a run will still take.
 
-use crate::load::runner::{PhaseLength, Progress, concurrency};
-use crate::model::plan::{Action, Phase, PhaseEnd, Plan, Rate};
+use cachebench_model::plan::{Action, Phase, PhaseEnd, Plan, Rate};
+use cachebench_runner::{PhaseLength, Progress, concurrency};
 
 /// What is known about the length of a phase before it has run.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -143,7 +143,7 @@ mod tests {
     #[test]
     fn the_plan_tells_the_time_until_a_repetition_has_been_measured() {
         let yaml = "keys: { count: 4000 }\nphases: [ save, mix: { operations: get, for: 30s } ]";
-        let mut left = TimeLeft::new(&crate::requests::workload::parse(yaml).unwrap(), 3);
+        let mut left = TimeLeft::new(&cachebench_workload::parse(yaml).unwrap(), 3);
         let (save, mut progress) = (PhaseLength::Requests(4000), Progress::default());
         left.repetition_began(0.0);
         left.phase_began(0, 0.0);
@@ -160,7 +160,7 @@ mod tests {
     #[test]
     fn staggered_repetitions_count_with_their_mean_distance() {
         let yaml = "target: spawn:redis-server\nkeys: 10\nsettle: 3s\nphases: [ save, read ]";
-        let mut left = TimeLeft::new(&crate::requests::workload::parse(yaml).unwrap(), 10);
+        let mut left = TimeLeft::new(&cachebench_workload::parse(yaml).unwrap(), 10);
         for at_s in [0.0, 4.0, 7.5, 7.75, 8.0] {
             left.repetition_began(at_s);
             left.phase_began(0, at_s);

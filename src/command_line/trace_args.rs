@@ -4,13 +4,14 @@ use std::path::{Path, PathBuf};
 
 use super::workload_source::{is_named_like_a_trace, is_workload};
 use super::{file_kind, terminal};
-use crate::model::plan::{Plan, RecordedTrace, Speed, TimeNotation, TraceFormat};
-use crate::requests::reactions::Reactions;
-use crate::requests::trace::recognize;
-use crate::requests::traces;
-use crate::requests::workload;
-use crate::support::input::BadInput;
-use crate::support::input::{self, is_stdin};
+use cachebench_model::plan::{Plan, RecordedTrace, Speed, TimeNotation, TraceFormat};
+use cachebench_support::input::BadInput;
+use cachebench_support::input::{self, is_stdin};
+use cachebench_traces::TraceExt as _;
+use cachebench_traces::reactions::Reactions;
+use cachebench_traces::trace::recognize;
+use cachebench_traces::traces;
+use cachebench_workload as workload;
 
 #[derive(Debug, Default, clap::Args)]
 pub(super) struct TraceArgs {

@@ -4,11 +4,11 @@ use std::path::Path;
 use std::sync::Once;
 
 use super::trace_args::ReadingArgs;
-use crate::load::targets;
-use crate::model::plan::{Capacity, MEMORY_LIKE, Plan, Target, TraceFormat};
-use crate::requests::workload::{self, Overrides, load_with_support};
-use crate::support::input::BadInput;
-use crate::support::yaml_text::Map;
+use cachebench_model::plan::{Capacity, MEMORY_LIKE, Plan, Target, TraceFormat};
+use cachebench_runner::targets;
+use cachebench_support::input::BadInput;
+use cachebench_support::yaml_text::Map;
+use cachebench_workload::{self as workload, Overrides, load_with_support};
 
 /// Enough for the recorded rate of most applications on a server nearby.
 const CLIENTS: u64 = 16;

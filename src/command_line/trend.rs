@@ -6,15 +6,16 @@ use std::path::{Path, PathBuf};
 use super::output_format::ReportFormat;
 use super::png_args::PngArgs;
 use super::{Exit, terminal};
-use crate::model::recording::provenance::Provenance;
-use crate::model::recording::records::Recording;
-use crate::output::report::trend::{History, Question, TrendFigures, describe, write_history};
-use crate::requests::workload::objectives;
-use crate::stored::read;
-use crate::stored::write::RECORDING_FILE;
-use crate::support::input::BadInput;
-use crate::support::shell;
-use crate::support::words;
+use cachebench_files::write::RECORDING_FILE;
+use cachebench_model::recording::provenance::Provenance;
+use cachebench_model::recording::records::Recording;
+use cachebench_report::TrendFiguresExt as _;
+use cachebench_report::trend::{History, Question, TrendFigures, describe, write_history};
+use cachebench_stored::read;
+use cachebench_support::input::BadInput;
+use cachebench_support::shell;
+use cachebench_support::words;
+use cachebench_workload::objectives;
 
 /// Maximum number of recordings in a trend.
 const RECORDINGS_MAX: usize = 1000;

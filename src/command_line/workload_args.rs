@@ -7,14 +7,16 @@ use super::password::PasswordArgs;
 use super::terminal;
 use super::trace_workload::ReplayArgs;
 use super::workload_source::WorkloadSource;
-use crate::load::targets;
-use crate::model::limits;
-use crate::model::plan::{Plan, Target, compared::Dimension};
-use crate::requests::workload;
-use crate::requests::workload::examples::BuiltIn;
-use crate::requests::workload::{Overrides, load_with_support, unused};
-use crate::support::input::BadInput;
-use crate::support::input::read_text;
+use cachebench_model::limits;
+use cachebench_model::plan::compared::Dimension;
+use cachebench_model::plan::{Plan, Target};
+use cachebench_runner::targets;
+use cachebench_support::input::BadInput;
+use cachebench_support::input::read_text;
+use cachebench_workload as workload;
+use cachebench_workload::ProblemsExt as _;
+use cachebench_workload::examples::BuiltIn;
+use cachebench_workload::{Overrides, load_with_support, unused};
 
 /// The workload overrides on the command line.
 #[derive(Debug, clap::Args)]
@@ -74,7 +76,7 @@ impl WorkloadArgs {
     ///
     /// # Errors
     ///
-    /// [`BadInput`] when the file cannot be read, and [`Problems`](crate::requests::workload::Problems) when the workload is
+    /// [`BadInput`] when the file cannot be read, and [`Problems`](cachebench_workload::Problems) when the workload is
     /// invalid.
     pub(super) fn load(&self, file: &Path) -> anyhow::Result<Plan> {
         Ok(self.load_any(file)?.0)

@@ -3,11 +3,11 @@
 use std::io::{ErrorKind, Read as _};
 use std::path::{Path, PathBuf};
 
-use crate::model::limits;
-use crate::requests::trace;
-use crate::requests::workload::examples::{self, BuiltIn};
-use crate::support::input::BadInput;
-use crate::support::input::{self, decode, is_stdin};
+use cachebench_model::limits;
+use cachebench_support::input::BadInput;
+use cachebench_support::input::{self, decode, is_stdin};
+use cachebench_traces::trace;
+use cachebench_workload::examples::{self, BuiltIn};
 
 /// Where the text of a workload is.
 pub(super) enum WorkloadSource {
@@ -112,5 +112,6 @@ pub(super) fn example_note(name: &Path) -> Option<String> {
 
 /// Whether an argument that names a server or a file names a server.
 pub(super) fn is_server(source: &str) -> bool {
-    source.contains("://") || crate::support::url::is_bare(source) && !Path::new(source).exists()
+    source.contains("://")
+        || cachebench_support::url::is_bare(source) && !Path::new(source).exists()
 }

@@ -6,7 +6,7 @@ use std::path::Path;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 
 use super::terminal;
-use crate::support::mask;
+use cachebench_support::mask;
 
 /// A shorter value is more likely a mistyped one.
 const PASSWORD_BYTES_MIN: usize = 6;

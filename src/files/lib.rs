@@ -1,8 +1,8 @@
-//! Plots, reports and tables. They need only results, and never talk to a server.
+//! Writes result files and tables, without losing an input or a file of the user.
 
+pub mod lost_writes;
+pub mod own_files;
 #[cfg(test)]
 mod recording_tests;
-pub(crate) mod lost_writes;
-pub(crate) mod plot;
-pub(crate) mod report;
-pub(crate) mod tables;
+pub mod tables;
+pub mod write;

@@ -1,10 +1,10 @@
 //! Unpacks the list of lost writes from a recording.
 
-use crate::model::plan::KeySpace;
-use crate::model::recording::packed_columns::{Damaged, unpack_numbers};
-use crate::model::recording::records::{ReadBackRecord, Repetition};
-use crate::requests::traffic::value_checksum::STEP_NS;
-use crate::requests::traffic::{KeyNames, slot};
+use cachebench_model::plan::KeySpace;
+use cachebench_model::recording::packed_columns::{Damaged, unpack_numbers};
+use cachebench_model::recording::records::{ReadBackRecord, Repetition};
+use cachebench_traffic::value_checksum::STEP_NS;
+use cachebench_traffic::{KeyNames, slot};
 
 /// An acknowledged write whose value was missing at the end of the run.
 #[derive(Debug, Clone, PartialEq)]
@@ -66,7 +66,7 @@ pub fn list(
 }
 
 /// Like [`list`], with the names that templates have made. The flag marks a key that exists, but lacks one of its writes.
-pub(crate) fn of_repetition(
+pub fn of_repetition(
     repetition: &Repetition,
     keys: &KeySpace,
     limit: usize,

@@ -3,15 +3,15 @@
 use std::fs;
 use std::path::Path;
 
-use crate::stored::recording::StoredRecording;
-use crate::model::recording::fixture;
-use crate::model::recording::records::{
+use crate::tables::write_tables;
+use crate::write::{folder_for, save, write_recording};
+use cachebench_model::recording::fixture;
+use cachebench_model::recording::records::{
     ClusterLoad, ClusterSlice, EventRecord, LongestRecovery, Outcome, PhaseRecord, Recording,
     RecoveryRecord, Repetition, SCHEMA, SlotsRecord,
 };
-use crate::output::tables::write_tables;
-use crate::stored::read::{ReadError, SIZE_MAX_BYTES, parse, read};
-use crate::stored::write::{folder_for, save, write_recording};
+use cachebench_stored::read::{ReadError, SIZE_MAX_BYTES, parse, read};
+use cachebench_stored::recording::StoredRecording;
 
 fn text(recording: &Recording) -> String {
     serde_json::to_string(&StoredRecording::with_entries(recording)).unwrap()
@@ -43,7 +43,7 @@ fn recordings_are_read_as_written() {
 
 #[test]
 fn written_recordings_match_the_schema() {
-    let schema = serde_json::to_value(crate::stored::recording::schema()).unwrap();
+    let schema = serde_json::to_value(cachebench_stored::recording::schema()).unwrap();
     assert_eq!(schema["$schema"], "http://json-schema.org/draft-07/schema#");
     let validator = jsonschema::validator_for(&schema).unwrap();
     for recording in [
@@ -229,7 +229,7 @@ fn the_histogram_log_is_readable_with_hdrhistogram() {
 
     let recording = fixture::lru_flood();
     let mut log = Vec::new();
-    crate::output::tables::hlog::write(&recording, &mut log).unwrap();
+    crate::tables::hlog::write(&recording, &mut log).unwrap();
     assert!(log.starts_with(b"#[Histogram log format version 1.3]\n"));
     let (mut tags, mut counts) = (Vec::new(), Vec::new());
     for entry in IntervalLogIterator::new(&log) {

@@ -7,14 +7,14 @@ use std::path::{Path, PathBuf};
 
 use serde::Deserialize;
 
-use crate::model::recording::provenance::Provenance;
-use crate::model::recording::records::{Outcome, Recording};
-use crate::model::recording::{latency, packed_columns};
-use crate::stored::own_files;
-use crate::stored::recording::{RecordingFile, StoredRecording};
-use crate::support::input::opened::FileId;
+use crate::own_files;
+use cachebench_model::recording::provenance::Provenance;
+use cachebench_model::recording::records::{Outcome, Recording};
+use cachebench_model::recording::{latency, packed_columns};
+use cachebench_stored::recording::{RecordingFile, StoredRecording};
+use cachebench_support::input::opened::FileId;
 
-pub use crate::stored::read::RECORDING_FILE;
+pub use cachebench_stored::read::RECORDING_FILE;
 
 /// An error while writing a file or creating a folder.
 #[derive(Debug, thiserror::Error)]
@@ -52,7 +52,7 @@ fn cure(error: &io::Error) -> &'static str {
 pub const GATE_FILE: &str = "gate.json";
 
 /// The subfolder for the results of an incomplete run, if the folder already contains those of a complete one.
-pub(crate) const INCOMPLETE_FOLDER: &str = "incomplete";
+pub const INCOMPLETE_FOLDER: &str = "incomplete";
 
 /// Returns the folder for the results of a run. The results of an incomplete run go to a subfolder if `folder` contains
 /// those of a complete run, because they may be a baseline that cannot be measured again.
@@ -103,16 +103,12 @@ pub struct Saved {
 ///
 /// # Errors
 /// When writing fails in both folders. The returned error is the one for `folder`.
-pub(crate) fn save(
-    recording: &Recording,
-    folder: &Path,
-    fallback: &Path,
-) -> Result<Saved, WriteError> {
+pub fn save(recording: &Recording, folder: &Path, fallback: &Path) -> Result<Saved, WriteError> {
     save_with_provenance(recording, &Provenance::default(), folder, fallback)
 }
 
 /// Like [`save`], and also writes where the recording comes from.
-pub(crate) fn save_with_provenance(
+pub fn save_with_provenance(
     recording: &Recording,
     provenance: &Provenance,
     folder: &Path,
@@ -137,7 +133,7 @@ pub(crate) fn save_with_provenance(
 ///
 /// # Errors
 /// When the folder cannot be created or the file cannot be written.
-pub(crate) fn write_recording(recording: &Recording, folder: &Path) -> Result<PathBuf, WriteError> {
+pub fn write_recording(recording: &Recording, folder: &Path) -> Result<PathBuf, WriteError> {
     write_json(recording, &Provenance::default(), folder)
 }
 
@@ -164,7 +160,7 @@ fn write_json(
 /// # Errors
 /// When the file cannot be written, synced or renamed. The temporary file is removed, and an existing file stays
 /// unchanged.
-pub(crate) fn write_file(
+pub fn write_file(
     path: &Path,
     content: impl FnOnce(&mut BufWriter<File>) -> io::Result<()>,
 ) -> Result<PathBuf, WriteError> {
@@ -175,7 +171,7 @@ pub(crate) fn write_file(
 type Rename = fn(&Path, &Path) -> io::Result<()>;
 
 /// Like [`write_file`], but `rename` decides what happens to an existing file.
-pub(crate) fn write_atomically(
+pub fn write_atomically(
     path: &Path,
     content: impl FnOnce(&mut BufWriter<File>) -> io::Result<()>,
     rename: Rename,
@@ -225,7 +221,7 @@ fn open_stream(path: &Path) -> io::Result<Option<File>> {
 
 /// Returns stdout or stderr if it is redirected to a file, and `path` is a link to that file, as
 /// `/dev/stdout` is.
-pub(crate) fn standard_stream(path: &Path) -> Option<File> {
+pub fn standard_stream(path: &Path) -> Option<File> {
     let target = FileId::at(path).filter(|_| path.is_symlink())?;
     let streams = [
         rustix::stdio::stdout().try_clone_to_owned(),

@@ -1,7 +1,7 @@
 //! Computes from the acknowledged writes which value every key must have after a run, so that lost writes are found.
 //!
 //! Each written value contains a version, which is the send time in units of 10 µs
-//! ([`crate::requests::traffic::value_checksum`]). The order in which a server executes simultaneous writes is unknown. But a
+//! ([`cachebench_traffic::value_checksum`]). The order in which a server executes simultaneous writes is unknown. But a
 //! write that was sent after another one had been acknowledged was executed later. So each key has a *floor*: the
 //! version of an acknowledged write, such that all acknowledged writes with lower versions had been acknowledged before
 //! it was sent. If the key has a lower version at the end, or is missing, that write was lost. Nothing else counts as
@@ -17,7 +17,7 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use super::journal::Journal;
-use crate::requests::traffic::value_checksum::STEP_NS;
+use cachebench_traffic::value_checksum::STEP_NS;
 
 /// Maximum number of unacknowledged writes that are stored. Keys with further unacknowledged writes are not checked.
 const DOUBTS_MAX: usize = 1 << 20;
@@ -71,11 +71,6 @@ impl AckedWrites {
             entries: vec![Entry::default(); usize::try_from(count).unwrap_or(usize::MAX)],
             ..Self::default()
         }
-    }
-
-    pub(crate) fn with_journal(mut self, is_wanted: bool) -> Self {
-        self.journal = is_wanted.then(Journal::default);
-        self
     }
 
     /// Returns the number of keys for which writes are recorded, including keys without any writes.
@@ -225,6 +220,18 @@ impl AckedWrites {
                 self.insert_uncertain((u64::from_le_bytes(*key), u32::from_le_bytes(version)));
             }
         }
+    }
+}
+
+#[easy_ext::ext(AckedWritesExt)]
+pub impl AckedWrites {
+    fn journal(&self) -> Option<&Journal> {
+        self.journal.as_ref()
+    }
+
+    fn with_journal(mut self, is_wanted: bool) -> Self {
+        self.journal = is_wanted.then(Journal::default);
+        self
     }
 }
 

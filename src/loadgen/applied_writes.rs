@@ -6,7 +6,7 @@
 
 use std::ops::Range;
 
-use crate::model::plan::CountingKey;
+use cachebench_model::plan::CountingKey;
 
 /// Size in bytes of the encoded requests to a key.
 const KEY_BYTES: usize = 19;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::requests::traffic::rng::mix;
+use cachebench_traffic::rng::mix;
 
 /// Maximum delay before the first attempt to reconnect.
 const FIRST: Duration = Duration::from_millis(10);

@@ -13,9 +13,9 @@ use super::resp::scan::{Reply, Scanner, Step};
 use super::server_address::Access;
 use super::stop_flag::StopFlag;
 use super::transport::Stream;
-use crate::requests::phase::encode::{Encoder, append_command};
-use crate::requests::traffic;
-use crate::requests::traffic::value_checksum::Verifier;
+use cachebench_traffic as traffic;
+use cachebench_traffic::phase::encode::{Encoder, append_command};
+use cachebench_traffic::value_checksum::Verifier;
 
 /// Number of requests that are sent before their replies are read. It is so small that no socket buffer fills up, which
 /// would block the client and the server forever.
@@ -44,7 +44,7 @@ pub fn run_for_each_key(
 }
 
 /// Like [`run_for_each_key`], for keys that need not be neighbours.
-pub(crate) fn run_for_keys(
+pub fn run_for_keys(
     access: &Access,
     encoder: &Encoder,
     keys: impl Iterator<Item = u64>,
@@ -57,7 +57,7 @@ pub(crate) fn run_for_keys(
 }
 
 /// Sends DEL for each of `names`.
-pub(crate) fn delete_named(
+pub fn delete_named(
     access: &Access,
     names: &[Vec<u8>],
     limit: Duration,
@@ -68,7 +68,7 @@ pub(crate) fn delete_named(
 }
 
 /// Sends MEMORY USAGE for each of `names`, which is no access to a key. The allowance of its node learns from the reply.
-pub(crate) fn ask_for_sizes(
+pub fn ask_for_sizes(
     access: &Access,
     names: impl Iterator<Item = Vec<u8>>,
     limit: Duration,

@@ -17,12 +17,13 @@ use super::server_address::{Access, LoginCommand, Peer};
 use super::socket_counters;
 use super::tls;
 use super::transport::Stream;
+use crate::AccessWireExt as _;
 
 /// Initial size of the buffer for the reply to a login command, in bytes.
 const PIECE: usize = 4096;
 
 /// Knows the allowances of the nodes of one target.
-pub(crate) trait Allowances: Send + Sync {
+pub trait Allowances: Send + Sync {
     /// Returns none if `peer` is no node of the target.
     fn of(&self, peer: &Peer) -> Option<Arc<Allowance>>;
 }
@@ -34,7 +35,7 @@ fn guarded() -> MutexGuard<'static, Vec<Weak<dyn Allowances>>> {
 }
 
 /// Makes new connections to the nodes of `target` spend their allowances, until it is dropped.
-pub(crate) fn enforce(target: Weak<dyn Allowances>) {
+pub fn enforce(target: Weak<dyn Allowances>) {
     let mut all = guarded();
     all.retain(|one| one.strong_count() > 0);
     all.push(target);
@@ -69,7 +70,7 @@ pub async fn open_connection(access: &Access) -> Result<Stream, LoadError> {
 }
 
 /// Like [`open_connection`], for commands that must not wait for an allowance, such as those that renew it.
-pub(crate) async fn open_unguarded(access: &Access) -> Result<Stream, LoadError> {
+pub async fn open_unguarded(access: &Access) -> Result<Stream, LoadError> {
     // The connections to the nodes of a cluster come here too, each for itself.
     let mut renewals = Renewals::of(access.login_commands.iter().map(|login| &login.command[..]))
         .filter(|_| access.cluster.is_none());

@@ -16,7 +16,7 @@ use super::pubsub::Publication;
 use super::resp::scan::Scanner;
 use super::server_address::Access;
 use super::transport::Stream;
-use crate::requests::traffic::value_checksum::Verifier;
+use cachebench_traffic::value_checksum::Verifier;
 
 /// The operation of a command that is sent only for the sake of a request, and is in no count.
 pub(super) const UNCOUNTED: u16 = u16::MAX;

@@ -10,11 +10,11 @@ use super::pubsub::Published;
 use super::resp::scan::Scanner;
 use super::socket_counters::SocketCounts;
 use super::timeline::{Intervals, Timeline};
-use crate::model::plan::{FanOut, KeySpace, Operation};
-use crate::model::recording::counts::Refills;
-use crate::model::recording::records::{Reads, Verified};
-use crate::model::recording::warm_start::OpenLookups;
-use crate::requests::traffic::value_checksum::ChecksumResult;
+use cachebench_model::plan::{FanOut, KeySpace, Operation};
+use cachebench_model::recording::counts::Refills;
+use cachebench_model::recording::records::{Reads, Verified};
+use cachebench_model::recording::warm_start::OpenLookups;
+use cachebench_traffic::value_checksum::ChecksumResult;
 
 /// Maximum latency in the histograms. They store latencies from 1 ns to 100 s with three significant digits. Longer
 /// latencies count as 100 s.
@@ -66,15 +66,15 @@ impl Counts {
 
 /// What replies have shown about the fields and members of collections.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Fields {
+pub struct Fields {
     /// Number of fields that were not found in keys that exist.
-    pub(crate) missing: u64,
+    pub missing: u64,
     /// Number of replies that were counted without showing whether their keys exist.
-    pub(crate) unclear: u64,
+    pub unclear: u64,
     /// The part of `unclear` for each key space. Empty if the keys are not divided into key spaces.
-    pub(crate) unclear_by_space: Vec<u64>,
+    pub unclear_by_space: Vec<u64>,
     /// Number of fields that would be missing if all those keys existed.
-    pub(crate) if_found: u64,
+    pub if_found: u64,
 }
 
 impl Fields {
@@ -91,20 +91,20 @@ impl Fields {
 
 /// Totals of a phase that are not recorded for each time interval.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Totals {
+pub struct Totals {
     /// The sizes of the values that reads have found and missed.
-    pub(crate) value_bytes: Reads,
+    pub value_bytes: Reads,
     /// Number of replies to EXEC, and of those among them that report a change of a watched key.
-    pub(crate) transactions: u64,
-    pub(crate) aborts: u64,
-    pub(crate) refills: Refills,
-    pub(crate) open_lookups: OpenLookups,
+    pub transactions: u64,
+    pub aborts: u64,
+    pub refills: Refills,
+    pub open_lookups: OpenLookups,
     /// The longest time between two turns of the timers of a worker.
-    pub(crate) stall_ns: Option<u64>,
+    pub stall_ns: Option<u64>,
     /// Whether a worker was allowed to [collect replies](super::coalescing).
-    pub(crate) coalesced: bool,
+    pub coalesced: bool,
     /// `None` if the requests were not sent by the load generator's connections.
-    pub(crate) sockets: Option<SocketCounts>,
+    pub sockets: Option<SocketCounts>,
 }
 
 impl Totals {
@@ -537,6 +537,17 @@ pub struct Measured {
     pub queued: u64,
     /// The counters and latencies of each time interval of the phase.
     pub intervals: Intervals,
+}
+
+#[easy_ext::ext(MeasuredExt)]
+pub impl Measured {
+    fn fields(&self) -> &Fields {
+        &self.fields
+    }
+
+    fn totals(&self) -> &Totals {
+        &self.totals
+    }
 }
 
 impl Measured {

@@ -2,7 +2,7 @@
 
 use std::ops::{Add, Sub};
 
-use crate::support::system;
+use cachebench_support::system;
 
 /// The CPU time of a thread and the time that it waited for a CPU, in seconds, since the start of the thread or between
 /// two measurements.

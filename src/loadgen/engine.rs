@@ -22,11 +22,14 @@ use super::pubsub::publisher::Publisher;
 use super::resp::scan::{Reply, Step};
 use super::schedule::Schedule;
 use super::virtual_clock::TimeTeller;
-use crate::model::command_table::Lookup;
-use crate::model::plan::Effect;
-use crate::requests::phase::encode::RequestKeys;
-use crate::requests::phase::phase_traffic::Source;
-use crate::requests::phase::reply_rules::{Rule, WriteEffect};
+use crate::KeyHistoryExt as _;
+use crate::lookups::is_absent;
+use cachebench_model::command_table::Lookup;
+use cachebench_model::plan::Effect;
+use cachebench_traffic::EncoderExt as _;
+use cachebench_traffic::phase::encode::RequestKeys;
+use cachebench_traffic::phase::phase_traffic::Source;
+use cachebench_traffic::phase::reply_rules::{Rule, WriteEffect};
 
 /// The name under which requests without a reply within the time limit are counted as errors.
 const TIMEOUT: &[u8] = b"timeout";
@@ -485,12 +488,12 @@ impl Engine {
             self.tally.refused(&connection.scanner);
             self.record_rejected_write(connection, rule, sent, now_ns);
         } else if rule.is_plain {
-            self.learn(rule, sent, rule.is_absent(reply), now_ns);
+            self.learn(rule, sent, is_absent(rule, reply), now_ns);
             self.follow_up(
                 connection,
                 rule,
                 sent.key,
-                rule.is_absent(reply),
+                is_absent(rule, reply),
                 now_ns,
                 out,
             );
@@ -506,7 +509,7 @@ impl Engine {
                         scanner,
                     },
                 ),
-                None => rule.is_absent(reply),
+                None => is_absent(rule, reply),
             };
             self.learn_many(connection, rule, (sent, absent), now_ns, out);
         }

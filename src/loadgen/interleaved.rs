@@ -27,9 +27,10 @@ use super::schedule::{has_a_core, nanoseconds};
 use super::stop_flag::StopFlag;
 use super::worker::connect_all;
 use super::worker_state::State;
-use crate::requests::traffic::Stream;
-use crate::requests::traffic::rng::below;
-use crate::support::system;
+use crate::StopFlagExt as _;
+use cachebench_support::system;
+use cachebench_traffic::Stream;
+use cachebench_traffic::rng::below;
 
 /// While a server is silent, the thread wakes at this interval, to see that the machine itself is running.
 const TICK: Duration = Duration::from_millis(10);
@@ -98,58 +99,6 @@ impl SliceResult {
 }
 
 impl InterleavedLoad {
-    /// Connects to the server of each job. The load of each job must be a closed loop without an end, or the replay of
-    /// a trace.
-    ///
-    /// # Errors
-    ///
-    /// When a connection cannot be established.
-    pub(crate) fn connect(jobs: &[Job<'_>], draws: Stream) -> Result<Self, LoadError> {
-        let runtime = Builder::new_current_thread()
-            .enable_all()
-            .build_local(LocalOptions::default())?;
-        let sides = runtime.block_on(async {
-            let mut sides = Vec::with_capacity(jobs.len());
-            for job in jobs {
-                sides.push(side(job).await?);
-            }
-            Ok::<_, LoadError>(sides)
-        })?;
-        Ok(Self {
-            runtime,
-            active_ns: vec![0; sides.len()],
-            stall_ns: vec![0; sides.len()],
-            beside: sides.iter().map(|_| Vec::new()).collect(),
-            sides,
-            draws,
-            busy_polls: has_a_core(),
-            cores: Vec::new(),
-        })
-    }
-
-    /// From now on, the server with the index `server` also gets `share` requests of `job` for each measured one.
-    pub(crate) fn add_beside(
-        &mut self,
-        server: usize,
-        job: &Job<'_>,
-        trace: Option<TraceReplay>,
-        share: f64,
-    ) -> Result<(), LoadError> {
-        let job = Job {
-            replay: trace.as_ref(),
-            ..job.clone()
-        };
-        let mut state = self.runtime.block_on(side(&job))?;
-        state.engine.closing = false;
-        self.beside[server].push(Beside {
-            state,
-            trace,
-            share,
-            owed: 0.0,
-        });
-        Ok(())
-    }
-
     /// Gives every server `rounds` time slices of length `slice`, in a new random order in each round. Returns the
     /// measurements in the order of the jobs.
     ///
@@ -170,44 +119,6 @@ impl InterleavedLoad {
             self.round(Some(nanoseconds(slice)), interrupt)?;
         }
         self.take_results()
-    }
-
-    /// Gives every server, in random order, the next `requests` requests of its load, and those that follow their replies. Returns
-    /// the length of the longest time slice in nanoseconds.
-    pub(crate) fn play_requests(
-        &mut self,
-        requests: u64,
-        interrupt: &StopFlag,
-    ) -> Result<u64, LoadError> {
-        if interrupt.is_stopped() {
-            return Err(LoadError::Cancelled);
-        }
-        for side in &mut self.sides {
-            side.engine.schedule.allow(requests);
-        }
-        (self.beside.iter_mut().flatten()).for_each(|load| load.accompany(requests as f64));
-        if self.cores.len() < 2 {
-            return self.round(None, interrupt);
-        }
-        self.cores.rotate_left(1);
-        system::run_on(self.cores.get(..1).unwrap_or_default());
-        let longest_ns = self.round(None, interrupt);
-        // Servers that this thread starts later would inherit the restriction.
-        system::run_on(&self.cores);
-        longest_ns
-    }
-
-    /// Adapts to a machine on which other programs need the cores. Polling would use up the thread's share of a core. And without an
-    /// idle core, the system leaves each server where it is, beside this thread or on another core, which changes its CPU time per
-    /// request by tens of percent. So the thread takes another core for each round, and all servers get the same mix.
-    pub(crate) fn share_the_machine(&mut self) {
-        self.busy_polls = false;
-        self.cores = system::allowed_cores();
-    }
-
-    /// Returns the longest time without a reply of each server in nanoseconds, since this method was last called.
-    pub(crate) fn take_stalls(&mut self) -> Vec<u64> {
-        self.stall_ns.iter_mut().map(std::mem::take).collect()
     }
 
     /// Gives every server, in random order, the next `requests` requests of its trace. `traces` are the traces of the
@@ -295,6 +206,98 @@ impl InterleavedLoad {
         sides
             .map(|(side, active_ns)| Ok(turn(side.reset_counters()?, std::mem::take(active_ns))))
             .collect()
+    }
+}
+
+#[easy_ext::ext(InterleavedLoadExt)]
+pub impl InterleavedLoad
+where
+    Self: Sized,
+{
+    /// Connects to the server of each job. The load of each job must be a closed loop without an end, or the replay of
+    /// a trace.
+    ///
+    /// # Errors
+    ///
+    /// When a connection cannot be established.
+    fn connect(jobs: &[Job<'_>], draws: Stream) -> Result<Self, LoadError> {
+        let runtime = Builder::new_current_thread()
+            .enable_all()
+            .build_local(LocalOptions::default())?;
+        let sides = runtime.block_on(async {
+            let mut sides = Vec::with_capacity(jobs.len());
+            for job in jobs {
+                sides.push(side(job).await?);
+            }
+            Ok::<_, LoadError>(sides)
+        })?;
+        Ok(Self {
+            runtime,
+            active_ns: vec![0; sides.len()],
+            stall_ns: vec![0; sides.len()],
+            beside: sides.iter().map(|_| Vec::new()).collect(),
+            sides,
+            draws,
+            busy_polls: has_a_core(),
+            cores: Vec::new(),
+        })
+    }
+
+    /// From now on, the server with the index `server` also gets `share` requests of `job` for each measured one.
+    fn add_beside(
+        &mut self,
+        server: usize,
+        job: &Job<'_>,
+        trace: Option<TraceReplay>,
+        share: f64,
+    ) -> Result<(), LoadError> {
+        let job = Job {
+            replay: trace.as_ref(),
+            ..job.clone()
+        };
+        let mut state = self.runtime.block_on(side(&job))?;
+        state.engine.closing = false;
+        self.beside[server].push(Beside {
+            state,
+            trace,
+            share,
+            owed: 0.0,
+        });
+        Ok(())
+    }
+
+    /// Gives every server, in random order, the next `requests` requests of its load, and those that follow their replies. Returns
+    /// the length of the longest time slice in nanoseconds.
+    fn play_requests(&mut self, requests: u64, interrupt: &StopFlag) -> Result<u64, LoadError> {
+        if interrupt.is_stopped() {
+            return Err(LoadError::Cancelled);
+        }
+        for side in &mut self.sides {
+            side.engine.schedule.allow(requests);
+        }
+        (self.beside.iter_mut().flatten()).for_each(|load| load.accompany(requests as f64));
+        if self.cores.len() < 2 {
+            return self.round(None, interrupt);
+        }
+        self.cores.rotate_left(1);
+        system::run_on(self.cores.get(..1).unwrap_or_default());
+        let longest_ns = self.round(None, interrupt);
+        // Servers that this thread starts later would inherit the restriction.
+        system::run_on(&self.cores);
+        longest_ns
+    }
+
+    /// Adapts to a machine on which other programs need the cores. Polling would use up the thread's share of a core. And without an
+    /// idle core, the system leaves each server where it is, beside this thread or on another core, which changes its CPU time per
+    /// request by tens of percent. So the thread takes another core for each round, and all servers get the same mix.
+    fn share_the_machine(&mut self) {
+        self.busy_polls = false;
+        self.cores = system::allowed_cores();
+    }
+
+    /// Returns the longest time without a reply of each server in nanoseconds, since this method was last called.
+    fn take_stalls(&mut self) -> Vec<u64> {
+        self.stall_ns.iter_mut().map(std::mem::take).collect()
     }
 }
 

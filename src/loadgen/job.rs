@@ -9,9 +9,10 @@ use super::schedule::Schedule;
 use super::server_address::Access;
 use super::share::SubscriberShare;
 use super::virtual_clock::{TimeTeller, VirtualTime, declared_pipeline};
-use crate::model::plan::{ClientLibrary, Timeouts};
-use crate::requests::phase::own_data::OwnData;
-use crate::requests::phase::phase_traffic::PhaseTraffic;
+use crate::ScheduleExt as _;
+use cachebench_model::plan::{ClientLibrary, Timeouts};
+use cachebench_traffic::phase::own_data::OwnData;
+use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
 
 /// Time limit for outstanding replies at the end of a phase.
 const DRAIN: Duration = Duration::from_secs(1);
@@ -41,7 +42,7 @@ impl Limits {
 
 /// The load that one server gets in one phase of one repetition.
 #[derive(Debug, Clone)]
-pub(crate) struct Job<'a> {
+pub struct Job<'a> {
     /// The address of the server and the settings for connections.
     pub access: &'a Access,
     /// The requests of the phase.
@@ -63,7 +64,7 @@ pub(crate) struct Job<'a> {
 
 impl Job<'_> {
     /// Lets a client library send the requests. The library has time limits of its own.
-    pub(crate) fn send_with(&mut self, library: &ClientLibrary) {
+    pub fn send_with(&mut self, library: &ClientLibrary) {
         let access = Access {
             read_from: self.traffic.load.read_from,
             ..self.access.clone()

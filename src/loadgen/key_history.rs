@@ -6,8 +6,10 @@ use std::time::Duration;
 use super::acked_writes::{AckedWrites, ExpectedValue};
 use super::applied_writes::AppliedWrites;
 use super::journal::Journal;
-use crate::model::plan::CountingKey;
-use crate::verdicts::survival::last_access::AccessTimes;
+use crate::AckedWritesExt as _;
+use cachebench_model::plan::CountingKey;
+use cachebench_traffic::AccessTimesExt as _;
+use cachebench_traffic::survival::last_access::AccessTimes;
 
 /// The accesses and the expected value of every key. A field is `None` if the run does not need its data.
 #[derive(Debug, Clone, Default)]
@@ -101,10 +103,6 @@ impl KeyHistory {
         }
     }
 
-    pub(crate) fn journal(&mut self) -> Option<&mut Journal> {
-        self.acked_writes.as_mut()?.journal.as_mut()
-    }
-
     /// Excludes a key from all checks after the run, because its value is unknown.
     pub(super) fn exclude(&mut self, key: u64) {
         if let Some(acked_writes) = &mut self.acked_writes {
@@ -125,6 +123,13 @@ impl KeyHistory {
             }
             _ => self.exclude(key),
         }
+    }
+}
+
+#[easy_ext::ext(KeyHistoryExt)]
+pub impl KeyHistory {
+    fn journal(&mut self) -> Option<&mut Journal> {
+        self.acked_writes.as_mut()?.journal.as_mut()
     }
 }
 

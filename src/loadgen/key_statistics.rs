@@ -4,30 +4,32 @@
 use foldhash::HashMap;
 
 use super::optimum::Optimum;
-use crate::model::plan::{Effect, Load, Operation, RecordedTrace};
-use crate::model::recording::records::{Census, Drawn};
-use crate::model::stats::format;
-use crate::requests::phase::phase_traffic::PhaseTraffic;
-use crate::requests::phase::requested_keys::RegeneratedRequests;
-use crate::requests::traces;
-use crate::requests::traffic;
-use crate::requests::traffic::key_frequency::key_frequencies;
+use cachebench_model::OperationExt as _;
+use cachebench_model::plan::{Effect, Load, Operation, RecordedTrace};
+use cachebench_model::recording::records::{Census, Drawn};
+use cachebench_model::stats::format;
+use cachebench_traces::traces;
+use cachebench_traffic as traffic;
+use cachebench_traffic::RegeneratedRequestsExt as _;
+use cachebench_traffic::key_frequency::key_frequencies;
+use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
+use cachebench_traffic::phase::requested_keys::RegeneratedRequests;
 
 /// Maximum number of requests in a phase for which requests per key are counted. This takes one or two seconds.
 const COUNTED_MAX: u64 = 1 << 27;
 /// Maximum number of requests in a phase for which the optimal hit ratio is computed. This takes one or two seconds and
 /// 110 MiB of memory.
-pub(super) const FORESEEN_MAX: u64 = 1 << 23;
+pub const FORESEEN_MAX: u64 = 1 << 23;
 /// Maximum number of requests of a trace that are analysed. If all of its keys are different, this takes up to 200 MiB.
-pub(super) const RETRACED_MAX: u64 = 1 << 22;
+pub const RETRACED_MAX: u64 = 1 << 22;
 /// Maximum number of keys in a workload for which requests per key are counted. Memory is only used for keys that occur
 /// in requests.
-pub(super) const KEYS_MAX: u64 = 1 << 26;
+pub const KEYS_MAX: u64 = 1 << 26;
 
-pub(super) const UNKNOWN_KEYS: &str = "the keys of another phase are unknown";
+pub const UNKNOWN_KEYS: &str = "the keys of another phase are unknown";
 
 /// Whether the keys that are drawn for the requests of `load` do not tell which keys it uses, as with `LPOP queue`.
-pub(super) fn has_other_keys(load: &Load) -> bool {
+pub fn has_other_keys(load: &Load) -> bool {
     let mut operations = load.operations.iter();
     load.recorded.is_none()
         && load.fan_out.is_none()
@@ -36,19 +38,19 @@ pub(super) fn has_other_keys(load: &Load) -> bool {
 }
 
 /// Analyses the phases of a repetition in their order.
-pub(super) struct RequestAnalysis {
-    pub(super) optimum: Optimum,
+pub struct RequestAnalysis {
+    pub optimum: Optimum,
     /// The numbers of the keys of all traces so far.
     numbers: HashMap<u64, u32>,
     /// The most requested key of the phase that was analysed last, if its keys were generated and counted.
-    pub(super) hottest: Option<u64>,
+    pub hottest: Option<u64>,
     /// The number of keys that this phase could request.
-    pub(super) keys: u64,
+    pub keys: u64,
 }
 
 impl RequestAnalysis {
     /// Creates an analysis for a key space of `keys` keys, of which the server had `room` for so many.
-    pub(super) fn new(room: Option<u64>, keys: u64) -> Self {
+    pub fn new(room: Option<u64>, keys: u64) -> Self {
         Self {
             optimum: Optimum::new(room, keys.min(KEYS_MAX) as usize),
             numbers: HashMap::default(),
@@ -58,7 +60,7 @@ impl RequestAnalysis {
     }
 
     /// Analyses the requests of the phase in `traffic`. `taken` is the number of requests that each worker has sent.
-    pub(super) fn phase(&mut self, traffic: &PhaseTraffic<'_>, taken: &[u64]) -> Drawn {
+    pub fn phase(&mut self, traffic: &PhaseTraffic<'_>, taken: &[u64]) -> Drawn {
         let requests = taken.iter().sum();
         self.hottest = None;
         let counts = match &traffic.load.recorded {

@@ -3,42 +3,45 @@
 //! This is the hot path. Code that runs per request does not print, lock or allocate. Worker threads share no data
 //! while they run. [`drive`] starts them together, reports their progress and merges their results.
 
-pub(crate) mod released;
-pub(crate) mod acked_writes;
-pub(crate) mod allowance;
-pub(crate) mod applied_writes;
+pub mod acked_writes;
+pub mod allowance;
+pub mod applied_writes;
 mod backoff;
 mod bulk;
-pub(crate) mod cluster;
+pub mod cluster;
 mod coalescing;
 mod connect;
 mod connection;
-pub(crate) mod counters;
+pub mod counters;
 mod cpu_time;
+pub mod durability;
 mod engine;
 mod error;
 mod interleaved;
 mod job;
-pub(crate) mod journal;
+pub mod journal;
 mod key_history;
-pub(crate) mod latency_buckets;
+pub mod key_statistics;
+pub mod latency_buckets;
 mod lookups;
-pub(crate) mod memcached;
-pub(crate) mod name_lookup;
+pub mod memcached;
+pub mod name_lookup;
+pub mod optimum;
 mod outdated;
 mod progress;
 mod pubsub;
-pub(crate) mod renewed_password;
-pub(crate) mod replay;
-pub(crate) mod resp;
-pub(crate) mod schedule;
-pub(crate) mod server_address;
+pub mod released;
+pub mod renewed_password;
+pub mod replay;
+pub mod resp;
+pub mod schedule;
+pub mod server_address;
 mod share;
 mod socket_counters;
 mod stop_flag;
-pub(crate) mod timeline;
-pub(crate) mod tls;
-pub(crate) mod transport;
+pub mod timeline;
+pub mod tls;
+pub mod transport;
 mod value_bytes;
 mod verify_writes;
 mod virtual_clock;
@@ -46,18 +49,28 @@ mod wire;
 mod worker;
 mod worker_state;
 
+pub use acked_writes::AckedWritesExt;
+pub use cluster::slot_map::MapExt;
+pub use interleaved::InterleavedLoadExt;
+pub use key_history::KeyHistoryExt;
+pub use replay::reader::TraceReplayExt;
+pub use schedule::ScheduleExt;
+pub use server_address::{AccessExt, PeerExt};
+pub use stop_flag::StopFlagExt;
+pub use wire::AccessWireExt;
+
 use std::sync::mpsc;
 use std::thread;
 use std::time::Instant;
 
 pub use bulk::run_for_each_key;
-pub(crate) use bulk::{ask_for_sizes, delete_named, run_for_keys};
+pub use bulk::{ask_for_sizes, delete_named, run_for_keys};
 pub use connect::open_connection;
-pub(crate) use connect::{Allowances, enforce, open_unguarded};
+pub use connect::{Allowances, enforce, open_unguarded};
 pub use cpu_time::ThreadUsage;
 pub use error::LoadError;
 pub use interleaved::{InterleavedLoad, SliceResult};
-pub(crate) use job::Job;
+pub use job::Job;
 pub use job::Limits;
 pub use key_history::KeyHistory;
 pub use progress::PhaseProgress;
@@ -66,11 +79,11 @@ pub use replay::TraceReplay;
 pub use server_address::Access;
 pub use share::{Share, SubscriberShare};
 pub use stop_flag::StopFlag;
-pub(crate) use verify_writes::{Held, read_cells};
+pub use verify_writes::{Held, read_cells};
 pub use verify_writes::{StoredValue, read_back};
 pub use virtual_clock::VirtualTime;
 
-use crate::model::recording::application::ApplicationRecord;
+use cachebench_model::recording::application::ApplicationRecord;
 use counters::{Measured, WorkerCounters};
 use pubsub::subscribers::Subscribers;
 use schedule::nanoseconds;
@@ -121,7 +134,7 @@ pub struct PhaseResult {
 /// # Errors
 ///
 /// When nothing was sent, because no connection could be established. Later errors are part of the result.
-pub(crate) fn drive(
+pub fn drive(
     job: &Job<'_>,
     known: KeyHistory,
     interrupt: &StopFlag,
@@ -139,7 +152,7 @@ pub(crate) fn drive(
 /// # Errors
 ///
 /// See [`drive`].
-pub(crate) fn run_share(
+pub fn run_share(
     jobs: &[Job<'_>],
     mut known: KeyHistory,
     share: Share<'_>,

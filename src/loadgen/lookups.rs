@@ -1,9 +1,9 @@
 //! Reads from a reply whether the server has found the keys of a command, as it counts them in `keyspace_hits`.
 
 use super::resp::scan::{Reply, Scanner};
-use crate::model::command_table::{Lookup, Miss, NoField};
-use crate::model::plan::Effect;
-use crate::requests::phase::reply_rules::Rule;
+use cachebench_model::command_table::{Lookup, Miss, NoField};
+use cachebench_model::plan::Effect;
+use cachebench_traffic::phase::reply_rules::Rule;
 
 /// A complete reply.
 #[derive(Clone, Copy)]
@@ -71,16 +71,14 @@ pub(super) fn integer(reply: &[u8]) -> Option<u64> {
     std::str::from_utf8(digits).ok()?.parse().ok()
 }
 
-impl Rule {
-    /// Whether `reply` to this operation means that the key does not exist.
-    #[inline]
-    pub(super) fn is_absent(self, reply: Reply) -> bool {
-        match self.effect {
-            Effect::Read => reply == Reply::Nil,
-            Effect::Search | Effect::Exists | Effect::Alter | Effect::Delete => {
-                matches!(reply, Reply::Nil | Reply::Zero)
-            }
-            Effect::ReadMany | Effect::Write | Effect::Other => false,
+/// Whether `reply` to this operation means that the key does not exist.
+#[inline]
+pub(super) fn is_absent(rule: Rule, reply: Reply) -> bool {
+    match rule.effect {
+        Effect::Read => reply == Reply::Nil,
+        Effect::Search | Effect::Exists | Effect::Alter | Effect::Delete => {
+            matches!(reply, Reply::Nil | Reply::Zero)
         }
+        Effect::ReadMany | Effect::Write | Effect::Other => false,
     }
 }

@@ -13,7 +13,6 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-
 /// If an address has not accepted a connection after this time, the next one of the name is tried as well.
 const NEXT_ADDRESS: Duration = Duration::from_millis(500);
 
@@ -35,7 +34,7 @@ fn with_name<T>(host: &Arc<str>, port: u16, act: impl FnOnce(&mut Name) -> T) ->
 }
 
 /// Lets new connections to `host` try `address` first.
-pub(crate) fn prefer(host: &Arc<str>, address: SocketAddr) {
+pub fn prefer(host: &Arc<str>, address: SocketAddr) {
     with_name(host, address.port(), |name| name.preferred = Some(address));
 }
 
@@ -45,7 +44,7 @@ pub(super) fn last_address(host: &Arc<str>, port: u16) -> Option<SocketAddr> {
 }
 
 /// Asks the resolver of the system, and waits for it. The preferred address comes first.
-pub(crate) fn addresses(host: &Arc<str>, port: u16) -> io::Result<Vec<SocketAddr>> {
+pub fn addresses(host: &Arc<str>, port: u16) -> io::Result<Vec<SocketAddr>> {
     let mut all: Vec<_> = (&**host, port).to_socket_addrs()?.collect();
     let preferred = with_name(host, port, |name| name.preferred);
     all.sort_by_key(|address| Some(*address) != preferred);

@@ -1,20 +1,21 @@
 //! Gives a phase its optimal hit ratio: the best that a cache of the same size could have reached, or none if that is not known.
 
 use super::key_statistics::FORESEEN_MAX;
-use crate::model::command_table::{Command, Flag};
-use crate::model::plan::metric::{AnyMetric, Part, PhaseMeasure};
-use crate::model::plan::{Argument, ArgumentPart, Effect, Load, Operation, Plan, TraceFormat};
-use crate::model::recording::records::{Ideal, PhaseRecord, Sample};
-use crate::model::stats::format;
-use crate::requests::traffic::belady::Use;
-use crate::requests::traffic::optimum::{Budget, Requests, Step};
+use cachebench_model::OperationExt as _;
+use cachebench_model::command_table::{Command, Flag};
+use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure};
+use cachebench_model::plan::{Argument, ArgumentPart, Effect, Load, Operation, Plan, TraceFormat};
+use cachebench_model::recording::records::{Ideal, PhaseRecord, Sample};
+use cachebench_model::stats::format;
+use cachebench_traffic::belady::Use;
+use cachebench_traffic::optimum::{Budget, Requests, Step};
 
 /// The measured hit ratio may exceed the computed optimum by this much, because with several connections the requests
 /// arrive in a slightly different order than computed here.
 const ORDER: f64 = 0.01;
 
 /// Why a phase has no optimal hit ratio.
-pub(super) enum NoOptimum {
+pub enum NoOptimum {
     Unknown(String),
     Bounded { at_most: f64, budget: Budget },
 }
@@ -26,7 +27,7 @@ impl From<&str> for NoOptimum {
 }
 
 impl NoOptimum {
-    pub(super) fn sentence(&self, phase: &str) -> String {
+    pub fn sentence(&self, phase: &str) -> String {
         match self {
             Self::Unknown(why) => format!("the optimum is unknown, because {why}"),
             Self::Bounded { at_most, budget } => {
@@ -47,7 +48,7 @@ impl NoOptimum {
 }
 
 /// The work that the optimum of the phase with this index may take.
-pub(super) fn budget(plan: &Plan, phase: usize) -> Budget {
+pub fn budget(plan: &Plan, phase: usize) -> Budget {
     let optimum = AnyMetric::Phase(phase, Part::Whole, PhaseMeasure::IdealHitRatio);
     // A gate can generate requests again to find the optimum later, but a trace may be gone.
     let has_trace = plan.loads().any(|load| load.recorded.is_some());
@@ -59,7 +60,7 @@ pub(super) fn budget(plan: &Plan, phase: usize) -> Budget {
 }
 
 /// Follows the keys through the phases of a repetition, because each phase finds those of earlier ones.
-pub(super) struct Optimum {
+pub struct Optimum {
     /// Number of keys that fit into the server; `None` if it has kept all.
     room: Option<u64>,
     /// The error says why it is unknown which keys exist.
@@ -74,7 +75,7 @@ pub(super) struct Optimum {
 }
 
 impl Optimum {
-    pub(super) fn new(room: Option<u64>, keys: usize) -> Self {
+    pub(crate) fn new(room: Option<u64>, keys: usize) -> Self {
         let requests = Ok(Requests::new(room.map_or(0, |_| keys)));
         Self {
             room,
@@ -88,13 +89,13 @@ impl Optimum {
     }
 
     /// From now on, it is unknown which keys exist.
-    pub(super) fn lose_track(&mut self, why: &str) {
+    pub fn lose_track(&mut self, why: &str) {
         if self.requests.is_ok() {
             self.requests = Err(why.to_owned());
         }
     }
 
-    pub(super) fn begin_phase(
+    pub fn begin_phase(
         &mut self,
         load: &Load,
         record: &PhaseRecord,
@@ -136,7 +137,7 @@ impl Optimum {
 
     /// Adds a key of a request of the `operation` with this index.
     #[inline]
-    pub(super) fn add(
+    pub(crate) fn add(
         &mut self,
         (key, used): (u32, Option<Use>),
         operation: usize,
@@ -161,7 +162,7 @@ impl Optimum {
     }
 
     /// Returns the optimum of a phase with reads of so many `keys`, or why there is none.
-    pub(super) fn end_phase(
+    pub fn end_phase(
         &mut self,
         load: &Load,
         record: &PhaseRecord,

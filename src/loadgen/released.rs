@@ -10,12 +10,19 @@ use super::counters::WorkerCounters;
 use super::resp::scan::{Malformed, Scanner, Step};
 use super::schedule::Schedule;
 use super::server_address::LoginCommand;
-use super::{Access, InterleavedLoad, KeyHistory, Limits, LoadError, StopFlag, SubscriberShare, TraceReplay, VirtualTime};
-use crate::model::plan::{ClientLibrary, KeySpace};
-use crate::requests::phase::released::PhaseTraffic;
-use crate::requests::trace::Trace;
-use crate::requests::traffic::Stream;
-use crate::stored::plan::frozen::{Load, RecordedTrace};
+use super::{
+    Access, InterleavedLoad, KeyHistory, Limits, LoadError, StopFlag, SubscriberShare, TraceReplay,
+    VirtualTime,
+};
+use crate::InterleavedLoadExt as _;
+use crate::ScheduleExt as _;
+use crate::TraceReplayExt as _;
+use cachebench_model::plan::{ClientLibrary, KeySpace};
+use cachebench_stored::plan::frozen::{Load, RecordedTrace};
+use cachebench_traces::trace::Trace;
+use cachebench_traffic::PhaseTrafficExt as _;
+use cachebench_traffic::Stream;
+use cachebench_traffic::phase::released::PhaseTraffic;
 
 #[derive(Debug, Clone)]
 pub struct Job<'a> {
@@ -39,7 +46,7 @@ impl Job<'_> {
 }
 
 impl<'a> Job<'a> {
-    fn with(&self, load: &'a crate::model::plan::Load) -> crate::load::loadgen::Job<'a> {
+    fn with(&self, load: &'a cachebench_model::plan::Load) -> crate::Job<'a> {
         let Self {
             access,
             traffic,
@@ -51,7 +58,7 @@ impl<'a> Job<'a> {
             virtual_time,
         } = self.clone();
         let (traffic, data) = (traffic.with(load), Arc::default());
-        crate::load::loadgen::Job {
+        crate::Job {
             access,
             traffic,
             data,
@@ -65,7 +72,7 @@ impl<'a> Job<'a> {
     }
 }
 
-pub(crate) fn with_jobs<T>(jobs: &[Job<'_>], then: impl FnOnce(&[crate::load::loadgen::Job<'_>]) -> T) -> T {
+pub fn with_jobs<T>(jobs: &[Job<'_>], then: impl FnOnce(&[crate::Job<'_>]) -> T) -> T {
     let loads: Vec<_> = jobs.iter().map(|job| job.traffic.load.into()).collect();
     then(
         &jobs
@@ -188,4 +195,3 @@ impl WorkerCounters {
         self.record_latency(operation, due_ns, sent_ns, now_ns);
     }
 }
-

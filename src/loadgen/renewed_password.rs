@@ -26,7 +26,7 @@ fn as_ending(password: &str) -> Vec<u8> {
 }
 
 /// From now on, [`renew`] replaces the password `first`. The result receives a message when a server has rejected the newest value.
-pub(crate) fn begin(first: &str) -> Receiver<()> {
+pub fn begin(first: &str) -> Receiver<()> {
     let (rejections, rejected) = sync_channel(1);
     PASSWORD.get_or_init(|| Password {
         first: as_ending(first),
@@ -37,7 +37,7 @@ pub(crate) fn begin(first: &str) -> Receiver<()> {
 }
 
 /// Lets new connections log in with `newest`, and those that wait after a rejection try again.
-pub(crate) fn renew(newest: &str) {
+pub fn renew(newest: &str) {
     if let Some(password) = PASSWORD.get() {
         password.newest.send_replace(as_ending(newest));
     }

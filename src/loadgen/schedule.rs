@@ -8,9 +8,9 @@ use std::thread::available_parallelism;
 use std::time::Duration;
 
 use super::replay::Replay;
-use crate::model::plan::Load;
-use crate::requests::traffic::{Arrivals, Stream, worker_share};
-use crate::support::system::Timer;
+use cachebench_model::plan::Load;
+use cachebench_support::system::Timer;
+use cachebench_traffic::{Arrivals, Stream, worker_share};
 
 /// Maximum time between two checks for new requests of a trace.
 const READING_NS: u64 = 1_000_000;
@@ -106,34 +106,6 @@ impl Cursor {
 }
 
 impl Schedule {
-    /// Creates the schedule of worker `worker` of `workers` for a phase that starts at `began_ns`. All workers need the
-    /// same random `stream`.
-    #[must_use]
-    pub(crate) fn of_load(
-        load: &Load,
-        stream: Stream,
-        began_ns: u64,
-        worker: u64,
-        workers: u64,
-    ) -> Self {
-        let count = load.until.count();
-        let open = |arrivals| {
-            let cursor = Cursor::new(arrivals, began_ns);
-            Open {
-                ahead: cursor.clone(),
-                behind: cursor,
-                fallen: 0,
-            }
-        };
-        Self {
-            open: Arrivals::new(&load.pace, stream, worker, workers).map(open),
-            replay: None,
-            taken: 0,
-            count: count.map_or(u64::MAX, |count| worker_share(count, worker, workers)),
-            end_ns: end_ns(load, began_ns),
-        }
-    }
-
     /// Creates the schedule for the recorded requests of a trace.
     #[must_use]
     pub(super) fn of_replay(load: &Load, mut replay: Replay, began_ns: u64) -> Self {
@@ -306,6 +278,30 @@ impl Schedule {
     }
 }
 
+#[easy_ext::ext(ScheduleExt)]
+pub impl Schedule {
+    /// Creates the schedule of worker `worker` of `workers` for a phase that starts at `began_ns`. All workers need the
+    /// same random `stream`.
+    fn of_load(load: &Load, stream: Stream, began_ns: u64, worker: u64, workers: u64) -> Self {
+        let count = load.until.count();
+        let open = |arrivals| {
+            let cursor = Cursor::new(arrivals, began_ns);
+            Open {
+                ahead: cursor.clone(),
+                behind: cursor,
+                fallen: 0,
+            }
+        };
+        Self {
+            open: Arrivals::new(&load.pace, stream, worker, workers).map(open),
+            replay: None,
+            taken: 0,
+            count: count.map_or(u64::MAX, |count| worker_share(count, worker, workers)),
+            end_ns: end_ns(load, began_ns),
+        }
+    }
+}
+
 /// Returns the time in nanoseconds from which no more requests are scheduled, for a phase that starts at `began_ns`.
 /// Returns the maximum if the phase has no time limit.
 fn end_ns(load: &Load, began_ns: u64) -> u64 {
@@ -384,7 +380,7 @@ pub fn nanoseconds(duration: Duration) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::plan::{Operation, PhaseEnd, Rate};
+    use cachebench_model::plan::{Operation, PhaseEnd, Rate};
 
     fn load(pace: Rate, until: PhaseEnd) -> Load {
         Load {

@@ -8,8 +8,9 @@ use std::time::Duration;
 
 use super::cluster::{Library, Map};
 use super::tls::Connector;
-use crate::model::plan::ReadFrom;
-use crate::requests::phase::encode::append_command;
+use crate::MapExt as _;
+use cachebench_model::plan::ReadFrom;
+use cachebench_traffic::phase::encode::append_command;
 
 /// The address of a server: a TCP address, a host name or a Unix socket.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -28,14 +29,6 @@ pub enum Peer {
 }
 
 impl Peer {
-    /// Returns the address at which the last connection was opened, if this is a host name.
-    pub(crate) fn last_address(&self) -> Option<SocketAddr> {
-        match self {
-            Self::Named { host, port } => super::name_lookup::last_address(host, *port),
-            Self::Tcp(_) | Self::Unix(_) => None,
-        }
-    }
-
     /// Creates the address of a node as announced by its cluster. The host may be an address or a name.
     #[must_use]
     pub fn announced(host: &str, port: u16) -> Self {
@@ -68,6 +61,17 @@ impl Peer {
             Self::Tcp(address) => Some((address.ip().to_string(), address.port())),
             Self::Named { host, port } => Some((host.to_string(), *port)),
             Self::Unix(_) => None,
+        }
+    }
+}
+
+#[easy_ext::ext(PeerExt)]
+pub impl Peer {
+    /// Returns the address at which the last connection was opened, if this is a host name.
+    fn last_address(&self) -> Option<SocketAddr> {
+        match self {
+            Self::Named { host, port } => super::name_lookup::last_address(host, *port),
+            Self::Tcp(_) | Self::Unix(_) => None,
         }
     }
 }
@@ -157,27 +161,6 @@ impl Access {
         }
     }
 
-    /// Whether the server is a Redis Cluster. Sharded servers and a master with replicas have a map in `cluster`, too.
-    pub(crate) fn is_cluster(&self) -> bool {
-        self.cluster.as_ref().is_some_and(|map| map.is_cluster())
-    }
-
-    /// Returns the current master, if this is one master with replicas.
-    pub(crate) fn master(&self) -> Option<Peer> {
-        self.cluster.as_ref()?.master()
-    }
-
-    /// Returns the address of the Sentinels that name the master.
-    pub(crate) fn sentinels(&self) -> Option<&str> {
-        self.cluster.as_ref()?.sentinels()
-    }
-
-    /// Whether both lead to the same server, or to the master that the same Sentinels name.
-    pub(crate) fn is_same_target(&self, other: &Self) -> bool {
-        self.peer == other.peer
-            || self.sentinels().is_some() && self.sentinels() == other.sentinels()
-    }
-
     /// Returns the settings for connections to every known node of a cluster, or to the single server. Of a master with replicas, it
     /// returns only the master, whose connections follow a failover.
     #[must_use]
@@ -220,5 +203,29 @@ impl Access {
             is_ours: true,
             ..self
         }
+    }
+}
+
+#[easy_ext::ext(AccessExt)]
+pub impl Access {
+    /// Whether the server is a Redis Cluster. Sharded servers and a master with replicas have a map in `cluster`, too.
+    fn is_cluster(&self) -> bool {
+        self.cluster.as_ref().is_some_and(|map| map.is_cluster())
+    }
+
+    /// Returns the current master, if this is one master with replicas.
+    fn master(&self) -> Option<Peer> {
+        self.cluster.as_ref()?.master()
+    }
+
+    /// Returns the address of the Sentinels that name the master.
+    fn sentinels(&self) -> Option<&str> {
+        self.cluster.as_ref()?.sentinels()
+    }
+
+    /// Whether both lead to the same server, or to the master that the same Sentinels name.
+    fn is_same_target(&self, other: &Self) -> bool {
+        self.peer == other.peer
+            || self.sentinels().is_some() && self.sentinels() == other.sentinels()
     }
 }

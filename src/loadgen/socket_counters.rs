@@ -16,19 +16,19 @@ thread_local! {
 
 /// What the sockets of one or more threads have done.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct SocketCounts {
+pub struct SocketCounts {
     /// Bytes of commands and replies, without those that TLS and TCP add.
-    pub(crate) sent: u64,
-    pub(crate) received: u64,
-    pub(crate) connects: Option<ConnectTimes>,
+    pub sent: u64,
+    pub received: u64,
+    pub connects: Option<ConnectTimes>,
 }
 
 /// Times in nanoseconds.
 #[derive(Debug, Clone)]
-pub(crate) struct ConnectTimes {
+pub struct ConnectTimes {
     /// Until a connection was ready for requests, which includes TLS and the login.
-    pub(crate) whole: Histogram<u64>,
-    pub(crate) tls_handshake: Histogram<u64>,
+    pub whole: Histogram<u64>,
+    pub tls_handshake: Histogram<u64>,
 }
 
 impl SocketCounts {

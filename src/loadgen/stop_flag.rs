@@ -24,32 +24,6 @@ impl StopFlag {
         Self::default()
     }
 
-    /// A clone that also counts as set once `limit` has passed, if there is one.
-    pub(crate) fn with_time_limit(&self, limit: Option<Duration>) -> Self {
-        Self {
-            deadline: limit.and_then(|limit| Instant::now().checked_add(limit)),
-            ..self.clone()
-        }
-    }
-
-    /// A clone on which [`Self::end_run`] does not affect this flag.
-    pub(crate) fn for_one_run(&self) -> Self {
-        Self {
-            has_ended: Arc::default(),
-            ..self.clone()
-        }
-    }
-
-    /// Stops the run for a reason of its own, which the caller keeps.
-    pub(crate) fn end_run(&self) {
-        self.has_ended.store(true, Ordering::Relaxed);
-    }
-
-    /// Whether [`Self::end_run`] was called.
-    pub(crate) fn has_run_ended(&self) -> bool {
-        self.has_ended.load(Ordering::Relaxed)
-    }
-
     /// Asks the run to stop. This takes up to a tenth of a second, and results are kept.
     pub fn pull(&self) {
         self.is_set.store(true, Ordering::Relaxed);
@@ -71,5 +45,34 @@ impl StopFlag {
             thread::sleep(TICK.min(length.saturating_sub(began.elapsed())));
         }
         self.is_stopped()
+    }
+}
+
+#[easy_ext::ext(StopFlagExt)]
+pub impl StopFlag {
+    /// A clone that also counts as set once `limit` has passed, if there is one.
+    fn with_time_limit(&self, limit: Option<Duration>) -> Self {
+        Self {
+            deadline: limit.and_then(|limit| Instant::now().checked_add(limit)),
+            ..self.clone()
+        }
+    }
+
+    /// A clone on which [`Self::end_run`] does not affect this flag.
+    fn for_one_run(&self) -> Self {
+        Self {
+            has_ended: Arc::default(),
+            ..self.clone()
+        }
+    }
+
+    /// Stops the run for a reason of its own, which the caller keeps.
+    fn end_run(&self) {
+        self.has_ended.store(true, Ordering::Relaxed);
+    }
+
+    /// Whether [`Self::end_run`] was called.
+    fn has_run_ended(&self) -> bool {
+        self.has_ended.load(Ordering::Relaxed)
     }
 }

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use super::counters::{Counts, by_kind, count_error};
 use super::latency_buckets::{BUCKETS, LatencyBuckets, bucket, middle};
-use crate::model::recording::latency::quarter_of;
+use cachebench_model::recording::latency::quarter_of;
 
 /// Length of the first intervals in nanoseconds.
 const FIRST_WIDTH_NS: u64 = 10_000_000;

@@ -11,9 +11,9 @@ use super::journal::Content;
 use super::resp::scan::Reply;
 use super::server_address::Access;
 use super::stop_flag::StopFlag;
-use crate::requests::phase::encode::{Encoder, append_command};
-use crate::requests::traffic;
-use crate::requests::traffic::value_checksum::ChecksumResult;
+use cachebench_traffic as traffic;
+use cachebench_traffic::phase::encode::{Encoder, append_command};
+use cachebench_traffic::value_checksum::ChecksumResult;
 
 /// Delay before the server is asked again for keys to which it replied with an error.
 const PAUSE: Duration = Duration::from_millis(100);
@@ -60,7 +60,7 @@ pub fn read_back(
 
 /// What the server returned for a cell of a key.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) enum Held {
+pub enum Held {
     Content(Content),
     OtherType,
     /// The server is up, but lacks or forbids the command.
@@ -68,7 +68,7 @@ pub(crate) enum Held {
 }
 
 /// Like [`read_back`], for commands with these words. Returns each answer with its time, or none if all attempts failed.
-pub(crate) fn read_cells(
+pub fn read_cells(
     access: &Access,
     commands: &[Vec<&[u8]>],
     waits: (Duration, Duration),
@@ -105,7 +105,7 @@ fn ask_all<Q, T>(
     let runtime = Builder::new_current_thread().enable_all().build()?;
     runtime.block_on(async {
         let mut pipe = PipelinedConnection::open(access).await?;
-        pipe.text_max = crate::model::limits::VALUE_BYTES as usize;
+        pipe.text_max = cachebench_model::limits::VALUE_BYTES as usize;
         let (mut found, mut until) = (Vec::with_capacity(questions.len()), None);
         for window in questions.chunks(WINDOW as usize) {
             let mut requests = Vec::new();

@@ -5,8 +5,8 @@
 //! the requests, with a command that has no reply.
 
 use super::server_address::LoginCommand;
-use crate::model::plan::Load;
-use crate::requests::phase::encode::{append_command, append_number};
+use cachebench_model::plan::Load;
+use cachebench_traffic::phase::encode::{append_command, append_number};
 
 /// The command `CLIENT REPLY SKIP`, which suppresses the reply to the next command. That is `DEBUG ADVANCE-TO`, which
 /// sets the clock to a time in microseconds with 16 digits (until the year 2286).

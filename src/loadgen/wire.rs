@@ -2,7 +2,7 @@
 //! command which names the protocol, and is never sent.
 
 use super::server_address::{Access, LoginCommand};
-use crate::model::plan::Wire;
+use cachebench_model::plan::Wire;
 
 const MARKS: [(Wire, &[u8]); 4] = [
     (Wire::Memcached, b"memcached"),
@@ -11,8 +11,9 @@ const MARKS: [(Wire, &[u8]); 4] = [
     (Wire::MemcachedBinary, b"memcached binary"),
 ];
 
-impl Access {
-    pub(crate) fn wire(&self) -> Wire {
+#[easy_ext::ext(AccessWireExt)]
+pub impl Access {
+    fn wire(&self) -> Wire {
         let first = self.login_commands.first();
         let is_first = |mark: &[u8]| first.is_some_and(|first| first.command == mark);
         let found = MARKS.iter().find(|(_, mark)| is_first(mark));
@@ -20,8 +21,7 @@ impl Access {
     }
 
     /// Of the login commands of RESP, a connection to memcached uses only the user and the password in AUTH.
-    #[must_use]
-    pub(crate) fn with_wire(mut self, wire: Wire) -> Self {
+    fn with_wire(mut self, wire: Wire) -> Self {
         if let Some((_, mark)) = MARKS.iter().find(|(known, _)| *known == wire) {
             let mark = LoginCommand {
                 command: mark.to_vec(),

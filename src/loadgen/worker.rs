@@ -28,8 +28,8 @@ use super::socket_counters;
 use super::stop_flag::StopFlag;
 use super::tls::Connector;
 use super::worker_state::{Closed, State};
-use crate::requests::traffic::rng::derive;
-use crate::requests::traffic::worker_share;
+use cachebench_traffic::rng::derive;
+use cachebench_traffic::worker_share;
 
 /// Interval at which a worker reports its progress and checks time limits.
 const TICK: Duration = Duration::from_millis(100);

@@ -20,9 +20,13 @@ use super::schedule::nanoseconds;
 use super::socket_counters;
 use super::value_bytes::ValueBytes;
 use super::worker::WorkerResult;
-use crate::model::limits;
-use crate::requests::phase::phase_traffic::Source;
-use crate::support::system::sleep_precisely;
+use crate::AccessWireExt as _;
+use crate::KeyHistoryExt as _;
+use cachebench_model::OperationExt as _;
+use cachebench_model::limits;
+use cachebench_support::system::sleep_precisely;
+use cachebench_traffic::EncoderExt as _;
+use cachebench_traffic::phase::phase_traffic::Source;
 
 /// Size in bytes of the buffer for received data, which all connections of a worker share.
 const INPUT_BYTES: usize = 256 * 1024;

@@ -6,54 +6,54 @@
 //! permissive. `tests/` compares this part with the installed servers, and prints the lines that are missing. After the `;` is what
 //! cachebench adds: further [`Flag`]s, and the fields of [`Command`] that name their word.
 
-pub(crate) mod argument_roles;
-pub(crate) mod command_keys;
+pub mod argument_roles;
+pub mod command_keys;
 mod key_type;
-mod lookup;
+pub(crate) mod lookup;
 mod write;
 
 use std::sync::LazyLock;
 
 use super::plan::Effect;
-use crate::model::command_table::argument_roles::ArgumentRoles;
-use crate::model::command_table::command_keys::{KnownArgument, UnknownKeys};
-use crate::support::words::counted;
+use crate::command_table::argument_roles::ArgumentRoles;
+use crate::command_table::command_keys::{KnownArgument, UnknownKeys};
+use cachebench_support::words::counted;
 
-pub(crate) use crate::model::command_table::command_keys::FirstKey;
-pub(crate) use key_type::KeyType;
-pub(crate) use lookup::{Lookup, Miss, NoField};
-pub(crate) use write::Write;
+pub use crate::command_table::command_keys::FirstKey;
+pub use key_type::KeyType;
+pub use lookup::{Lookup, Miss, NoField};
+pub use write::Write;
 
 const TEXT: &str = include_str!("command_table.txt");
 
 /// A command, or a subcommand such as `config|set`.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Command {
+pub struct Command {
     /// The name of the command in lower case.
-    pub(crate) name: &'static str,
+    pub name: &'static str,
     /// The number of words including the name. A negative number stands for at least that many.
     arity: isize,
     /// A bit for each [`Flag`].
     flags: u16,
     /// The key specifications, separated by spaces.
-    pub(crate) keys: &'static str,
+    pub keys: &'static str,
     /// `route=INDEX` gives the first key of a command whose key specifications lack it.
-    pub(crate) first_key: FirstKey,
+    pub first_key: FirstKey,
     /// `effect=`: what the command does to its keys, and how its reply counts as a hit or a miss.
-    pub(crate) effect: Option<Effect>,
+    pub effect: Option<Effect>,
     /// `split=`: how the replies are combined, if a client may split the command by the hash slots of its keys.
-    pub(crate) split: Option<Merge>,
+    pub split: Option<Merge>,
     /// `in_ms=`: if the second argument is a TTL, the command that takes it in milliseconds.
-    pub(crate) in_ms: Option<&'static str>,
+    pub in_ms: Option<&'static str>,
     /// `date_s=` or `date_ms=`: if the second argument is the time at which the key expires, the milliseconds per unit of that time,
     /// and the command that takes a TTL in milliseconds instead.
-    pub(crate) date: Option<(u64, &'static str)>,
+    pub date: Option<(u64, &'static str)>,
     /// `ttl_option=`: the index of the first argument that can be an option such as `EX`.
-    pub(crate) ttl_option: Option<usize>,
-    pub(crate) has_subcommands: bool,
+    pub ttl_option: Option<usize>,
+    pub has_subcommands: bool,
     lookup: Lookup,
     /// `args=`: which arguments are values, members or passwords.
-    pub(crate) arguments: ArgumentRoles,
+    pub arguments: ArgumentRoles,
     /// `grows=`: how the command can store more than its arguments, which otherwise replace what it has written before.
     growth: Option<Growth>,
     /// `grows=with_store`: the growth needs the option `STORE` or `STOREDIST`.
@@ -63,12 +63,12 @@ pub(crate) struct Command {
     /// `returns=with_get`: the value is returned only with the option `GET`.
     returns_with_get: bool,
     /// `writes=`: what the command leaves in its keys. Without it, they cannot be checked for lost writes.
-    pub(crate) write: Option<Write>,
+    pub write: Option<Write>,
 }
 
 /// What bounds the size of a reply.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Returns {
+pub enum Returns {
     /// `elements`: at most one element for each argument.
     Elements,
     /// `range`: the elements that a count or two indexes after the key select.
@@ -83,7 +83,7 @@ pub(crate) enum Returns {
 
 /// How the memory of a key grows with a write command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Growth {
+pub enum Growth {
     /// `appends`: also if the same command was sent before.
     Appends,
     /// `members`: by each member that is new.
@@ -96,7 +96,7 @@ pub(crate) enum Growth {
 
 /// A property of a command. Those up to `Blocking` are flags or ACL categories that servers report.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Flag {
+pub enum Flag {
     Admin,
     Write,
     Readonly,
@@ -123,7 +123,7 @@ pub(crate) enum Flag {
 
 /// How to combine the replies to the parts of a split request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Merge {
+pub enum Merge {
     /// Concatenate the lists in the replies, as for MGET.
     List,
     /// Add the numbers in the replies, as for DEL.
@@ -207,7 +207,7 @@ impl Command {
 
     /// The command or subcommand with the given name, such as `get` or `config|set`. Upper and lower case are equal.
     #[inline]
-    pub(crate) fn named(name: impl AsRef<[u8]>) -> Option<&'static Self> {
+    pub fn named(name: impl AsRef<[u8]>) -> Option<&'static Self> {
         let name = name.as_ref();
         TABLE.find(digest(EMPTY_DIGEST, name), |known| {
             known.len() == name.len()
@@ -216,7 +216,7 @@ impl Command {
     }
 
     /// The subcommand of this command with the given name, such as `set` for `config`.
-    pub(crate) fn subcommand(&self, name: &[u8]) -> Option<&'static Self> {
+    pub fn subcommand(&self, name: &[u8]) -> Option<&'static Self> {
         let own = self.name.as_bytes();
         TABLE.find(
             [own, b"|", name].into_iter().fold(EMPTY_DIGEST, digest),
@@ -230,7 +230,7 @@ impl Command {
     }
 
     /// The command or subcommand that `arguments` begin with. The result is none if it is unknown.
-    pub(crate) fn find(arguments: &[KnownArgument<'_>]) -> Option<&'static Self> {
+    pub fn find(arguments: &[KnownArgument<'_>]) -> Option<&'static Self> {
         let Some(KnownArgument::Text(name)) = arguments.first() else {
             return None;
         };
@@ -246,7 +246,7 @@ impl Command {
 
     /// The command or subcommand of a recorded request. The result is none if it is unknown.
     #[inline]
-    pub(crate) fn of(words: &[Vec<u8>]) -> Option<&'static Self> {
+    pub fn of(words: &[Vec<u8>]) -> Option<&'static Self> {
         let command = Self::named(words.first()?)?;
         match words.get(1) {
             Some(name) if command.has_subcommands => command.subcommand(name),
@@ -256,7 +256,7 @@ impl Command {
 
     /// Replaces `indices` by those of the keys in a recorded request. Returns false if keys are missing or cannot be found.
     #[inline]
-    pub(crate) fn find_keys(&self, words: &[Vec<u8>], indices: &mut Vec<usize>) -> bool {
+    pub fn find_keys(&self, words: &[Vec<u8>], indices: &mut Vec<usize>) -> bool {
         indices.clear();
         self.for_each_key(words.len(), |place| &words[place], |key| indices.push(key));
         self.keys.is_empty() || !indices.is_empty()
@@ -264,7 +264,7 @@ impl Command {
 
     /// Calls `found` with the index of each key among the `count` words of a recorded request. `word` returns one of them.
     #[inline]
-    pub(crate) fn for_each_key<'a>(
+    pub fn for_each_key<'a>(
         &self,
         count: usize,
         word: impl Fn(usize) -> &'a [u8],
@@ -287,36 +287,36 @@ impl Command {
     }
 
     /// Whether a server can accept the command with this number of `words`, which include its name.
-    pub(crate) fn takes(&self, words: usize) -> bool {
+    pub fn takes(&self, words: usize) -> bool {
         let least = self.arity.unsigned_abs();
         words == least || self.arity < 0 && words > least
     }
 
     #[inline]
-    pub(crate) fn has(&self, flag: Flag) -> bool {
+    pub fn has(&self, flag: Flag) -> bool {
         self.flags & 1 << flag as u16 != 0
     }
 
     /// The place of the string that the command stores under its key at the place `key`, if it replaces whole values.
-    pub(crate) fn value_after(&self, key: usize) -> Option<usize> {
+    pub fn value_after(&self, key: usize) -> Option<usize> {
         // SETEX has its TTL between the key and the value.
         self.has(Flag::WholeValue)
             .then(|| key + 1 + usize::from(self.in_ms.is_some()))
     }
 
     /// How the command makes a value larger. `has_option` says whether the request has a word, in any case.
-    pub(crate) fn growth(&self, has_option: impl Fn(&str) -> bool) -> Option<Growth> {
+    pub fn growth(&self, has_option: impl Fn(&str) -> bool) -> Option<Growth> {
         self.growth
             .filter(|_| !self.grows_with_store || has_option("store") || has_option("storedist"))
     }
 
     /// What bounds the size of the reply, if it can be large.
-    pub(crate) fn returns(&self, has_option: impl Fn(&str) -> bool) -> Option<Returns> {
+    pub fn returns(&self, has_option: impl Fn(&str) -> bool) -> Option<Returns> {
         (self.returns).filter(|_| !self.returns_with_get || has_option("get"))
     }
 
     /// What the command takes, such as `2 arguments`, if every server rejects it with this number of `words`, which include its name.
-    pub(crate) fn other_arity(&self, words: usize) -> Option<String> {
+    pub fn other_arity(&self, words: usize) -> Option<String> {
         let least = self.arity.unsigned_abs();
         let arguments = counted(least.saturating_sub(1) as u64, "argument");
         if self.arity > 0 {
@@ -330,12 +330,12 @@ impl Command {
     }
 
     /// Whether the command can have keys among its arguments.
-    pub(crate) fn has_keys(&self) -> bool {
+    pub fn has_keys(&self) -> bool {
         !self.keys.is_empty()
     }
 
     /// The indices of the keys in `arguments`. The name of the command has index 0.
-    pub(crate) fn keys(&self, arguments: &[KnownArgument<'_>]) -> Result<Vec<usize>, UnknownKeys> {
+    pub fn keys(&self, arguments: &[KnownArgument<'_>]) -> Result<Vec<usize>, UnknownKeys> {
         command_keys::indices(self.keys, arguments)
     }
 

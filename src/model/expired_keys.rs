@@ -22,7 +22,7 @@ fn removed_per_s(share: f64) -> f64 {
 
 /// The seconds of one round among so many `living` keys with a TTL. `left` returns how many of the keys that expire within some
 /// seconds are still stored at their end, unless the cycle removes them.
-pub(crate) fn round_s(living: f64, left: impl Fn(f64) -> f64) -> f64 {
+pub fn round_s(living: f64, left: impl Fn(f64) -> f64) -> f64 {
     let slowest_s = living / (keys_per_check(EFFORT) as f64 * CYCLES_PER_S);
     // Expired keys lengthen a round too, but the cycle is far faster before they are as many as the others.
     let (mut from_s, mut to_s) = (0.0, 2.0 * slowest_s);
@@ -38,6 +38,6 @@ pub(crate) fn round_s(living: f64, left: impl Fn(f64) -> f64) -> f64 {
 }
 
 /// The expired keys that a server has for each living one with a TTL, if so many expire per second and none is read again.
-pub(crate) fn per_living_key(expired_per_s: f64) -> f64 {
+pub fn per_living_key(expired_per_s: f64) -> f64 {
     expired_per_s * round_s(1.0, |seconds| expired_per_s * seconds) / 2.0
 }

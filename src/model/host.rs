@@ -2,8 +2,9 @@
 
 use std::thread::available_parallelism;
 
-use crate::model::recording::records::Machine;
-use crate::support::system;
+use crate::MachineExt as _;
+use crate::recording::records::Machine;
+use cachebench_support::system;
 
 /// Describes this machine, as far as the system provides the data.
 #[must_use]

@@ -2,34 +2,34 @@
 
 /// Memory is in bytes, without the hash tables of the server.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Contents {
+pub struct Contents {
     /// The idle seconds and the memory of the keys at the end.
-    pub(crate) at_end: Vec<(f64, f64)>,
+    pub at_end: Vec<(f64, f64)>,
     /// The different keys that were written.
-    pub(crate) written: f64,
+    pub written: f64,
     /// The most memory that the keys had together.
-    pub(crate) peak_bytes: f64,
+    pub peak_bytes: f64,
     /// The share of the memory in collections that keep their members for a time, as queues and sliding windows do, and the mean
     /// memory of such a member.
-    pub(crate) passing_share: f64,
-    pub(crate) member_bytes: f64,
+    pub passing_share: f64,
+    pub member_bytes: f64,
     /// The share of the memory in those of the `rising` keys that no TTL ends.
-    pub(crate) lasting_share: f64,
-    pub(crate) rising: Vec<Rising>,
+    pub lasting_share: f64,
+    pub rising: Vec<Rising>,
     /// The place of the pattern whose keys the members name, as those of tag sets do.
-    pub(crate) lists: Option<u8>,
+    pub lists: Option<u8>,
 }
 
 /// A key that gains members throughout the log.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Rising {
-    pub(crate) bytes: f64,
+pub struct Rising {
+    pub bytes: f64,
     /// For how long it can go on; infinite if no TTL ends it.
-    pub(crate) lasts_s: f64,
+    pub lasts_s: f64,
     /// Its writes, and how many of them have made it longer.
-    pub(crate) writes: f64,
-    pub(crate) gains: f64,
+    pub writes: f64,
+    pub gains: f64,
     /// The gains of the first `counted` writes come last, after those of an eighth, a quarter and half of them.
-    pub(crate) early_gains: [f64; 4],
-    pub(crate) counted: f64,
+    pub early_gains: [f64; 4],
+    pub counted: f64,
 }

@@ -1,13 +1,22 @@
 //! Plans and results as data, and the forms in which files store them.
 
-pub(crate) mod command_table;
-pub(crate) mod expired_keys;
-pub(crate) mod host;
-pub(crate) mod key_contents;
-pub(crate) mod limits;
-pub(crate) mod plan;
-pub(crate) mod reactions;
-pub(crate) mod recording;
-pub(crate) mod server_memory;
-pub(crate) mod stats;
-pub(crate) mod usage;
+pub mod command_table;
+pub mod expired_keys;
+pub mod host;
+pub mod key_contents;
+pub mod limits;
+pub mod plan;
+pub mod reactions;
+pub mod recording;
+pub mod server_memory;
+pub mod stats;
+pub mod usage;
+
+pub use command_table::lookup::OperationLookupExt;
+pub use plan::SurvivalExt;
+pub use plan::keys::{GeneratedValuesExt, ValuesExt};
+pub use plan::operation::{ArgumentPartExt, OperationExt};
+pub use plan::question::DirectiveExt;
+pub use plan::target::ClockKindExt;
+pub use recording::records::{ClusterLoadExt, MachineExt, ReadsExt, SampleExt};
+pub use server_memory::ServerMemoryExt;

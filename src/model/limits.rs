@@ -8,7 +8,7 @@ pub const FILE_BYTES: usize = 1 << 20;
 /// The maximum number of keys, values, lists and maps in a workload file. Aliases count as often as they are used.
 pub const NODES: usize = 100_000;
 /// The maximum size of all values with an anchor in bytes. Each counts again for every alias that repeats it.
-pub(crate) const ALIASED_BYTES: usize = 16 << 20;
+pub const ALIASED_BYTES: usize = 16 << 20;
 /// The maximum nesting depth of lists and maps in a workload file.
 pub const DEPTH: usize = 32;
 /// The maximum number of keys in a workload.
@@ -16,11 +16,11 @@ pub const KEYS: u64 = 1_000_000_000;
 /// The maximum number of key spaces in a workload.
 pub const SPACES: usize = 64;
 /// The maximum number of classes of keys in a key space.
-pub(crate) const CLASSES: usize = 1000;
+pub const CLASSES: usize = 1000;
 /// The maximum number of keys for which a run can check whether they survived.
 pub const PROBED_KEYS: u64 = 100_000_000;
 /// The maximum number of keys whose names a run takes from the server.
-pub(crate) const FOUND_KEYS: u64 = 10_000_000;
+pub const FOUND_KEYS: u64 = 10_000_000;
 /// The maximum size of a value in bytes, which is also the limit of Redis.
 pub const VALUE_BYTES: u64 = 512 << 20;
 /// The maximum size of a published message in bytes.
@@ -28,7 +28,7 @@ pub const MESSAGE_BYTES: u64 = 1 << 20;
 /// The maximum size of a key template in bytes. A command can be as long as its workload file.
 pub const TEMPLATE_BYTES: usize = 4096;
 /// The maximum size of a file with values in bytes.
-pub(crate) const VALUE_FILE_BYTES: u64 = 512 << 20;
+pub const VALUE_FILE_BYTES: u64 = 512 << 20;
 /// The maximum number of lines in a CSV file that a workload uses, and of items in a list that replaces the file.
 pub const ROWS: usize = 10_000;
 /// The maximum number of characters in a name, such as that of a phase.
@@ -51,7 +51,7 @@ pub const THREADS: u64 = 256;
 pub const PIPELINE: u64 = 10_000;
 /// The maximum number of commands in a batch of a log. With so many, the system calls cost less
 /// than the commands.
-pub(crate) const BATCH_COMMANDS: usize = 64;
+pub const BATCH_COMMANDS: usize = 64;
 /// The maximum size of all values in flight in bytes: clients times pipeline times the largest value.
 pub const BYTES_IN_FLIGHT: u64 = 4 << 30;
 /// The maximum number of keys or hash fields in a request.
@@ -69,7 +69,7 @@ pub const EXPONENT: f64 = 3.0;
 /// The maximum length of a pause or a phase.
 pub const DURATION: Duration = Duration::from_secs(30 * 24 * 3600);
 /// The maximum time to live.
-pub(crate) const TTL: Duration = Duration::from_secs(3650 * 24 * 3600);
+pub const TTL: Duration = Duration::from_secs(3650 * 24 * 3600);
 /// The maximum memory limit of a server in bytes.
 pub const CAPACITY_BYTES: u64 = 1 << 50;
 /// The maximum number of times that a client sends a request.
@@ -91,4 +91,4 @@ pub const MASTERS: RangeInclusive<u64> = 1..=100;
 /// The allowed numbers of replicas of each master in a cluster of embedded servers.
 pub const REPLICAS: RangeInclusive<u64> = 0..=5;
 /// The allowed numbers of Sentinels that cachebench starts.
-pub(crate) const SENTINELS: RangeInclusive<u64> = 0..=7;
+pub const SENTINELS: RangeInclusive<u64> = 0..=7;

@@ -3,7 +3,7 @@
 //! The formulas for real servers are those of the embedded server's module `memory_model`.
 
 use embedded_server::memory_model::Model;
-pub(crate) use embedded_server::memory_model::{KeyTables, TableOf};
+pub use embedded_server::memory_model::{KeyTables, TableOf};
 use eviction::alloc_size::{heap_bytes, memory_of_string};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -41,26 +41,26 @@ pub enum ServerMemory {
 
 /// A server version whose memory per key counts. Unlike [`ServerMemory`], it tells apart versions that differ only in collections.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct ServerVersion(Option<Model>);
+pub struct ServerVersion(Option<Model>);
 
 impl ServerVersion {
     /// The server of a plan if neither the user nor a sample names one.
-    pub(crate) const USUAL: Self = Self(Some(Model::Redis82));
+    pub const USUAL: Self = Self(Some(Model::Redis82));
 
-    pub(crate) fn named(name: &str) -> Option<Self> {
+    pub fn named(name: &str) -> Option<Self> {
         ServerMemory::named(name).map(|_| Self(Model::named(name)))
     }
 
     /// See [`ServerMemory::closest`].
-    pub(crate) fn closest(name: &str, version: &str) -> Self {
+    pub fn closest(name: &str, version: &str) -> Self {
         Self(Some(Model::closest(name, version)))
     }
 
-    pub(crate) fn name(self) -> &'static str {
+    pub fn name(self) -> &'static str {
         self.0.map_or(ServerMemory::Embedded.name(), Model::name)
     }
 
-    pub(crate) fn memory(self) -> ServerMemory {
+    pub fn memory(self) -> ServerMemory {
         self.0
             .map_or(ServerMemory::Embedded, ServerMemory::of_model)
     }
@@ -73,7 +73,7 @@ impl From<ServerMemory> for ServerVersion {
 }
 
 /// Says so if no model was measured with `server`, such as `redis 8.10.1`, and which one stands in.
-pub(crate) fn unmeasured(server: &str) -> Option<String> {
+pub fn unmeasured(server: &str) -> Option<String> {
     let (name, version) = server
         .split_once(' ')
         .filter(|(name, _)| *name != "cachebench")?;
@@ -84,7 +84,7 @@ pub(crate) fn unmeasured(server: &str) -> Option<String> {
 }
 
 /// For a version without a model of its own, such as `redis-7.2`: the name of the model that stands in, and a note that says so.
-pub(crate) fn stand_in(server: &str) -> Option<(&'static str, String)> {
+pub fn stand_in(server: &str) -> Option<(&'static str, String)> {
     let server = server.to_ascii_lowercase();
     let (name, version) = server.split_once('-')?;
     let is_version = version.contains('.')
@@ -98,7 +98,7 @@ pub(crate) fn stand_in(server: &str) -> Option<(&'static str, String)> {
 }
 
 /// Returns the memory in bytes of the latency histograms that a real server keeps for this number of commands.
-pub(crate) fn histogram_bytes(commands: u64) -> u64 {
+pub fn histogram_bytes(commands: u64) -> u64 {
     Model::Redis70.empty_bytes(0, commands) - Model::Redis70.empty_bytes(0, 0)
 }
 
@@ -121,18 +121,6 @@ impl ServerMemory {
             .map_or("", |(name, _)| name)
     }
 
-    /// Returns the names of all servers that users can write.
-    pub(crate) fn names() -> Vec<&'static str> {
-        let real = Model::ALL.iter().map(|model| model.name());
-        [Self::Embedded.name()].into_iter().chain(real).collect()
-    }
-
-    /// Returns the server with this name.
-    pub(crate) fn named(name: &str) -> Option<Self> {
-        let is_embedded = name == Self::Embedded.name();
-        (Model::named(name).map(Self::of_model)).or(is_embedded.then_some(Self::Embedded))
-    }
-
     /// Returns the server that needs the same memory for strings as `model`.
     pub(crate) fn of_model(model: Model) -> Self {
         match model {
@@ -140,17 +128,6 @@ impl ServerMemory {
             Model::Redis74 => Self::Redis74,
             Model::Valkey91 => Self::Valkey91,
             _ => Self::Redis82,
-        }
-    }
-
-    /// Returns the model of the newest real server that this one stands for, or `None` for the embedded server.
-    pub(crate) fn model(self) -> Option<Model> {
-        match self {
-            Self::Embedded => None,
-            Self::Redis70 => Some(Model::Redis70),
-            Self::Redis74 => Some(Model::Redis74),
-            Self::Redis82 => Some(Model::Redis88),
-            Self::Valkey91 => Some(Model::Valkey91),
         }
     }
 
@@ -164,35 +141,6 @@ impl ServerMemory {
     #[must_use]
     pub fn without_keys_bytes(self, clients: u64) -> u64 {
         (self.model()).map_or(30_000, |model| model.empty_bytes(clients, USUAL_COMMANDS))
-    }
-
-    /// Returns the memory in bytes that cluster mode adds to so many `masters` together.
-    pub(crate) fn cluster_bytes(self, masters: u64) -> u64 {
-        self.model().map_or(0, |model| {
-            masters * model.cluster_bytes() + u64::from(model != Model::Redis70) * SLOT_TABLES_BYTES
-        })
-    }
-
-    /// Returns the memory in bytes of an idle client, and that of a busy one apart from its values.
-    pub(crate) fn client_bytes(self) -> [u64; 2] {
-        let idle = self.without_keys_bytes(1) - self.without_keys_bytes(0);
-        [idle, idle + REPLY_BUFFER_BYTES]
-    }
-
-    /// Like [`without_keys_bytes`](Self::without_keys_bytes), for a server that gets only the commands of a run.
-    pub(crate) fn empty_bytes_in_run(self, clients: u64) -> u64 {
-        (self.model()).map_or(self.without_keys_bytes(clients), |model| {
-            model.empty_bytes(clients, COMMANDS_OF_RUN)
-        })
-    }
-
-    /// Returns the memory in bytes that a server needs besides [`without_keys_bytes`](Self::without_keys_bytes) if a workload sends
-    /// this many different `commands`, and not only GET and SET.
-    pub(crate) fn bytes_for_commands(self, commands: u64) -> u64 {
-        let further = |model: Model| {
-            model.empty_bytes(0, commands.saturating_sub(2)) - model.empty_bytes(0, 0)
-        };
-        self.model().map_or(0, further)
     }
 
     /// Returns the memory in bytes for a key with a string value. The hash tables are not included.
@@ -240,6 +188,64 @@ impl ServerMemory {
             // A bucket has 64 bytes and room for 7 keys. The table grows by an eighth, so that 85 % of the room is used on average.
             None => keys * 64 * 100 / (7 * 85),
         }
+    }
+}
+
+#[easy_ext::ext(ServerMemoryExt)]
+pub impl ServerMemory
+where
+    Self: Sized,
+{
+    /// Returns the names of all servers that users can write.
+    fn names() -> Vec<&'static str> {
+        let real = Model::ALL.iter().map(|model| model.name());
+        [Self::Embedded.name()].into_iter().chain(real).collect()
+    }
+
+    /// Returns the server with this name.
+    fn named(name: &str) -> Option<Self> {
+        let is_embedded = name == Self::Embedded.name();
+        (Model::named(name).map(Self::of_model)).or(is_embedded.then_some(Self::Embedded))
+    }
+
+    /// Returns the model of the newest real server that this one stands for, or `None` for the embedded server.
+    fn model(self) -> Option<Model> {
+        match self {
+            Self::Embedded => None,
+            Self::Redis70 => Some(Model::Redis70),
+            Self::Redis74 => Some(Model::Redis74),
+            Self::Redis82 => Some(Model::Redis88),
+            Self::Valkey91 => Some(Model::Valkey91),
+        }
+    }
+
+    /// Returns the memory in bytes that cluster mode adds to so many `masters` together.
+    fn cluster_bytes(self, masters: u64) -> u64 {
+        self.model().map_or(0, |model| {
+            masters * model.cluster_bytes() + u64::from(model != Model::Redis70) * SLOT_TABLES_BYTES
+        })
+    }
+
+    /// Returns the memory in bytes of an idle client, and that of a busy one apart from its values.
+    fn client_bytes(self) -> [u64; 2] {
+        let idle = self.without_keys_bytes(1) - self.without_keys_bytes(0);
+        [idle, idle + REPLY_BUFFER_BYTES]
+    }
+
+    /// Like [`without_keys_bytes`](Self::without_keys_bytes), for a server that gets only the commands of a run.
+    fn empty_bytes_in_run(self, clients: u64) -> u64 {
+        (self.model()).map_or(self.without_keys_bytes(clients), |model| {
+            model.empty_bytes(clients, COMMANDS_OF_RUN)
+        })
+    }
+
+    /// Returns the memory in bytes that a server needs besides [`without_keys_bytes`](Self::without_keys_bytes) if a workload sends
+    /// this many different `commands`, and not only GET and SET.
+    fn bytes_for_commands(self, commands: u64) -> u64 {
+        let further = |model: Model| {
+            model.empty_bytes(0, commands.saturating_sub(2)) - model.empty_bytes(0, 0)
+        };
+        self.model().map_or(0, further)
     }
 }
 

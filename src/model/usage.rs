@@ -1,192 +1,192 @@
 //! What an application does with the keys of each pattern.
 
-pub(crate) mod histogram;
+pub mod histogram;
 
 use std::collections::BTreeMap;
 
 use foldhash::HashMap;
 
-use crate::model::usage::histogram::Histogram;
+use crate::usage::histogram::Histogram;
 
 /// The name under which commands without keys are listed, such as PING.
-pub(crate) const NO_KEY: &str = "(no key)";
+pub const NO_KEY: &str = "(no key)";
 
 /// What a trace shows.
 #[derive(Debug, Default)]
-pub(crate) struct Usage {
-    pub(crate) file: String,
+pub struct Usage {
+    pub file: String,
     /// Whether the trace has the replies, and shows which commands were sent together.
-    pub(crate) is_recorded: bool,
+    pub is_recorded: bool,
     /// Whether the trace has further commands, which were not read.
-    pub(crate) is_shortened: bool,
+    pub is_shortened: bool,
     /// Whether patterns have words that are hashed in another way in the other trace, so that only their lengths are compared.
-    pub(crate) has_unknown_words: bool,
+    pub has_unknown_words: bool,
     /// Why commands are missing in the trace, as a sentence.
-    pub(crate) gaps: Option<String>,
+    pub gaps: Option<String>,
     /// The exit code of the command whose traffic was recorded.
-    pub(crate) exit_code: Option<i32>,
+    pub exit_code: Option<i32>,
     /// Which commands could not be executed, as a sentence.
-    pub(crate) left_out: Option<String>,
-    pub(crate) left_out_share: f64,
+    pub left_out: Option<String>,
+    pub left_out_share: f64,
     /// The commands that clients have sent, without those that scripts have executed.
-    pub(crate) commands: u64,
-    pub(crate) round_trips: u64,
-    pub(crate) flushes: u64,
+    pub commands: u64,
+    pub round_trips: u64,
+    pub flushes: u64,
     /// Traces that are read together have the same patterns in the same order. The last one is [`NO_KEY`].
-    pub(crate) patterns: Vec<PatternUsage>,
+    pub patterns: Vec<PatternUsage>,
     /// How often each command occurs that works on a whole database, with the pattern that it searches for.
-    pub(crate) database_commands: BTreeMap<(&'static str, String), u64>,
+    pub database_commands: BTreeMap<(&'static str, String), u64>,
     /// How often a command or a transaction follows another on the same connection.
-    pub(crate) sequences: HashMap<[Step; 2], u64>,
+    pub sequences: HashMap<[Step; 2], u64>,
 }
 
 /// A command, or the first one of a transaction.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
-pub(crate) struct Step {
+pub struct Step {
     /// Empty for the start of a connection.
-    pub(crate) command: &'static str,
-    pub(crate) pattern: usize,
+    pub command: &'static str,
+    pub pattern: usize,
     /// Whether the connection has used the same key shortly before.
-    pub(crate) is_repeated: bool,
+    pub is_repeated: bool,
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct PatternUsage {
-    pub(crate) name: String,
+pub struct PatternUsage {
+    pub name: String,
     /// Whether most keys occur in only one of two traces, so that each belongs to a single test.
-    pub(crate) has_random_keys: bool,
-    pub(crate) sent: Sent,
-    pub(crate) stored: Stored,
+    pub has_random_keys: bool,
+    pub sent: Sent,
+    pub stored: Stored,
 }
 
 impl PatternUsage {
-    pub(crate) fn is_used(&self) -> bool {
+    pub fn is_used(&self) -> bool {
         self.sent.keys > 0 || self.sent.commands > 0
     }
 }
 
 /// The commands that have named keys of a pattern.
 #[derive(Debug, Default)]
-pub(crate) struct Sent {
-    pub(crate) keys: u64,
-    pub(crate) commands: u64,
-    pub(crate) commands_in_scripts: u64,
-    pub(crate) round_trips: u64,
+pub struct Sent {
+    pub keys: u64,
+    pub commands: u64,
+    pub commands_in_scripts: u64,
+    pub round_trips: u64,
     /// Counts a command once for each of its keys.
-    pub(crate) key_uses: u64,
-    pub(crate) by_command: BTreeMap<&'static str, CommandUses>,
+    pub key_uses: u64,
+    pub by_command: BTreeMap<&'static str, CommandUses>,
     /// The commands that scripts have executed, of which only the calls and the whole reads are counted.
-    pub(crate) by_script_command: BTreeMap<&'static str, CommandUses>,
+    pub by_script_command: BTreeMap<&'static str, CommandUses>,
     /// The commands of each key between two flushes.
-    pub(crate) commands_per_key: Histogram,
+    pub commands_per_key: Histogram,
     /// A visit is a series of round trips of one connection that all use the same key.
-    pub(crate) round_trips_per_visit: Histogram,
-    pub(crate) commands_per_visit: Histogram,
+    pub round_trips_per_visit: Histogram,
+    pub commands_per_visit: Histogram,
     /// A streak is a visit without any other command in it, so it does not depend on how pipelines were cut.
-    pub(crate) commands_per_streak: Histogram,
+    pub commands_per_streak: Histogram,
     /// Whether a worker uses the keys while it waits for a job, or a timer does.
-    pub(crate) is_of_idle_worker: bool,
+    pub is_of_idle_worker: bool,
     /// Commands that were repeated while a client waited.
-    pub(crate) polls: u64,
-    pub(crate) is_used_by_scripts: bool,
+    pub polls: u64,
+    pub is_used_by_scripts: bool,
     /// The number of error replies by their first word.
-    pub(crate) errors: BTreeMap<String, u64>,
+    pub errors: BTreeMap<String, u64>,
     /// The name of the key with the most commands, and their number.
-    pub(crate) hottest: Option<(Vec<u8>, u64)>,
+    pub hottest: Option<(Vec<u8>, u64)>,
 }
 
 impl Sent {
     /// Whether the number of commands depends on how long clients had to wait.
-    pub(crate) fn is_polled(&self) -> bool {
+    pub fn is_polled(&self) -> bool {
         self.is_of_idle_worker || self.polls * 10 > self.commands
     }
 }
 
 /// How a command was sent for the keys of a pattern.
 #[derive(Debug, Default)]
-pub(crate) struct CommandUses {
-    pub(crate) commands: u64,
-    pub(crate) is_write: bool,
+pub struct CommandUses {
+    pub commands: u64,
+    pub is_write: bool,
     /// Whether a client has repeated this command while it waited.
-    pub(crate) is_polled: bool,
+    pub is_polled: bool,
     /// The calls that have asked for all that their key holds.
-    pub(crate) whole_reads: u64,
+    pub whole_reads: u64,
     /// How many commands have named each number of keys.
-    pub(crate) widths: BTreeMap<u64, u64>,
+    pub widths: BTreeMap<u64, u64>,
     /// The keys that were named in transactions.
-    pub(crate) in_transactions: u64,
+    pub in_transactions: u64,
     /// The keys that had a round trip to themselves.
-    pub(crate) alone: u64,
+    pub alone: u64,
     /// How many of the other round trips had each number of keys.
-    pub(crate) batches: BTreeMap<u64, u64>,
+    pub batches: BTreeMap<u64, u64>,
     /// The commands outside of transactions that have continued a round trip.
-    pub(crate) joined: u64,
+    pub joined: u64,
     /// By their lengths.
-    pub(crate) series: BTreeMap<u64, Series>,
+    pub series: BTreeMap<u64, Series>,
 }
 
 /// Calls of one command for one pattern that follow each other on a connection, as those of a loop or a pipeline do.
 #[derive(Debug, Default)]
-pub(crate) struct Series {
-    pub(crate) count: u64,
+pub struct Series {
+    pub count: u64,
     /// The calls that have shared a round trip with the one before.
-    pub(crate) joined: u64,
+    pub joined: u64,
 }
 
 /// What has happened to the keys of a pattern in the server. A key that is removed and written again counts twice.
 #[derive(Debug, Default)]
-pub(crate) struct Stored {
-    pub(crate) hits: u64,
-    pub(crate) misses: u64,
+pub struct Stored {
+    pub hits: u64,
+    pub misses: u64,
     /// The hits and misses for which the log has no evidence.
-    pub(crate) assumed: u64,
+    pub assumed: u64,
     /// Hits in which a field or member was missing.
-    pub(crate) incomplete_hits: u64,
+    pub incomplete_hits: u64,
     /// Misses of keys that another connection has created afterwards. With other timing, they would have been hits.
-    pub(crate) early_misses: u64,
+    pub early_misses: u64,
     /// The misses of keys that a flush had removed, and of those that the application had deleted. Each removal counts once.
-    pub(crate) flushed_misses: u64,
-    pub(crate) deleted_misses: u64,
+    pub flushed_misses: u64,
+    pub deleted_misses: u64,
     /// For each key, how often it was changed after a read.
-    pub(crate) rewrites_per_key: Histogram,
+    pub rewrites_per_key: Histogram,
     /// The keys that were read after their last change.
-    pub(crate) read_last: u64,
+    pub read_last: u64,
     /// The keys that got their TTL only after they were read or a job was taken from a queue, as the record of a job does.
-    pub(crate) late_ttls: u64,
+    pub late_ttls: u64,
     /// Whether collections were emptied element by element, as those are that hold work in progress.
-    pub(crate) is_drained: bool,
-    pub(crate) written_bytes: Histogram,
-    pub(crate) read_bytes: Histogram,
+    pub is_drained: bool,
+    pub written_bytes: Histogram,
+    pub read_bytes: Histogram,
     /// The most memory that the keys had at the same time.
-    pub(crate) memory_bytes: u64,
+    pub memory_bytes: u64,
     /// The most memory that each key had.
-    pub(crate) bytes_per_key: Histogram,
+    pub bytes_per_key: Histogram,
     /// Whether keys have other types than string, so that they can grow with every write.
-    pub(crate) has_collections: bool,
-    pub(crate) ttls_ms: Histogram,
+    pub has_collections: bool,
+    pub ttls_ms: Histogram,
     /// Whether TTLs have fractions of a second, as those have that last until a time of day.
-    pub(crate) has_computed_ttls: bool,
-    pub(crate) keys_with_ttl: u64,
+    pub has_computed_ttls: bool,
+    pub keys_with_ttl: u64,
     /// Keys that were left without a TTL, and that no command of the application has deleted.
-    pub(crate) keys_without_ttl: u64,
+    pub keys_without_ttl: u64,
     /// Keys without a TTL that the application has deleted.
-    pub(crate) deleted_keys: u64,
+    pub deleted_keys: u64,
     /// Keys that were written to be read, unlike locks and counters, and were read.
-    pub(crate) reused_keys: u64,
-    pub(crate) unread_keys: u64,
+    pub reused_keys: u64,
+    pub unread_keys: u64,
     /// The counts above have a key once for each time that it is created. These have each name once.
-    pub(crate) unread_names: u64,
-    pub(crate) names_without_ttl: u64,
+    pub unread_names: u64,
+    pub names_without_ttl: u64,
     /// Keys that got no TTL in the log, but may have one from before it.
-    pub(crate) names_with_unknown_ttl: u64,
+    pub names_with_unknown_ttl: u64,
     /// Reads of whole values from before the log, whose sizes it does not show.
-    pub(crate) unsized_reads: u64,
+    pub unsized_reads: u64,
     /// The name of the key with the most bytes, and their number.
-    pub(crate) largest: Option<(Vec<u8>, u64)>,
+    pub largest: Option<(Vec<u8>, u64)>,
 }
 
 impl Stored {
-    pub(crate) fn is_mostly_assumed(&self) -> bool {
+    pub fn is_mostly_assumed(&self) -> bool {
         2 * self.assumed > self.hits + self.misses
     }
 }

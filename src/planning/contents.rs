@@ -1,16 +1,16 @@
 //! Turns samples, dumps and outputs of INFO into the contents of a cache.
 
 use super::files::Files;
-use crate::model::stats::format;
-use crate::prediction::capture::info::{Master, Saved};
-use crate::prediction::sizing::capture::{HotKey, unreached_replicas};
-use crate::prediction::sizing::contents::{Contents, Counters};
-use crate::prediction::sizing::policy::Policy;
-use crate::prediction::usage::table::{KeyTable, PatternRow};
-use crate::support::input::BadInput;
+use cachebench_capture::info::{Master, Saved};
+use cachebench_model::stats::format;
+use cachebench_sizing::capture::{HotKey, unreached_replicas};
+use cachebench_sizing::contents::{Contents, Counters};
+use cachebench_sizing::policy::Policy;
+use cachebench_support::input::BadInput;
+use cachebench_traces::usage::table::{KeyTable, PatternRow};
 
 /// `files` must come from [`Files::for_contents`]. The table of the `log` must still have whole names.
-pub(crate) fn read(files: &mut Files, log: Option<&mut KeyTable>) -> Result<Contents, BadInput> {
+pub fn read(files: &mut Files, log: Option<&mut KeyTable>) -> Result<Contents, BadInput> {
     let mut contents = files.info()?.map(of_info).unwrap_or_default();
     let sampled = files.sampled()?;
     if let Some(capture) = &sampled.capture {

@@ -5,16 +5,16 @@ use std::io::{BufRead, Read};
 use std::path::{Path, PathBuf};
 
 use super::stale_logs::{self, GivenLog, Relation};
-use crate::model::stats::format;
-use crate::prediction::capture::info::{self, Saved};
-use crate::prediction::capture::names::WHOLE;
-use crate::prediction::capture::rdb;
-use crate::prediction::sizing::capture::Capture;
-use crate::prediction::sizing::{contents, key_sample};
-use crate::requests::trace::LogStart;
-use crate::support::input::BadInput;
-use crate::support::input::{decode, read_text};
-use crate::support::{input, json};
+use cachebench_capture::info::{self, Saved};
+use cachebench_capture::names::WHOLE;
+use cachebench_capture::rdb;
+use cachebench_model::stats::format;
+use cachebench_sizing::capture::Capture;
+use cachebench_sizing::{contents, key_sample};
+use cachebench_support::input::BadInput;
+use cachebench_support::input::{decode, read_text};
+use cachebench_support::{input, json};
+use cachebench_traces::trace::LogStart;
 
 /// Far more than any output of INFO has.
 const INFO_BYTES_MAX: usize = 4 << 20;
@@ -23,11 +23,11 @@ const SAME_KEYS: f64 = 1.3;
 
 /// The sources of a plan, by their kind.
 #[derive(Default)]
-pub(crate) struct Files {
+pub struct Files {
     /// Logs, traces and workloads.
-    pub(crate) logs: Vec<PathBuf>,
+    pub logs: Vec<PathBuf>,
     /// The logs of other captures, which were taken out of `logs`.
-    pub(crate) stale_logs: Vec<PathBuf>,
+    pub stale_logs: Vec<PathBuf>,
     samples: Vec<(PathBuf, Capture)>,
     infos: Vec<String>,
     is_for_contents: bool,
@@ -35,17 +35,17 @@ pub(crate) struct Files {
 
 /// What the samples and the outputs of INFO say together.
 #[derive(Default)]
-pub(crate) struct Sampled {
-    pub(crate) capture: Option<Capture>,
-    pub(crate) is_dump: bool,
+pub struct Sampled {
+    pub capture: Option<Capture>,
+    pub is_dump: bool,
     /// The outputs of INFO, if there is no sample to which they were added.
-    pub(crate) info: Option<Saved>,
-    pub(crate) notes: Vec<String>,
+    pub info: Option<Saved>,
+    pub notes: Vec<String>,
 }
 
 impl Files {
     /// For a report of the contents, the samples get [`Capture::weighted`], and need no idle times.
-    pub(crate) fn for_contents() -> Self {
+    pub fn for_contents() -> Self {
         Self {
             is_for_contents: true,
             ..Self::default()
@@ -59,12 +59,7 @@ impl Files {
     }
 
     /// Reads a sample or an output of INFO. Its extension and its first bytes tell what a file is.
-    pub(crate) fn add(
-        &mut self,
-        path: &Path,
-        begin: &[u8],
-        file: impl Read,
-    ) -> Result<(), BadInput> {
+    pub fn add(&mut self, path: &Path, begin: &[u8], file: impl Read) -> Result<(), BadInput> {
         let name = path.display();
         let text = decode(begin).unwrap_or_default();
         // A list of keys may begin with a hash tag, as in `{user}:1`.
@@ -92,7 +87,7 @@ impl Files {
     }
 
     /// Leaves out the logs of other captures. Returns warnings about all logs that do not fit.
-    pub(crate) fn leave_out_stale_logs(&mut self) -> Vec<String> {
+    pub fn leave_out_stale_logs(&mut self) -> Vec<String> {
         let read = |path: &PathBuf| {
             let start = LogStart::read(input::open(path).ok()?)?;
             Some(GivenLog {
@@ -162,16 +157,16 @@ impl Files {
         warnings
     }
 
-    pub(crate) fn samples(&self) -> usize {
+    pub fn samples(&self) -> usize {
         self.samples.len()
     }
 
-    pub(crate) fn into_sample(mut self) -> Option<Capture> {
+    pub fn into_sample(mut self) -> Option<Capture> {
         self.samples.pop().map(|(_, sample)| sample)
     }
 
     /// Joins the samples, which are those of different nodes, with the outputs of INFO.
-    pub(crate) fn sampled(&mut self) -> Result<Sampled, BadInput> {
+    pub fn sampled(&mut self) -> Result<Sampled, BadInput> {
         let mut samples = std::mem::take(&mut self.samples);
         for (place, (path, one)) in samples.iter().enumerate() {
             if let Some((other, _)) = samples[..place]
@@ -248,7 +243,7 @@ fn is_rdb(begin: &[u8]) -> bool {
 
 /// Whether `file`, whose first bytes are `begin`, is surely a sample, an RDB file or an output of
 /// INFO, and no trace.
-pub(crate) fn describes_server(begin: &[u8], file: Box<dyn BufRead + Send>) -> bool {
+pub fn describes_server(begin: &[u8], file: Box<dyn BufRead + Send>) -> bool {
     let text = decode(begin).unwrap_or_default();
     let decoded = input::decoded(file, begin.len() as u64).ok();
     let schema = decoded.and_then(|(_, mut text)| json::text_field(&mut text, "schema"));

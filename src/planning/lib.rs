@@ -1,11 +1,12 @@
 //! Reads the sources of `cachebench plan` and `cachebench fit`, and fits a model to them.
 
-pub(crate) mod contents;
-pub(crate) mod files;
-pub(crate) mod loaded;
-pub(crate) mod log;
-pub(crate) mod patterns;
-pub(crate) mod policy;
+pub mod contents;
+pub mod files;
+pub mod loaded;
+pub mod log;
+pub mod patterns;
+pub mod policy;
 mod sizes;
-pub(crate) mod stale_logs;
-pub(crate) mod steady_workload;
+pub mod stale_logs;
+pub mod steady_workload;
+pub mod workload_writer;

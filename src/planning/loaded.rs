@@ -3,18 +3,18 @@
 use super::files::Sampled;
 use super::patterns::{Groups, PatternRules};
 use super::{log, sizes};
-use crate::model::plan::modes::Mode;
-use crate::model::plan::{Operation, Plan};
-use crate::model::server_memory::ServerVersion;
-use crate::prediction::sizing::capture::Capture;
-use crate::prediction::sizing::evidence::{Given, PatternOptions, Sources};
-use crate::prediction::sizing::fitted::Fitted;
-use crate::prediction::sizing::growth;
-use crate::prediction::sizing::key_growth::KeyGrowth;
-use crate::prediction::sizing::log::Log;
-use crate::prediction::workload_writer::collections;
-use crate::requests::workload::{POLICY, directive};
-use crate::support::input::BadInput;
+use crate::workload_writer::collections;
+use cachebench_model::plan::modes::Mode;
+use cachebench_model::plan::{Operation, Plan};
+use cachebench_model::server_memory::ServerVersion;
+use cachebench_sizing::capture::Capture;
+use cachebench_sizing::evidence::{Given, PatternOptions, Sources};
+use cachebench_sizing::fitted::Fitted;
+use cachebench_sizing::growth;
+use cachebench_sizing::key_growth::KeyGrowth;
+use cachebench_sizing::log::Log;
+use cachebench_support::input::BadInput;
+use cachebench_workload::{POLICY, directive};
 
 /// The note that hashes, lists and other collections can need more memory than the plan assumes.
 const COLLECTIONS: &str = "The workload writes to hashes, lists or other collections. Each counted as a single value, but it can need ten \
@@ -25,29 +25,29 @@ const ASSUMED_RATE: &str = "The source does not say how many requests there are 
  and the database depends on it. Give the real rate, as in `--rate 35k/s`.";
 
 /// What the user says about the sources.
-pub(crate) struct Stated {
-    pub(crate) server: Option<ServerVersion>,
+pub struct Stated {
+    pub server: Option<ServerVersion>,
     /// A sample of which only the sizes of keys count.
-    pub(crate) sizes: Option<Capture>,
-    pub(crate) rules: PatternRules,
-    pub(crate) given: Given,
+    pub sizes: Option<Capture>,
+    pub rules: PatternRules,
+    pub given: Given,
 }
 
 /// The sources after they were read.
-pub(crate) struct Loaded {
+pub struct Loaded {
     log: Option<Log>,
     sampled: Sampled,
     sizes: Option<Capture>,
-    pub(crate) given: Given,
-    pub(crate) server: ServerVersion,
+    pub given: Given,
+    pub server: ServerVersion,
     rules: PatternRules,
     /// The requests of a workload or a trace.
-    pub(crate) requests: Option<Plan>,
+    pub requests: Option<Plan>,
 }
 
 impl Loaded {
     /// Reads the `requests`, with whether they are steady, and sorts all keys into patterns. Also returns warnings for the user.
-    pub(crate) fn read(
+    pub fn read(
         mut sampled: Sampled,
         requests: Option<(Plan, bool)>,
         stated: Stated,
@@ -131,7 +131,7 @@ impl Loaded {
     /// # Errors
     ///
     /// When the sources lack something. If they contradict each other or the model, [`Fitted::disagreement`] says so.
-    pub(crate) fn fit<T>(
+    pub fn fit<T>(
         &self,
         traffic_factor: f64,
         then: impl FnOnce(&Sources<'_>, Fitted) -> T,
@@ -144,7 +144,7 @@ impl Loaded {
             given: self.given.clone(),
             server: self.server,
             convert: collections::converted,
-            replay: crate::prediction::simulate::scaled_model::misses,
+            replay: cachebench_simulator::scaled_model::misses,
             options: &|pattern| self.options(pattern),
         };
         let mut fitted =

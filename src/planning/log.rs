@@ -4,16 +4,16 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 
 use super::patterns::Groups;
-use crate::model::plan::{self, Load, PhaseEnd, Plan, RecordedTrace, TraceFormat};
-use crate::model::server_memory::ServerVersion;
-use crate::prediction::capture::names;
-use crate::prediction::simulate::{LogFindings, for_each_command_use, for_each_use};
-use crate::prediction::sizing::capture::Capture;
-use crate::prediction::sizing::log::Log;
-use crate::prediction::sizing::touches::{KeyUse, TouchCollector};
-use crate::requests::reactions::{Reactions, Sample};
-use crate::requests::traces;
-use crate::support::input::BadInput;
+use cachebench_capture::names;
+use cachebench_model::plan::{self, Load, PhaseEnd, Plan, RecordedTrace, TraceFormat};
+use cachebench_model::server_memory::ServerVersion;
+use cachebench_simulator::{LogFindings, for_each_command_use, for_each_use};
+use cachebench_sizing::capture::Capture;
+use cachebench_sizing::log::Log;
+use cachebench_sizing::touches::{KeyUse, TouchCollector};
+use cachebench_support::input::BadInput;
+use cachebench_traces::reactions::{Reactions, Sample};
+use cachebench_traces::traces;
 
 /// The patterns are found in at most so many names.
 const NAMES_MAX: usize = 20_000;

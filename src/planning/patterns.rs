@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 
 use embedded_server::text::glob;
 
-use crate::prediction::sizing::capture::{Capture, largest};
-use crate::prediction::sizing::evidence::PatternOptions;
-use crate::prediction::sizing::key_growth::KeyGrowth;
-use crate::requests::key_pattern;
-use crate::requests::workload::{objectives, share};
-use crate::support::input::BadInput;
-use crate::support::words;
+use cachebench_sizing::KeyGrowthExt as _;
+use cachebench_sizing::capture::{Capture, largest};
+use cachebench_sizing::evidence::PatternOptions;
+use cachebench_sizing::key_growth::KeyGrowth;
+use cachebench_support::input::BadInput;
+use cachebench_support::words;
+use cachebench_traces::key_pattern;
+use cachebench_workload::{objectives, share};
 
 /// The pattern of the keys that fit no other.
 const OTHERS: &str = "*";
@@ -29,10 +30,10 @@ enum Statement {
 
 /// The options with patterns. For each kind, the first one that matches counts.
 #[derive(Debug, Default)]
-pub(crate) struct PatternRules(Vec<(&'static str, String, Statement)>);
+pub struct PatternRules(Vec<(&'static str, String, Statement)>);
 
 impl PatternRules {
-    pub(crate) fn growth(&mut self, given: &[String]) -> Result<(), BadInput> {
+    pub fn growth(&mut self, given: &[String]) -> Result<(), BadInput> {
         let known =
             [KeyGrowth::Same, KeyGrowth::PerVisitor, KeyGrowth::Flash].map(|one| (one.name(), one));
         self.add_with_values(
@@ -48,7 +49,7 @@ impl PatternRules {
         )
     }
 
-    pub(crate) fn constant(&mut self, given: &[String]) -> Result<(), BadInput> {
+    pub fn constant(&mut self, given: &[String]) -> Result<(), BadInput> {
         let with_pattern = |text: &String| {
             if text.contains('=') {
                 text.clone()
@@ -62,20 +63,20 @@ impl PatternRules {
         })
     }
 
-    pub(crate) fn ttl(&mut self, given: &[String]) -> Result<(), BadInput> {
+    pub fn ttl(&mut self, given: &[String]) -> Result<(), BadInput> {
         self.add_with_values(("--ttl", "TTL", "page:*=10m"), given, |ttl| match ttl {
             "none" => Ok(Statement::Ttl(f64::INFINITY)),
             time => objectives::length(time).map(|time| Statement::Ttl(time.as_secs_f64())),
         })
     }
 
-    pub(crate) fn keep(&mut self, given: &[String]) -> Result<(), BadInput> {
+    pub fn keep(&mut self, given: &[String]) -> Result<(), BadInput> {
         given
             .iter()
             .try_for_each(|pattern| self.add("--keep", pattern, Statement::Keep))
     }
 
-    pub(crate) fn database(&mut self, given: &[String]) -> Result<(), BadInput> {
+    pub fn database(&mut self, given: &[String]) -> Result<(), BadInput> {
         given
             .iter()
             .try_for_each(|pattern| self.add("--database", pattern, Statement::Database))

@@ -1,9 +1,9 @@
 //! Tells how much the hit ratio of `cachebench plan` depends on the eviction policy: LRU, for which it is computed, or LFU.
 
-use crate::model::plan::{Action, PhaseEnd, Plan};
-use crate::model::stats::format;
-use crate::prediction::simulate::{CacheSize, Policy, simulate, variants};
-use crate::prediction::sizing::answer::Answer;
+use cachebench_model::plan::{Action, PhaseEnd, Plan};
+use cachebench_model::stats::format;
+use cachebench_simulator::{CacheSize, Policy, simulate, variants};
+use cachebench_sizing::answer::Answer;
 
 /// Larger caches are simulated with a sample of about this number of keys.
 const SAMPLED_KEYS: f64 = 100_000.0;
@@ -15,7 +15,7 @@ const DIFFERENCE_MIN: f64 = 0.05;
 /// Returns a note if an LFU policy has clearly more or fewer misses than LRU with today's requests, which `plan` describes. The
 /// simulated caches have the size at which LRU reaches the hit ratio of the ordered cache today. There is no note if all keys fit into
 /// the ordered cache, because the policy does not matter then.
-pub(crate) fn note(plan: &Plan, answer: &Answer) -> Option<String> {
+pub fn note(plan: &Plan, answer: &Answer) -> Option<String> {
     // Other policies keep keys that these two would delete, or are a part of the answer already.
     let policy = answer.question.policy.as_str();
     if policy != "allkeys-lru" {
@@ -75,9 +75,9 @@ fn miss_ratios(plan: &Plan, size: f64, keys: u64) -> Option<[f64; 2]> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::prediction::sizing::answer::{CurvePoint, Estimate};
-    use crate::prediction::sizing::fixture;
-    use crate::requests::workload;
+    use cachebench_sizing::answer::{CurvePoint, Estimate};
+    use cachebench_sizing::fixture;
+    use cachebench_workload as workload;
 
     /// Returns the note for a cache with room for 500 of 5,000 keys, in which LRU reaches the hit ratio of the order.
     fn note_for(phases: &str) -> Option<String> {

@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::patterns::{Groups, matcher};
-use crate::model::plan::{Plan, TraceFormat, Ttl};
-use crate::prediction::sizing::capture::Capture;
-use crate::prediction::sizing::evidence::Unshown;
-use crate::prediction::sizing::key_sample::SampledKey;
-use crate::requests::traffic::ValueGenerator;
+use cachebench_model::ValuesExt as _;
+use cachebench_model::plan::{Plan, TraceFormat, Ttl};
+use cachebench_sizing::capture::Capture;
+use cachebench_sizing::evidence::Unshown;
+use cachebench_sizing::key_sample::SampledKey;
+use cachebench_traffic::ValueGenerator;
 
 /// The number of values that stand for those of a workload.
 const DRAWS: u64 = 10_000;

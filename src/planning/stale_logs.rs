@@ -2,9 +2,9 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::model::stats::format;
-use crate::prediction::sizing::capture::Capture;
-use crate::requests::trace::LogStart;
+use cachebench_model::stats::format;
+use cachebench_sizing::capture::Capture;
+use cachebench_traces::trace::LogStart;
 
 /// A guess at how far the clock of a server is from that of the capturing machine, at most.
 const CLOCK_ERROR_S: f64 = 300.0;
@@ -33,7 +33,7 @@ pub(super) struct GivenLog {
 
 /// Whether a capture into `sample` names its logs like `log`: `keys.2.monitor` for `keys.json`.
 /// Both files may be compressed.
-pub(crate) fn is_named_after(sample: &Path, log: &Path) -> bool {
+pub fn is_named_after(sample: &Path, log: &Path) -> bool {
     let [sample, log] = [sample.file_stem(), log.file_name()]
         .map(|name| name.unwrap_or_default().to_string_lossy());
     let rest = log.strip_prefix(sample.trim_end_matches(".json"));
@@ -152,14 +152,14 @@ fn gap_s(capture: &Capture, time_us: u64) -> Option<f64> {
 mod tests {
     use super::Relation::{Distant, Fits, Stale};
     use super::*;
-    use crate::prediction::sizing::capture::{Activity, CapturedLog};
+    use cachebench_sizing::capture::{Activity, CapturedLog};
 
     const WEEK_S: i64 = 7 * 24 * 3600;
 
     /// All times count from the start of a capture of one minute.
     fn relation(own_logs_s: Option<&[i64]>, name: &str, at_s: i64, has_sampler: bool) -> Relation {
         let time_us = |at_s: i64| (1_800_000_000 + at_s) as u64 * 1_000_000;
-        let mut capture: Capture = crate::support::json::from_str(
+        let mut capture: Capture = cachebench_support::json::from_str(
             r#"{"schema": "", "server": "", "taken_at": "2027-01-15T08:01:00Z", "keys": 0, "sampled": [],
                 "maxmemory_bytes": 0, "maxmemory_policy": "", "dataset_bytes": 0, "remarks": []}"#,
         ).unwrap();

@@ -3,7 +3,7 @@
 //! A workload describes traffic that can go on for any time, but its phase usually ends after some seconds, in which many keys of its
 //! catalogue are not requested. The hit ratios of large caches would then have to be estimated, although they can be computed.
 
-use crate::model::plan::{Action, KeyChoice, Load, PhaseEnd, Plan, Rate};
+use cachebench_model::plan::{Action, KeyChoice, Load, PhaseEnd, Plan, Rate};
 
 /// The number of requests for each key of the workload. With fewer, the predicted hit ratios of large caches are too low: by 2 points
 /// with 2 requests for each key of `black_friday.yaml`.
@@ -13,7 +13,7 @@ const REQUESTS_MAX: u64 = 20_000_000;
 
 /// Extends the only phase of `plan` until nearly all of its keys have been requested. Workloads with several phases or with traffic
 /// that changes over time stay as they are; the result is then false.
-pub(crate) fn extend(plan: &mut Plan) -> bool {
+pub fn extend(plan: &mut Plan) -> bool {
     let needed = (REQUESTS_PER_KEY * plan.keys.count).min(REQUESTS_MAX);
     if let [phase] = plan.phases.as_mut_slice()
         && let Action::Load(load) = &mut phase.action
@@ -35,7 +35,7 @@ fn is_steady(load: &Load) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::requests::workload;
+    use cachebench_workload as workload;
 
     #[test]
     fn a_steady_workload_requests_its_whole_catalogue() {

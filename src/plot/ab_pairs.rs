@@ -10,10 +10,12 @@ use super::survival_curve::draw_panel_name;
 use super::svg::Svg;
 use super::theme;
 use super::theme::Ink;
-use crate::model::stats::format;
-use crate::verdicts::gate::ab::{AbMetric, Finding, Sample, Samples};
-use crate::verdicts::gate::ab_decision::Verdict;
-use crate::verdicts::gate::{AbResult, Contested};
+use cachebench_model::stats::format;
+use cachebench_verdicts::FindingExt as _;
+use cachebench_verdicts::SampleExt as _;
+use cachebench_verdicts::gate::ab::{AbMetric, Finding, Sample, Samples};
+use cachebench_verdicts::gate::ab_decision::Verdict;
+use cachebench_verdicts::gate::{AbResult, Contested};
 
 /// Maximum number of metrics in the plot. The table in the report shows all.
 const PANELS_MAX: usize = 4;
@@ -26,12 +28,12 @@ const RADIUS: f64 = 2.2;
 ///
 /// # Errors
 /// When the SVG cannot be written, which would be a bug.
-pub(crate) fn draw(contest: &Contested) -> Result<Option<Svg>, PlotError> {
+pub fn draw(contest: &Contested) -> Result<Option<Svg>, PlotError> {
     draw_all(&AbResult::from(contest))
 }
 
 /// Like [`draw`], for all metrics.
-pub(crate) fn draw_all(result: &AbResult) -> Result<Option<Svg>, PlotError> {
+pub fn draw_all(result: &AbResult) -> Result<Option<Svg>, PlotError> {
     let (contest, pairs) = (&result.contested, &result.samples);
     if pairs.len() < 2 || shown(result).next().is_none() {
         return Ok(None);

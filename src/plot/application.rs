@@ -5,10 +5,10 @@ use super::svg::Svg;
 use super::time_axis::LoadTime;
 use super::time_rows;
 use super::time_rows::{Period, Range, Row, Subject, short};
-use crate::model::recording::application::OriginInterval;
-use crate::model::recording::latency::quarter_s;
-use crate::model::recording::records::{Interval, Recording, Repetition};
-use crate::model::stats::format;
+use cachebench_model::recording::application::OriginInterval;
+use cachebench_model::recording::latency::quarter_s;
+use cachebench_model::recording::records::{Interval, Recording, Repetition};
+use cachebench_model::stats::format;
 
 /// Time in seconds over which response times are summarized. In shorter periods, a percentile would be the maximum of a
 /// few requests.

@@ -2,7 +2,7 @@
 
 use super::text_width;
 use super::theme;
-use crate::model::stats::format;
+use cachebench_model::stats::format;
 
 /// Multiples of a unit, such as 1 MB, that get a tick on a logarithmic axis. The later lists are for axes with less room.
 const ROUND_MULTIPLES: [&[f64]; 3] = [

@@ -9,10 +9,10 @@ use super::svg::Svg;
 use super::text_width;
 use super::theme;
 use super::theme::Ink;
-use crate::model::recording::records::{
+use cachebench_model::recording::records::{
     EventRecord, Interval, PhaseRecord, Recording, VariantRecord,
 };
-use crate::model::stats::format;
+use cachebench_model::stats::format;
 
 const SERVED: Ink = Ink::Shade(2);
 const FAILED: Ink = Ink::Bad;

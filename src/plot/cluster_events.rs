@@ -6,8 +6,8 @@ use super::text_width;
 use super::theme;
 use super::theme::Ink;
 use super::time_axis::LoadTime;
-use crate::model::recording::records::{EventRecord, Repetition};
-use crate::model::stats::format;
+use cachebench_model::recording::records::{EventRecord, Repetition};
+use cachebench_model::stats::format;
 
 /// Height in pixels of a row of event labels.
 const LABEL_HEIGHT: f64 = 14.0;

@@ -3,7 +3,7 @@
 use super::canvas::PlotError;
 use super::latency_percentiles::draw_times;
 use super::svg::Svg;
-use crate::model::recording::records::Recording;
+use cachebench_model::recording::records::Recording;
 
 /// Draws the plot. Returns `None` if no message was delivered.
 pub(super) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {

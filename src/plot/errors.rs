@@ -7,7 +7,7 @@ use super::svg::Svg;
 use super::time_rows;
 use super::time_rows::{Range, Row, Subject, short};
 use super::timeline::intervals;
-use crate::model::recording::records::{Interval, Recording};
+use cachebench_model::recording::records::{Interval, Recording};
 
 /// Maximum number of error kinds that get a row of their own. All others share one row.
 const KINDS_MAX: usize = 5;

@@ -8,10 +8,10 @@ use super::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
 use super::svg::Svg;
 use super::theme;
 use super::theme::Ink;
-use crate::model::plan::metric::PhaseMeasure;
-use crate::model::recording::metric::{Scope, Selector};
-use crate::model::recording::records::{Recording, VariantRecord};
-use crate::model::stats::format;
+use cachebench_model::plan::metric::PhaseMeasure;
+use cachebench_model::recording::metric::{Scope, Selector};
+use cachebench_model::recording::records::{Recording, VariantRecord};
+use cachebench_model::stats::format;
 
 /// Minimum number of different sizes for which the plot is drawn.
 const SIZES_MIN: usize = 3;
@@ -39,7 +39,7 @@ pub(super) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
 }
 
 /// Like [`draw`], for the hit ratio of a phase or a key space.
-pub(crate) fn draw_of(recording: &Recording, title: &str, hits: Selector<'_>) -> Option<Svg> {
+pub fn draw_of(recording: &Recording, title: &str, hits: Selector<'_>) -> Option<Svg> {
     // With different loads or targets, a line for each policy would mix them. `variant_curves` shows these.
     if recording.plan.has_own_plans() {
         return None;
@@ -57,10 +57,10 @@ pub(crate) fn draw_of(recording: &Recording, title: &str, hits: Selector<'_>) ->
     };
     // Limits that were calibrated for the same number of keys are one size.
     if !is_in_keys
-        && !crate::verdicts::gate::exact::is_simulated(recording)
+        && !cachebench_verdicts::gate::exact::is_simulated(recording)
         && matches!(
             recording.plan.capacity,
-            crate::model::plan::Capacity::Keys(_)
+            cachebench_model::plan::Capacity::Keys(_)
         )
     {
         return None;

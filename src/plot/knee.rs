@@ -13,10 +13,10 @@ use super::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
 use super::svg::Svg;
 use super::theme;
 use super::theme::Ink;
-use crate::model::plan::{Action, Plan, Rate, RateStep};
-use crate::model::recording::pauses::has_backlog;
-use crate::model::recording::records::{PhaseRecord, Recording, Repetition, VariantRecord};
-use crate::model::stats::format;
+use cachebench_model::plan::{Action, Plan, Rate, RateStep};
+use cachebench_model::recording::pauses::has_backlog;
+use cachebench_model::recording::records::{PhaseRecord, Recording, Repetition, VariantRecord};
+use cachebench_model::stats::format;
 
 /// Minimum number of different request rates for which the plot is drawn.
 const RATES_MIN: usize = 3;
@@ -351,7 +351,7 @@ mod tests {
 
     use super::*;
 
-    use crate::model::recording::pauses::tests::{pausing, served};
+    use cachebench_model::recording::fixture::{pausing, served};
 
     /// The knee of a ramp from 100 to 2,000 requests per second in 12 seconds.
     fn knee_with(capacity: impl Fn(f64) -> f64) -> Option<f64> {
@@ -363,7 +363,7 @@ mod tests {
         };
         knee(
             &line(
-                &crate::requests::workload::parse(text).unwrap(),
+                &cachebench_workload::parse(text).unwrap(),
                 &variant,
                 Ink::Text,
             )

@@ -12,9 +12,9 @@ use super::svg::Svg;
 use super::theme::Ink;
 use super::time_axis::LoadTime;
 use super::time_rows::{draw_bands, key_of_phases, time_axis};
-use crate::model::recording::latency::quarter_s;
-use crate::model::recording::records::{Interval, Recording, Repetition, VariantRecord};
-use crate::model::stats::format;
+use cachebench_model::recording::latency::quarter_s;
+use cachebench_model::recording::records::{Interval, Recording, Repetition, VariantRecord};
+use cachebench_model::stats::format;
 
 /// Number of time slices in a heatmap over the full width of the plot. If several panels share a row, they divide this
 /// number.

@@ -17,8 +17,8 @@ use super::survival_curve::{draw_panel_name, fit_panel_names};
 use super::svg::Svg;
 use super::theme;
 use super::theme::Ink;
-use crate::model::recording::records::{Latency, PhaseRecord, Recording, VariantRecord};
-use crate::model::stats::{format, pool};
+use cachebench_model::recording::records::{Latency, PhaseRecord, Recording, VariantRecord};
+use cachebench_model::stats::{format, pool};
 
 /// Maximum number of variants for which the range over repetitions is drawn as a band. More bands would hide each
 /// other.
@@ -39,7 +39,7 @@ struct Lines<'a> {
 pub(super) type Times = fn(&PhaseRecord) -> Option<&Latency>;
 
 /// Draws the plot. Returns `None` if no request was answered.
-pub(crate) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
+pub fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
     let how_to_read = how_to_read(recording);
     Ok(draw_times(
         recording,

@@ -4,7 +4,7 @@
 //! collects shapes, `readings` the values for the pointer, `svg` writes both, `png` paints the shapes, `panel` and `axis` draw axes,
 //! `labels` names lines, and `mean_and_band` combines repetitions.
 
-pub(crate) mod ab_pairs;
+pub mod ab_pairs;
 mod application;
 mod axis;
 mod canvas;
@@ -13,56 +13,62 @@ mod cluster_events;
 mod delivery_percentiles;
 mod errors;
 mod grid;
-pub(crate) mod hit_ratio_by_size;
+pub mod hit_ratio_by_size;
 mod knee;
 mod labels;
 mod latency_heatmap;
-pub(crate) mod latency_percentiles;
+pub mod latency_percentiles;
 mod mean_and_band;
-pub(crate) mod memory;
+pub mod memory;
 mod node_load;
 mod node_shares;
 mod panel;
-pub(crate) mod plan;
+pub mod plan;
 mod png;
 mod readings;
 mod repetitions;
 mod search;
 mod slot_heatmap;
 mod slot_owners;
-pub(crate) mod survival_by_insertion;
-pub(crate) mod survival_by_last_access;
+pub mod survival_by_insertion;
+pub mod survival_by_last_access;
 mod survival_by_popularity;
 mod survival_curve;
-pub(crate) mod svg;
-#[cfg(test)]
-pub(crate) mod svg_checks;
+pub mod svg;
+#[cfg(any(test, feature = "fixtures"))]
+#[allow(
+    clippy::unwrap_used,
+    clippy::expect_used,
+    clippy::panic,
+    reason = "only tests use it"
+)]
+pub mod svg_checks;
 #[cfg(test)]
 mod tests;
 mod text_width;
 mod theme;
 mod time_axis;
 mod time_rows;
-pub(crate) mod timeline;
-pub(crate) mod trend;
-pub(crate) mod variant_bars;
-pub(crate) mod variant_curves;
+pub mod timeline;
+pub mod trend;
+pub mod variant_bars;
+pub mod variant_curves;
 mod variant_differences;
 mod variant_rows;
 
 pub use canvas::PlotError;
-pub(crate) use svg::Svg;
-pub(crate) use theme::style_sheet;
+pub use svg::Svg;
+pub use theme::style_sheet;
 
-use crate::model::recording::records::Recording;
+use cachebench_model::recording::records::Recording;
 
 /// A finished plot.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Plot {
+pub struct Plot {
     /// The file name of the plot without its extension, for example `timeline`.
-    pub(crate) name: &'static str,
+    pub name: &'static str,
     /// The plot as an SVG document.
-    pub(crate) svg: Svg,
+    pub svg: Svg,
 }
 
 /// Draws a plot, or returns `None` if the recording has no data for it.
@@ -92,7 +98,7 @@ const PLOTS: [(&str, Draw); 19] = [
 ];
 
 /// The names of all plots that [`all`] can draw.
-pub(crate) fn names() -> impl Iterator<Item = &'static str> {
+pub fn names() -> impl Iterator<Item = &'static str> {
     PLOTS.iter().map(|(name, _)| *name)
 }
 
@@ -100,7 +106,7 @@ pub(crate) fn names() -> impl Iterator<Item = &'static str> {
 ///
 /// # Errors
 /// When an SVG cannot be written, which would be a bug.
-pub(crate) fn all(recording: &Recording) -> Result<Vec<Plot>, PlotError> {
+pub fn all(recording: &Recording) -> Result<Vec<Plot>, PlotError> {
     let mut plots = Vec::new();
     for (name, draw) in PLOTS {
         if let Some(svg) = draw(recording)? {

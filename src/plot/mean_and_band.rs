@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::model::recording::records::{Bucket, SurvivalRecord, VariantRecord};
-use crate::model::stats::Summary;
+use cachebench_model::recording::records::{Bucket, SurvivalRecord, VariantRecord};
+use cachebench_model::stats::Summary;
 
 /// A curve that was measured in one or more repetitions.
 #[derive(Debug, Clone, Default, PartialEq)]

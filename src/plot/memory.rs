@@ -5,11 +5,12 @@ use super::svg::Svg;
 use super::time_axis::LoadTime;
 use super::time_rows;
 use super::time_rows::{Period, PeriodsFn, Range, Row, Subject, between, short};
-use crate::model::recording::records::{Recording, Repetition, Sample, VariantRecord};
-use crate::model::stats::format;
+use cachebench_model::SampleExt as _;
+use cachebench_model::recording::records::{Recording, Repetition, Sample, VariantRecord};
+use cachebench_model::stats::format;
 
 /// Draws the plot. Returns `None` if the recording has no samples of the server's INFO.
-pub(crate) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
+pub fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
     time_rows::draw(
         recording,
         &Subject {

@@ -15,10 +15,10 @@ use super::theme;
 use super::theme::Ink;
 use super::time_axis::LoadTime;
 use super::time_rows::{draw_bands, key_of_phases, short, time_axis};
-use crate::model::recording::records::{
+use cachebench_model::recording::records::{
     ClusterLoad, ClusterSlice, Recording, Repetition, VariantRecord,
 };
-use crate::model::stats::format;
+use cachebench_model::stats::format;
 
 /// The colour of the requests to replicas. Those to masters have the colour of the variant.
 const REPLICA: Ink = Ink::Shade(2);

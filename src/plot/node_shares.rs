@@ -8,8 +8,8 @@ use super::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
 use super::svg::Svg;
 use super::text_width;
 use super::theme::{self, Ink};
-use crate::model::recording::records::{PhaseRecord, Recording, VariantRecord};
-use crate::model::stats::format;
+use cachebench_model::recording::records::{PhaseRecord, Recording, VariantRecord};
+use cachebench_model::stats::format;
 
 const PANELS_MAX: usize = 6;
 

@@ -1,6 +1,6 @@
 //! What several plots need to know or to say about the repetitions of a recording.
 
-use crate::model::recording::records::{Bucket, Recording};
+use cachebench_model::recording::records::{Bucket, Recording};
 
 /// Whether enough keys were evicted, lost or rejected for a plot of survival to show them.
 pub(super) fn has_missing_keys(recording: &Recording) -> bool {

@@ -7,9 +7,9 @@ use super::latency_percentiles::latency_axis;
 use super::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
 use super::svg::Svg;
 use super::theme::{self, Ink};
-use crate::model::recording::records::Recording;
-use crate::model::recording::search::{Purpose, SearchRecord, Trial};
-use crate::model::stats::format;
+use cachebench_model::recording::records::Recording;
+use cachebench_model::recording::search::{Purpose, SearchRecord, Trial};
+use cachebench_model::stats::format;
 
 const HEAD: f64 = 20.0;
 const LATENCY_HEIGHT: f64 = 170.0;

@@ -17,12 +17,13 @@ use super::theme;
 use super::theme::Ink;
 use super::time_axis::LoadTime;
 use super::time_rows::{draw_bands, key_of_phases, time_axis};
-use crate::model::plan::SLOTS;
-use crate::model::recording::packed_columns::unpack_numbers;
-use crate::model::recording::records::{
+use cachebench_model::ClusterLoadExt as _;
+use cachebench_model::plan::SLOTS;
+use cachebench_model::recording::packed_columns::unpack_numbers;
+use cachebench_model::recording::records::{
     ClusterLoad, HotSlot, Recording, Repetition, VariantRecord,
 };
-use crate::model::stats::format;
+use cachebench_model::stats::format;
 
 /// The shades of the heatmap. For each: the smallest number of requests as a multiple of the mean over all slots, the
 /// colour, and the name in the legend.

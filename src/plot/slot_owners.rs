@@ -1,7 +1,7 @@
 //! Determines from a recording which master owned each hash slot over time.
 
-use crate::model::plan::SLOTS;
-use crate::model::recording::records::{ClusterLoad, SlotsRecord};
+use cachebench_model::plan::SLOTS;
+use cachebench_model::recording::records::{ClusterLoad, SlotsRecord};
 
 /// A range of hash slots with the same master.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -11,9 +11,9 @@ use super::svg::Svg;
 use super::text_width;
 use super::theme;
 use super::theme::Ink;
-use crate::model::plan::Group;
-use crate::model::recording::records::{GroupSurvival, Recording, VariantRecord};
-use crate::model::stats::{Summary, format};
+use cachebench_model::plan::Group;
+use cachebench_model::recording::records::{GroupSurvival, Recording, VariantRecord};
+use cachebench_model::stats::{Summary, format};
 
 /// Height in pixels above a panel for the variant's name and the survival rates of the groups.
 const HEAD: f64 = 48.0;
@@ -22,7 +22,7 @@ const EVICTED: Ink = Ink::Shade(4);
 const WHISKER_ROOM: f64 = 5.0;
 
 /// Draws the plot. Returns `None` if no key is missing.
-pub(crate) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
+pub fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
     let variants: Vec<(&VariantRecord, Vec<Share>)> = recording
         .variants
         .iter()

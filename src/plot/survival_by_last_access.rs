@@ -5,12 +5,12 @@ use super::repetitions::repeats;
 use super::survival_curve;
 use super::survival_curve::Subject;
 use super::svg::Svg;
-use crate::model::plan::Capacity;
-use crate::model::recording::records::Recording;
-use crate::model::stats::{Summary, format};
+use cachebench_model::plan::Capacity;
+use cachebench_model::recording::records::Recording;
+use cachebench_model::stats::{Summary, format};
 
 /// Draws the plot. Returns `None` if no key is missing.
-pub(crate) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
+pub fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
     survival_curve::draw(
         recording,
         &Subject {

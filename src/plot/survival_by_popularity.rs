@@ -5,7 +5,7 @@ use super::repetitions::repeats;
 use super::survival_curve;
 use super::survival_curve::Subject;
 use super::svg::Svg;
-use crate::model::recording::records::Recording;
+use cachebench_model::recording::records::Recording;
 
 /// Draws the plot. Returns `None` if no key is missing.
 ///

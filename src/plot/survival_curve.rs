@@ -13,8 +13,8 @@ use super::svg::Svg;
 use super::text_width;
 use super::theme;
 use super::theme::Ink;
-use crate::model::recording::records::{Bucket, Recording, SurvivalRecord};
-use crate::model::stats::format;
+use cachebench_model::recording::records::{Bucket, Recording, SurvivalRecord};
+use cachebench_model::stats::format;
 
 const HEIGHT: f64 = 280.0;
 const SMALL_HEIGHT: f64 = 130.0;
@@ -63,7 +63,7 @@ pub(super) fn draw(recording: &Recording, subject: &Subject) -> Result<Option<Sv
 }
 
 fn line<'a>(
-    variant: &'a crate::model::recording::records::VariantRecord,
+    variant: &'a cachebench_model::recording::records::VariantRecord,
     ink: Ink,
     subject: &Subject,
 ) -> Option<Line<'a>> {

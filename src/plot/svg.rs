@@ -10,11 +10,11 @@ use super::theme::Ink;
 use super::{text_width, theme};
 
 /// Coordinates are whole tenths of a pixel, which are short and quick to write.
-pub(crate) const UNITS_PER_PIXEL: f64 = 10.0;
+pub const UNITS_PER_PIXEL: f64 = 10.0;
 
-pub(crate) const WIDE: &str = "<svg class=\"wide\"";
-pub(crate) const NARROW: &str = "<svg class=\"narrow\"";
-pub(crate) const END: &str = "</svg>\n";
+pub const WIDE: &str = "<svg class=\"wide\"";
+pub const NARROW: &str = "<svg class=\"narrow\"";
+pub const END: &str = "</svg>\n";
 
 pub(super) fn document(title: &str, how_to_read: &str, wide: Canvas, narrow: &Canvas) -> Svg {
     let room = wide.right() - wide.left();
@@ -184,31 +184,31 @@ fn escape(text: &str) -> String {
 
 /// A drawn plot. All its texts are markup.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Svg {
-    pub(crate) document: String,
-    pub(crate) title: String,
-    pub(crate) how_to_read: String,
+pub struct Svg {
+    pub document: String,
+    pub title: String,
+    pub how_to_read: String,
     /// Where the document has its two `svg` elements, of the classes `wide` and `narrow`. A picture of a program is its own only layout.
-    pub(crate) layouts: Range<usize>,
-    pub(crate) narrow_at: Option<usize>,
+    pub layouts: Range<usize>,
+    pub narrow_at: Option<usize>,
     /// That of the wide layout, in pixels.
-    pub(crate) height: Option<u32>,
+    pub height: Option<u32>,
     /// The shapes for a PNG file. A plot that a program has passed in as text has none.
-    pub(crate) picture: Option<Arc<Picture>>,
+    pub picture: Option<Arc<Picture>>,
 }
 
 impl Svg {
     /// The document up to its layouts. With the wide one and an end tag, it is a file.
-    pub(crate) fn head(&self) -> &str {
+    pub fn head(&self) -> &str {
         &self.document[..self.layouts.start]
     }
 
-    pub(crate) fn layouts(&self) -> &str {
+    pub fn layouts(&self) -> &str {
         &self.document[self.layouts.clone()]
     }
 
     /// The document without the parts that only a page needs.
-    pub(crate) fn for_file(&self) -> String {
+    pub fn for_file(&self) -> String {
         self.narrow_at.map_or_else(
             || self.document.clone(),
             |at| format!("{}{END}", &self.document[..at]),
@@ -216,7 +216,7 @@ impl Svg {
     }
 }
 
-#[cfg(test)]
+#[cfg(any(test, feature = "fixtures"))]
 impl std::ops::Deref for Svg {
     type Target = str;
 
@@ -226,7 +226,8 @@ impl std::ops::Deref for Svg {
 }
 
 /// Returns the narrow layout as an element.
-#[cfg(test)]
+#[cfg(any(test, feature = "fixtures"))]
+#[allow(clippy::unwrap_used, reason = "only tests use it")]
 pub(super) fn narrow(svg: &str) -> &str {
     svg[svg.find(NARROW).unwrap()..].strip_suffix(END).unwrap()
 }

@@ -4,14 +4,14 @@ use super::{svg, text_width};
 
 /// An XML element of an SVG, with its name, its attributes and the text in it.
 #[derive(Debug)]
-pub(crate) struct Element {
-    pub(crate) name: String,
+pub struct Element {
+    pub name: String,
     attributes: Vec<(String, String)>,
-    pub(super) text: String,
+    pub text: String,
 }
 
 impl Element {
-    pub(super) fn number(&self, attribute: &str) -> f64 {
+    pub fn number(&self, attribute: &str) -> f64 {
         let found = self.attributes.iter().find(|(name, _)| name == attribute);
         found
             .unwrap_or_else(|| panic!("no {attribute} in {self:?}"))
@@ -20,7 +20,7 @@ impl Element {
             .unwrap()
     }
 
-    pub(super) fn attribute(&self, name: &str) -> Option<&str> {
+    pub fn attribute(&self, name: &str) -> Option<&str> {
         self.attributes
             .iter()
             .find(|(found, _)| found == name)
@@ -30,7 +30,7 @@ impl Element {
 
 /// Parses XML. Panics on errors that a browser would reject too: unbalanced tags, unescaped `<` and `&`, attributes
 /// without quotes.
-pub(crate) fn elements(svg: &str) -> Vec<Element> {
+pub fn elements(svg: &str) -> Vec<Element> {
     let (mut open, mut done, mut rest) = (Vec::<Element>::new(), Vec::new(), svg);
     while let Some((text, after)) = rest.split_once('<') {
         if let Some(element) = open.last_mut() {
@@ -106,7 +106,7 @@ fn bounds(text: &Element) -> (f64, f64, f64, f64) {
 }
 
 /// Checks both layouts of a plot, and that its values for the pointer fit the zones of both.
-pub(super) fn check_layouts(name: &str, whole: &svg::Svg) {
+pub fn check_layouts(name: &str, whole: &svg::Svg) {
     let file = whole.for_file();
     let mut zones = Vec::new();
     for (layout, svg) in [("wide", file.as_str()), ("narrow", svg::narrow(whole))] {
@@ -124,7 +124,7 @@ pub(super) fn check_layouts(name: &str, whole: &svg::Svg) {
 }
 
 /// Returns the values for the pointer, zone by zone.
-pub(super) fn readings(svg: &str) -> Vec<serde_json::Value> {
+pub fn readings(svg: &str) -> Vec<serde_json::Value> {
     let text = svg
         .split_once("<metadata>")
         .unwrap()

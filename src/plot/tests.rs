@@ -3,13 +3,13 @@
 
 use std::sync::LazyLock;
 
-use crate::stored::recording::StoredRecording;
 use super::svg_checks::{check_layouts, elements, readings};
 use super::theme::Ink;
 use super::{Plot, all};
-use crate::model::plan::{Action, KeyDistribution, Load, Operation};
-use crate::model::recording::fixture;
-use crate::model::recording::records::{Bucket, ClusterRecord, Recording, VariantRecord};
+use cachebench_model::plan::{Action, KeyDistribution, Load, Operation};
+use cachebench_model::recording::fixture;
+use cachebench_model::recording::records::{Bucket, ClusterRecord, Recording, VariantRecord};
+use cachebench_stored::recording::StoredRecording;
 
 fn pictures() -> Vec<(&'static str, Recording)> {
     let mut many = fixture::lru_flood();
@@ -148,7 +148,7 @@ fn the_pointer_finds_the_values_of_the_recording() {
     );
     assert_eq!(
         bar["values"][0][1],
-        crate::model::stats::format::percent(share)
+        cachebench_model::stats::format::percent(share)
     );
 }
 
@@ -261,7 +261,10 @@ fn every_name_is_shown() {
 fn the_same_recording_gives_the_same_plots() {
     let again = pictures().into_iter().flat_map(|(_, recording)| {
         let text = serde_json::to_string(&StoredRecording::with_entries(&recording)).unwrap();
-        all(&serde_json::from_str::<StoredRecording<'_>>(&text).unwrap().into()).unwrap()
+        all(&serde_json::from_str::<StoredRecording<'_>>(&text)
+            .unwrap()
+            .into())
+        .unwrap()
     });
     let again: Vec<Plot> = again.collect();
     assert_eq!(again.len(), DRAWN.len());
@@ -301,10 +304,10 @@ fn different_figures_give_different_plots() {
     }
 }
 
-fn other_latency() -> crate::model::recording::records::Latency {
+fn other_latency() -> cachebench_model::recording::records::Latency {
     let mut histogram = hdrhistogram::Histogram::new(3).unwrap();
     histogram.record_n(7_000_000, 1000).unwrap();
-    crate::model::recording::records::Latency::of(&histogram)
+    cachebench_model::recording::records::Latency::of(&histogram)
 }
 
 /// A corrupt recording may contain extreme numbers, lists of different lengths, and histograms that end early.

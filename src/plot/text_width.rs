@@ -3,7 +3,7 @@
 //! The font is chosen by the reader's browser. The widths here are those of DejaVu Sans, rounded up. Of the common
 //! sans-serif fonts only Verdana is wider, so labels that do not overlap here do not overlap for most readers.
 
-use crate::model::stats::short_names;
+use cachebench_model::stats::short_names;
 
 /// Returns the estimated width of `text` in pixels, at the font size `size`.
 pub(super) fn width(text: &str, size: f64) -> f64 {

@@ -7,7 +7,7 @@
 
 use std::fmt::Write as _;
 
-use crate::model::recording::records::{Recording, VariantRecord};
+use cachebench_model::recording::records::{Recording, VariantRecord};
 
 /// Width of a plot in pixels.
 pub(super) const WIDTH: f64 = 900.0;
@@ -139,7 +139,7 @@ fn all_colours() -> impl Iterator<Item = &'static Colours> {
 }
 
 /// Returns the style sheet of a plot, with round line joins and the colours for dark themes.
-pub(crate) fn style_sheet() -> String {
+pub fn style_sheet() -> String {
     let mut sheet = String::from(
         "polyline{stroke-linejoin:round;stroke-linecap:round}@media screen and (prefers-color-scheme:dark){",
     );

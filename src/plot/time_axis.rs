@@ -3,8 +3,8 @@
 //! The duration of a phase can vary between repetitions. To overlay repetitions, the time within each phase is scaled
 //! to the phase's mean duration.
 
-use crate::model::recording::records::Repetition;
-use crate::model::stats::{Summary, format};
+use cachebench_model::recording::records::Repetition;
+use cachebench_model::stats::{Summary, format};
 
 /// Width of a pause between phases, as a share of the whole axis.
 const PAUSE_SHARE: f64 = 0.015;
@@ -169,7 +169,7 @@ fn pause_before(spans: &[Span], span: usize) -> Option<f64> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::recording::fixture;
+    use cachebench_model::recording::fixture;
 
     /// The phases of the test recording last 0.12, 0.03 and 0.15 s, with pauses of more than a second between them.
     #[test]

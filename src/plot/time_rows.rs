@@ -13,8 +13,8 @@ use super::text_width;
 use super::theme;
 use super::theme::Ink;
 use super::time_axis::LoadTime;
-use crate::model::recording::records::{Recording, Repetition, VariantRecord};
-use crate::model::stats::format;
+use cachebench_model::recording::records::{Recording, Repetition, VariantRecord};
+use cachebench_model::stats::format;
 
 /// A function that computes the values of a quantity over a repetition.
 pub(super) type PeriodsFn = Box<dyn Fn(&Repetition, &LoadTime) -> Vec<Period>>;

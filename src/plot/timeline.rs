@@ -5,14 +5,14 @@ use super::svg::Svg;
 use super::time_axis::LoadTime;
 use super::time_rows;
 use super::time_rows::{Period, Range, Row, Subject, short};
-use crate::model::recording::records::{Interval, Recording, Repetition, Sample};
-use crate::model::stats::format;
+use cachebench_model::recording::records::{Interval, Recording, Repetition, Sample};
+use cachebench_model::stats::format;
 
 /// Minimum length of a period in seconds. Shorter periods are rounding errors.
 const PERIOD_MIN: f64 = 1e-9;
 
 /// Draws the plot. Returns `None` if no phase took any time.
-pub(crate) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
+pub fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
     time_rows::draw(
         recording,
         &Subject {

@@ -9,7 +9,7 @@ use super::readings::Point;
 use super::svg::Svg;
 use super::theme;
 use super::theme::Ink;
-use crate::model::stats::change_points::ChangePoint;
+use cachebench_model::stats::change_points::ChangePoint;
 
 const HEIGHT: f64 = 300.0;
 /// Half the width in pixels of the dot that shows a measurement.
@@ -33,10 +33,7 @@ pub struct Trend<'a> {
 ///
 /// # Errors
 /// When the SVG cannot be written, which would be a bug.
-pub(crate) fn draw(
-    trend: &Trend<'_>,
-    say: impl Fn(f64) -> String,
-) -> Result<Option<Svg>, PlotError> {
+pub fn draw(trend: &Trend<'_>, say: impl Fn(f64) -> String) -> Result<Option<Svg>, PlotError> {
     let values = trend.values;
     if values.len() < 2 {
         return Ok(None);
@@ -153,7 +150,7 @@ fn level(canvas: &mut Canvas, panel: &Panel, (from, to): (f64, f64), value: f64)
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::stats::change_points::change_points;
+    use cachebench_model::stats::change_points::change_points;
 
     #[test]
     fn a_change_is_drawn_with_its_levels() {

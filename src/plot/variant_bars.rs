@@ -3,11 +3,11 @@
 use super::canvas::{self, Canvas, Rect, Stroke, Text};
 use super::theme::{self, Ink};
 use super::variant_rows::VariantRows;
-use crate::model::plan::Unit;
-use crate::model::recording::metric::Selector;
-use crate::model::recording::records::Recording;
-use crate::model::stats::Summary;
-use crate::output::plot::svg::Svg;
+use crate::svg::Svg;
+use cachebench_model::plan::Unit;
+use cachebench_model::recording::metric::Selector;
+use cachebench_model::recording::records::Recording;
+use cachebench_model::stats::Summary;
 
 const PANELS_MAX: usize = 3;
 /// Width in pixels of the value behind the longest bar.
@@ -21,7 +21,7 @@ struct Bars<'a> {
 }
 
 /// Draws the first of the named `metrics` in which the variants differ. Returns `None` if there is none.
-pub(crate) fn draw(recording: &Recording, metrics: &[(String, Selector<'_>)]) -> Option<Svg> {
+pub fn draw(recording: &Recording, metrics: &[(String, Selector<'_>)]) -> Option<Svg> {
     let panels = metrics.iter().map(|(name, selector)| Bars {
         name,
         unit: selector.definition().unit,

@@ -8,11 +8,12 @@ use super::latency_percentiles::latency_axis;
 use super::mean_and_band::Curve;
 use super::panel::{Panel, draw_x_axis_name};
 use super::theme::{self, Ink};
-use crate::model::plan::{Unit, compared::Dimension, compared::Matrix};
-use crate::model::recording::metric::Selector;
-use crate::model::recording::records::{Recording, VariantRecord};
-use crate::model::stats::format;
-use crate::output::plot::svg::Svg;
+use crate::svg::Svg;
+use cachebench_model::plan::Unit;
+use cachebench_model::plan::compared::{Dimension, Matrix};
+use cachebench_model::recording::metric::Selector;
+use cachebench_model::recording::records::{Recording, VariantRecord};
+use cachebench_model::stats::format;
 
 const PANELS_MAX: usize = 3;
 const HEAD: f64 = 24.0;
@@ -36,7 +37,7 @@ struct Curves<'a> {
 }
 
 /// Draws the first of the named `metrics` in which the variants differ. Returns `None` if `compare` has no numbers.
-pub(crate) fn draw(recording: &Recording, metrics: &[(String, Selector<'_>)]) -> Option<Svg> {
+pub fn draw(recording: &Recording, metrics: &[(String, Selector<'_>)]) -> Option<Svg> {
     let matrix = recording.plan.matrix();
     let numeric = matrix.dimensions.iter().filter(|one| one.numbers.len() > 1);
     let across = numeric

@@ -8,12 +8,15 @@ use super::svg::Svg;
 use super::theme;
 use super::theme::Ink;
 use super::variant_rows::VariantRows;
-use crate::model::plan::Unit;
-use crate::model::plan::metric::{PhaseMeasure, RunMeasure};
-use crate::model::recording::metric::{Scope, Selector};
-use crate::model::recording::records::{PhaseRecord, Recording, VariantRecord};
-use crate::model::stats::{format, welch};
-use crate::verdicts::gate::ab::AbMetric;
+use cachebench_model::SurvivalExt as _;
+use cachebench_model::plan::Unit;
+use cachebench_model::plan::metric::{PhaseMeasure, RunMeasure};
+use cachebench_model::recording::metric::{Scope, Selector};
+use cachebench_model::recording::records::{PhaseRecord, Recording, VariantRecord};
+use cachebench_model::stats::{format, welch};
+use cachebench_verdicts::AbMetricExt as _;
+use cachebench_verdicts::gate::ab::AbMetric;
+use cachebench_workload::AmountExt as _;
 
 /// Confidence level of the intervals around the differences.
 const LEVEL: f64 = 0.95;
@@ -233,7 +236,7 @@ fn axis(shown: &Shown<'_>, room: f64) -> Axis {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::output::plot::svg_checks::check_layouts;
+    use crate::svg_checks::check_layouts;
 
     #[test]
     fn ticks_at_the_edges_of_neighbouring_panels_do_not_overlap() {

@@ -4,7 +4,7 @@ use super::canvas::{Align, Canvas, Rect, Text};
 use super::survival_curve::draw_panel_name;
 use super::theme::{self, Ink};
 use super::{labels, text_width};
-use crate::model::recording::records::{Recording, VariantRecord};
+use cachebench_model::recording::records::{Recording, VariantRecord};
 
 const HEAD: f64 = 26.0;
 const LINE: f64 = 15.0;

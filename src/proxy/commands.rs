@@ -6,8 +6,8 @@ use embedded_server::resp::parser::Limits;
 use embedded_server::resp::{Batch, Parser};
 use xxhash_rust::xxh3::{Xxh3, xxh3_64};
 
-use crate::load::loadgen::resp::scan::{LINE_LIMIT, Malformed, number};
-use crate::requests::trace::recorded::WORDS_MAX;
+use cachebench_loadgen::resp::scan::{LINE_LIMIT, Malformed, number};
+use cachebench_traces::trace::recorded::WORDS_MAX;
 
 /// Maximum length in bytes of a word whose contents are looked at.
 const WORD_BYTES_MAX: usize = 1024;

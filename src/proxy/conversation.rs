@@ -6,9 +6,9 @@ use super::pushes::Pushes;
 use super::replies::{Element, Replies};
 use super::scripts::{ScriptRun, ScriptRuns};
 use super::unanswered::{Kind, Queue, ReplyMode, Sent};
-use crate::model::command_table::argument_roles::Returns;
-use crate::requests::trace::Outcome;
-use crate::requests::trace::recorded::{Context, DISORDER_MAX_US};
+use cachebench_model::command_table::argument_roles::Returns;
+use cachebench_traces::trace::Outcome;
+use cachebench_traces::trace::recorded::{Context, DISORDER_MAX_US};
 
 /// Maximum memory in bytes for the commands of a connection that wait for their replies.
 const UNANSWERED_BYTES_MAX: usize = 256 << 20;

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use super::probe::Probes;
 use super::redact::Redactor;
 use super::replies::Element;
-use crate::model::command_table::argument_roles::Returns;
-use crate::requests::trace::recorded::write::{Block, Detail, StoredReply};
-use crate::requests::trace::recorded::{Context, End, WORDS_MAX};
-use crate::requests::trace::{ErrorCode, Outcome};
+use cachebench_model::command_table::argument_roles::Returns;
+use cachebench_traces::trace::recorded::write::{Block, Detail, StoredReply};
+use cachebench_traces::trace::recorded::{Context, End, WORDS_MAX};
+use cachebench_traces::trace::{ErrorCode, Outcome};
 
 /// Size in bytes from which a block is complete.
 const BLOCK_BYTES: usize = 64 << 10;
@@ -17,19 +17,19 @@ const LARGE_BLOCK_BYTES: usize = 8 << 20;
 
 /// What has passed through the proxy.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Totals {
-    pub(crate) connections: u64,
+pub struct Totals {
+    pub connections: u64,
     /// Number of commands, also of those that could not be stored.
-    pub(crate) commands: u64,
+    pub commands: u64,
     /// Number of commands that were beyond a limit.
-    pub(crate) too_large: u64,
+    pub too_large: u64,
     /// Number of scripts that have run on a server that does not show their commands.
-    pub(crate) hidden_scripts: u64,
+    pub hidden_scripts: u64,
     /// Number of error replies with each code.
-    pub(crate) errors: BTreeMap<&'static str, u64>,
+    pub errors: BTreeMap<&'static str, u64>,
     /// Number of clients that began with a handshake of TLS.
-    pub(crate) tls_clients: u64,
-    pub(crate) end: End,
+    pub tls_clients: u64,
+    pub end: End,
 }
 
 /// The records that have not been handed to the writer yet.

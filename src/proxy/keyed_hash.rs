@@ -7,7 +7,7 @@ use std::hash::Hasher as _;
 
 use ring::digest::{SHA256, digest};
 
-use crate::requests::trace::recorded::names::{for_each_part, is_hashed, word_length};
+use cachebench_traces::trace::recorded::names::{for_each_part, is_hashed, word_length};
 
 const ROUNDS: u8 = 4;
 

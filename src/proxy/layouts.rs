@@ -3,8 +3,8 @@
 use std::cell::Cell;
 
 use super::commands::Words;
-use crate::model::command_table::Command;
-use crate::model::command_table::argument_roles::Role;
+use cachebench_model::command_table::Command;
+use cachebench_model::command_table::argument_roles::Role;
 
 const SLOTS: usize = 256;
 /// The roles of more words are not remembered, so that the slots stay small.

@@ -31,18 +31,19 @@ use ring::rand::SystemRandom;
 use tokio::runtime::{Builder, LocalOptions};
 use tokio::sync::oneshot;
 
-pub(crate) use journal::Totals;
-pub(crate) use listen::Listen;
-pub(crate) use output::{Output, Written};
+pub use journal::Totals;
+pub use listen::Listen;
+pub use output::{Output, Written};
 
-use crate::load::loadgen::server_address::Peer;
-use crate::load::loadgen::tls::Connector;
-use crate::load::loadgen::{Access, LoadError};
-use crate::load::targets::{TargetError, external};
-use crate::model::plan::{Address, Endpoint, Timeouts, Tls};
-use crate::requests::key_pattern::starts::constant_starts;
-use crate::requests::trace::recorded::Header;
-use crate::requests::trace::recorded::write::{Block, Packer};
+use cachebench_loadgen::server_address::Peer;
+use cachebench_loadgen::tls::Connector;
+use cachebench_loadgen::{Access, LoadError};
+use cachebench_model::plan::{Address, Endpoint, Timeouts, Tls};
+use cachebench_runner::InfoExt as _;
+use cachebench_runner::targets::{TargetError, external};
+use cachebench_traces::key_pattern::starts::constant_starts;
+use cachebench_traces::trace::recorded::Header;
+use cachebench_traces::trace::recorded::write::{Block, Packer};
 use conversation::Conversation;
 use journal::Journal;
 use keyed_hash::KeyedHash;
@@ -54,7 +55,7 @@ use scripts::EmbeddedServer;
 
 /// Why a recording cannot begin.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum RecordError {
+pub enum RecordError {
     #[error("cannot listen on {address}: {source}; choose another port with --listen")]
     Listen { address: Listen, source: io::Error },
     #[error("cannot write {}: {source}; choose another file with --out", path.display())]
@@ -73,7 +74,7 @@ pub(crate) enum RecordError {
 
 /// Something that the user should know while the proxy runs.
 #[derive(Debug)]
-pub(crate) enum Notice {
+pub enum Notice {
     ServerIsDown(LoadError),
     ServerIsBack,
     CannotAccept(io::Error),
@@ -83,18 +84,18 @@ pub(crate) enum Notice {
 
 /// The server whose traffic is recorded.
 #[derive(Debug)]
-pub(crate) struct Server {
+pub struct Server {
     upstream: Upstream,
     /// The embedded server runs as long as this exists.
     _embedded: Option<EmbeddedServer>,
-    pub(crate) is_cluster_node: bool,
+    pub is_cluster_node: bool,
     /// Why the server has refused the login of the URL. Clients log in themselves, and may have another.
-    pub(crate) refusal: Option<String>,
+    pub refusal: Option<String>,
 }
 
 impl Server {
     /// Starts an empty embedded server.
-    pub(crate) fn embedded() -> Result<Self, RecordError> {
+    pub fn embedded() -> Result<Self, RecordError> {
         let embedded = EmbeddedServer::start()?;
         Ok(Self {
             upstream: Upstream {
@@ -108,7 +109,7 @@ impl Server {
     }
 
     /// Checks that a running server answers.
-    pub(crate) fn external(endpoint: &Endpoint) -> Result<Self, RecordError> {
+    pub fn external(endpoint: &Endpoint) -> Result<Self, RecordError> {
         let (is_cluster_node, refusal) =
             match external::connect_to_redis(endpoint, "`cachebench record`") {
                 Ok((_, mut control)) => (
@@ -142,29 +143,29 @@ impl Server {
 
 /// What is recorded.
 #[derive(Debug)]
-pub(crate) struct Settings {
-    pub(crate) hashes_names: bool,
+pub struct Settings {
+    pub hashes_names: bool,
     /// The words that stay readable in hashed names, or `None` for those with which patterns begin.
-    pub(crate) kept_words: Option<BTreeSet<String>>,
+    pub kept_words: Option<BTreeSet<String>>,
     /// The key of all hashes, or `None` for a random one.
-    pub(crate) hash_key: Option<Vec<u8>>,
+    pub hash_key: Option<Vec<u8>>,
     /// After this time, commands are only passed on.
-    pub(crate) length: Option<Duration>,
+    pub length: Option<Duration>,
     /// Whether some replies are delayed to see which commands form a pipeline. An application in service must not wait for that.
-    pub(crate) probes_pipelines: bool,
+    pub probes_pipelines: bool,
 }
 
 /// The result of a recording.
 #[derive(Debug)]
-pub(crate) struct Summary {
-    pub(crate) totals: Totals,
-    pub(crate) written: Written,
+pub struct Summary {
+    pub totals: Totals,
+    pub written: Written,
 }
 
 /// A proxy that listens, and whose clients wait until it [`start`](Self::start)s.
-pub(crate) struct Recorder {
+pub struct Recorder {
     /// The address, with the port that the system has chosen.
-    pub(crate) address: Listen,
+    pub address: Listen,
     start: oneshot::Sender<Proxy>,
     stop: oneshot::Sender<Option<i32>>,
     thread: JoinHandle<Option<Summary>>,
@@ -172,13 +173,13 @@ pub(crate) struct Recorder {
 
 /// A proxy that records.
 #[derive(Debug)]
-pub(crate) struct Running {
+pub struct Running {
     stop: oneshot::Sender<Option<i32>>,
     thread: JoinHandle<Option<Summary>>,
 }
 
 impl Recorder {
-    pub(crate) fn listen(address: &Listen) -> Result<Self, RecordError> {
+    pub fn listen(address: &Listen) -> Result<Self, RecordError> {
         let ((start, started), (stop, stopped)) = (oneshot::channel::<Proxy>(), oneshot::channel());
         let ((report, bound), address) = (sync_channel(1), address.clone());
         let serve = move || {
@@ -217,7 +218,7 @@ impl Recorder {
         })
     }
 
-    pub(crate) fn start(
+    pub fn start(
         self,
         server: &Server,
         output: Output,
@@ -265,7 +266,7 @@ impl Recorder {
 impl Running {
     /// Closes all connections and completes the trace. `exit_code` is that of the command that was run. Returns `None` if the proxy has
     /// failed.
-    pub(crate) fn finish(self, exit_code: Option<i32>) -> Option<Summary> {
+    pub fn finish(self, exit_code: Option<i32>) -> Option<Summary> {
         let _ = self.stop.send(exit_code);
         self.thread.join().ok().flatten()
     }

@@ -9,14 +9,14 @@ use std::task::{Context, Poll};
 
 use tokio::net::{TcpListener, TcpSocket, UnixListener};
 
-use crate::load::loadgen::transport::Stream;
+use cachebench_loadgen::transport::Stream;
 
 /// Number of clients that can wait to be accepted, as many as a pool opens at once. The system may allow fewer.
 const BACKLOG: u32 = 4096;
 
 /// Where the proxy listens.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Listen {
+pub enum Listen {
     /// A port of the loopback interface, or a free one for 0.
     Loopback(u16),
     Tcp(SocketAddr),

@@ -13,9 +13,9 @@ use std::time::Duration;
 use super::keyed_hash::KeyedHash;
 use super::redact::pattern_words;
 use super::{Notice, RecordError};
-use crate::requests::key_pattern::starts::constant_starts;
-use crate::requests::trace::recorded::write::{Block, Packer};
-use crate::requests::trace::recorded::{End, Header, is_trace};
+use cachebench_traces::key_pattern::starts::constant_starts;
+use cachebench_traces::trace::recorded::write::{Block, Packer};
+use cachebench_traces::trace::recorded::{End, Header, is_trace};
 
 /// Maximum size in bytes of the blocks that wait for the disk. Further ones are dropped.
 const BACKLOG_BYTES_MAX: u64 = 64 << 20;
@@ -24,18 +24,18 @@ const STALL_MAX: Duration = Duration::from_secs(5);
 
 /// The open file of a trace.
 #[derive(Debug)]
-pub(crate) struct Output {
+pub struct Output {
     file: File,
     path: PathBuf,
     /// False for a pipe or a device, where nothing can be taken back.
     is_regular: bool,
     /// The new path of the trace that was at `path` before.
-    pub(crate) earlier: Option<PathBuf>,
+    pub earlier: Option<PathBuf>,
 }
 
 impl Output {
     /// Creates the file. An earlier trace gets a number after its name, unless it may be overwritten.
-    pub(crate) fn create(path: &Path, overwrites: bool) -> Result<Self, RecordError> {
+    pub fn create(path: &Path, overwrites: bool) -> Result<Self, RecordError> {
         let failed = |source| RecordError::Output {
             path: path.to_owned(),
             source,
@@ -74,7 +74,7 @@ impl Output {
     }
 
     /// Returns a function that removes the file and puts the earlier trace back, for a recording that could not begin.
-    pub(crate) fn undo(&self) -> impl Fn() + use<> {
+    pub fn undo(&self) -> impl Fn() + use<> {
         let (path, earlier, is_regular) =
             (self.path.clone(), self.earlier.clone(), self.is_regular);
         move || {
@@ -125,13 +125,13 @@ impl Progress {
 
 /// What has reached the file.
 #[derive(Debug, Clone)]
-pub(crate) struct Written {
-    pub(crate) commands: u64,
-    pub(crate) bytes: u64,
+pub struct Written {
+    pub commands: u64,
+    pub bytes: u64,
     /// Whether the file has its last record.
-    pub(crate) is_closed: bool,
+    pub is_closed: bool,
     /// If names are hashed, the words that stay readable.
-    pub(crate) kept_words: Option<Vec<String>>,
+    pub kept_words: Option<Vec<String>>,
 }
 
 /// Hands blocks to the thread that writes them.

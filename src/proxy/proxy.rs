@@ -20,8 +20,8 @@ use super::probe::HOLD;
 use super::relay::{Relay, State};
 use super::scripts::Scripts;
 use super::{Notice, Summary};
-use crate::load::loadgen::transport::Stream;
-use crate::load::loadgen::{Access, open_connection};
+use cachebench_loadgen::transport::Stream;
+use cachebench_loadgen::{Access, open_connection};
 
 /// Maximum number of bytes of one read. All connections share the buffer.
 const READ_BYTES: usize = 64 << 10;

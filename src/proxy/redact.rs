@@ -9,11 +9,11 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::commands::Words;
 use super::keyed_hash::{KeyedHash, integer, smallest_like};
 use super::layouts::{Layout, Layouts, is_module_command};
-use crate::model::command_table::Command;
-use crate::model::command_table::argument_roles::{Role, is_keyword};
-use crate::requests::trace::recorded::COMMAND_BYTES_MAX;
-use crate::requests::trace::recorded::write::Word;
-use crate::support::mask::MASK;
+use cachebench_model::command_table::Command;
+use cachebench_model::command_table::argument_roles::{Role, is_keyword};
+use cachebench_support::mask::MASK;
+use cachebench_traces::trace::recorded::COMMAND_BYTES_MAX;
+use cachebench_traces::trace::recorded::write::Word;
 
 /// Maximum length in bytes of a member that is permuted. Of a longer one, a hash is stored.
 const SHORT_MEMBER_BYTES: usize = 16;

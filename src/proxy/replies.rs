@@ -1,10 +1,10 @@
 //! Finds the replies and push messages in the bytes that a server sends, which can be split at any position.
 //!
-//! The load generator's [`Scanner`](crate::load::loadgen::resp::scan::Scanner) tells only the kind of a reply. A trace also needs push
+//! The load generator's [`Scanner`](cachebench_loadgen::resp::scan::Scanner) tells only the kind of a reply. A trace also needs push
 //! messages, and the sizes of the elements of MGET and EXEC, so this one shares only the reading of lines with it.
 
-use crate::load::loadgen::resp::scan::{self, Head, Malformed};
-use crate::requests::trace::Outcome;
+use cachebench_loadgen::resp::scan::{self, Head, Malformed};
+use cachebench_traces::trace::Outcome;
 
 /// Number of bytes that are kept of a text. They are enough for the code of an error and for the kind of a pub/sub message.
 const TEXT_BYTES: usize = 14;

@@ -9,7 +9,7 @@ use embedded_server::{Handle, Options, Server};
 use tempfile::TempDir;
 
 use super::RecordError;
-use crate::requests::phase::encode::append_command;
+use cachebench_traffic::phase::encode::append_command;
 
 /// Maximum size in bytes of the commands and replies of scripts that wait for one connection.
 const WAITING_BYTES_MAX: usize = 256 << 20;

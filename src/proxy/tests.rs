@@ -5,11 +5,12 @@ use std::io::Cursor;
 
 use super::keyed_hash::{KeyedHash, integer, smallest_like};
 use super::trace_of;
-use crate::requests::key_pattern::patterns;
-use crate::requests::trace::recorded::write::{Block, Packer, Word};
-use crate::requests::trace::recorded::{Context, Header};
-use crate::requests::trace::{Action, Format, Trace};
-use crate::requests::traffic::slot;
+use cachebench_traces::TraceExt as _;
+use cachebench_traces::key_pattern::patterns;
+use cachebench_traces::trace::recorded::write::{Block, Packer, Word};
+use cachebench_traces::trace::recorded::{Context, Header};
+use cachebench_traces::trace::{Action, Format, Trace};
+use cachebench_traffic::slot;
 
 /// The words of each command, and the kind and size of its reply.
 fn read(file: Vec<u8>) -> Vec<(Vec<Vec<u8>>, String)> {

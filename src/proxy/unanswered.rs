@@ -4,8 +4,8 @@ use std::collections::VecDeque;
 
 use super::commands::Words;
 use super::keyed_hash::integer;
-use crate::model::command_table::argument_roles::Returns;
-use crate::model::command_table::{Command, Flag};
+use cachebench_model::command_table::argument_roles::Returns;
+use cachebench_model::command_table::{Command, Flag};
 
 /// Size in bytes for which memory stays allocated while no command waits.
 const IDLE_BYTES: usize = 16 << 10;

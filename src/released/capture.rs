@@ -1,13 +1,13 @@
 //! The released items of `cachebench::capture`.
 
-pub use crate::prediction::capture::CaptureError;
+pub use cachebench_capture::CaptureError;
 
 pub mod key_pattern {
-    pub use crate::requests::key_pattern::patterns;
+    pub use cachebench_traces::key_pattern::patterns;
 }
 
 pub mod key_sizes {
-    pub use crate::prediction::capture::key_sizes::KeySizes;
+    pub use cachebench_capture::key_sizes::KeySizes;
 }
 
 pub mod monitor {
@@ -18,7 +18,7 @@ pub mod monitor {
     use crate::runner::StopFlag;
     use crate::workload::plan::Endpoint;
 
-    pub use crate::prediction::capture::monitor::Recorded;
+    pub use cachebench_capture::monitor::Recorded;
 
     pub fn record(
         endpoint: &Endpoint,
@@ -26,19 +26,13 @@ pub mod monitor {
         interrupt: &StopFlag,
         file: &mut dyn Write,
     ) -> Result<Recorded, CaptureError> {
-        crate::prediction::capture::monitor::record(
-            &endpoint.into(),
-            length,
-            interrupt,
-            file,
-            |_| (),
-        )
-        .map(|(recorded, _)| recorded)
+        cachebench_capture::monitor::record(&endpoint.into(), length, interrupt, file, |_| ())
+            .map(|(recorded, _)| recorded)
     }
 }
 
 pub mod rdb {
-    pub use crate::prediction::capture::rdb::{RdbError, key_sample, key_sizes};
+    pub use cachebench_capture::rdb::{RdbError, key_sample, key_sizes};
 }
 
 pub mod server {
@@ -48,7 +42,7 @@ pub mod server {
     use crate::sizing::key_sample::KeySample;
     use crate::workload::plan::Endpoint;
 
-    pub use crate::prediction::capture::server::Pace;
+    pub use cachebench_capture::server::Pace;
 
     pub fn capture(
         endpoint: &Endpoint,
@@ -56,6 +50,6 @@ pub mod server {
         interrupt: &StopFlag,
         on_progress: &mut dyn FnMut(usize),
     ) -> Result<KeySample, CaptureError> {
-        crate::prediction::capture::server::capture(&endpoint.into(), pace, interrupt, on_progress)
+        cachebench_capture::server::capture(&endpoint.into(), pace, interrupt, on_progress)
     }
 }

@@ -1,42 +1,39 @@
 //! The released items of `cachebench::gate`.
 
 use crate::recording::model::Recording;
-use crate::stored::convert::changed;
 use crate::workload::plan::Expectation;
+use cachebench_stored::ExpectationExt as _;
+use cachebench_stored::convert::changed;
 
 #[doc(hidden)]
 pub use crate::released::old_paths::in_gate::*;
-pub use crate::verdicts::gate::{AbResult, CacheFigures, Contested, Replayed};
+pub use cachebench_verdicts::gate::{AbResult, CacheFigures, Contested, Replayed};
 
 pub fn demand(recording: &mut Recording, objectives: &[Expectation]) {
     changed(
         recording,
-        |own: &mut crate::model::recording::records::Recording| {
+        |own: &mut cachebench_model::recording::records::Recording| {
             let objectives: Vec<_> = objectives
                 .iter()
                 .map(|one| one.in_plan(&own.plan))
                 .collect();
-            crate::verdicts::gate::demand(own, &objectives);
+            cachebench_verdicts::gate::demand(own, &objectives);
         },
     );
 }
 
 pub mod ab {
-    pub use crate::verdicts::gate::ab::{
+    pub use cachebench_verdicts::gate::ab::{
         AbMetric, Amount, Finding, Judgement, Rules, Sample, Samples, judge,
     };
 }
 
 pub mod ab_decision {
-    pub use crate::verdicts::gate::ab_decision::{
+    pub use cachebench_verdicts::gate::ab_decision::{
         ALPHA, Compared, Decision, Figures, Fitness, LOOKS, Metric, Pair, Verdict, next_checkpoint,
     };
 
-    pub use crate::verdicts::gate::released::decide;
-
-
-
-
+    pub use cachebench_verdicts::gate::released::decide;
 }
 
 pub mod comparable {
@@ -44,31 +41,31 @@ pub mod comparable {
     use crate::recording::model::Recording;
     use crate::workload::plan::Plan;
 
-    pub use crate::verdicts::gate::comparable::{Aspect, Difference};
+    pub use cachebench_verdicts::gate::comparable::{Aspect, Difference};
 
     #[must_use]
     pub fn differences(first: &Recording, other: &Recording) -> Vec<Difference> {
-        crate::verdicts::gate::comparable::differences(&first.into(), &other.into())
+        cachebench_verdicts::gate::comparable::differences(&first.into(), &other.into())
     }
 
     #[must_use]
     pub fn is_same_endpoint(first: &Plan, other: &Plan) -> bool {
-        crate::verdicts::gate::comparable::is_same_endpoint(&first.into(), &other.into())
+        cachebench_verdicts::gate::comparable::is_same_endpoint(&first.into(), &other.into())
     }
 
     #[must_use]
     pub fn matching_variants(first: &Recording, other: &Recording) -> Vec<(usize, usize)> {
-        crate::verdicts::gate::comparable::matching_variants(&first.into(), &other.into())
+        cachebench_verdicts::gate::comparable::matching_variants(&first.into(), &other.into())
     }
 
     #[must_use]
     pub fn missing_variants(baseline: &Plan, plan: &Plan) -> Vec<String> {
-        crate::verdicts::gate::comparable::missing_variants(&baseline.into(), &plan.into())
+        cachebench_verdicts::gate::comparable::missing_variants(&baseline.into(), &plan.into())
     }
 
     #[must_use]
     pub fn plan_differences(first: &Plan, other: &Plan) -> Vec<Difference> {
-        crate::verdicts::gate::comparable::plan_differences(&first.into(), &other.into())
+        cachebench_verdicts::gate::comparable::plan_differences(&first.into(), &other.into())
     }
 }
 
@@ -80,7 +77,7 @@ pub mod exact {
 
     #[doc(hidden)]
     pub use crate::released::old_paths::in_gate_exact::*;
-    pub use crate::verdicts::gate::exact::{ExactGate, SAMPLE, SIMULATED};
+    pub use cachebench_verdicts::gate::exact::{ExactGate, SAMPLE, SIMULATED};
 
     #[must_use]
     pub fn decide(
@@ -88,12 +85,12 @@ pub mod exact {
         candidate: &Recording,
         tolerances: &[Tolerance],
     ) -> Vec<ExactGate> {
-        crate::verdicts::gate::exact::decide(&baseline.into(), &candidate.into(), tolerances)
+        cachebench_verdicts::gate::exact::decide(&baseline.into(), &candidate.into(), tolerances)
     }
 
     #[must_use]
     pub fn nondeterminism_reason(recording: &Recording) -> Option<String> {
-        crate::verdicts::gate::exact::nondeterminism_reason(&recording.into())
+        cachebench_verdicts::gate::exact::nondeterminism_reason(&recording.into())
     }
 
     #[must_use]
@@ -101,7 +98,7 @@ pub mod exact {
         baseline: &Recording,
         candidate: &Recording,
     ) -> Option<String> {
-        crate::verdicts::gate::exact::nondeterminism_reason_of_pair(
+        cachebench_verdicts::gate::exact::nondeterminism_reason_of_pair(
             &baseline.into(),
             &candidate.into(),
         )
@@ -109,16 +106,16 @@ pub mod exact {
 
     #[must_use]
     pub fn nondeterminism_reason_of_plan(plan: &Plan) -> Option<String> {
-        crate::verdicts::gate::exact::nondeterminism_reason_of_plan(&plan.into())
+        cachebench_verdicts::gate::exact::nondeterminism_reason_of_plan(&plan.into())
     }
 }
 
 pub mod expectations {
 
-    use crate::model::recording::metric::Selector;
     use crate::recording::model::{VariantRecord, Verdict};
-    use crate::stored::convert::converted;
     use crate::workload::plan::{Metric, Plan};
+    use cachebench_model::recording::metric::Selector;
+    use cachebench_stored::convert::converted;
 
     #[must_use]
     pub fn observed(plan: &Plan, metric: Metric, variant: &VariantRecord) -> Option<f64> {
@@ -132,7 +129,7 @@ pub mod expectations {
 
     #[must_use]
     pub fn verdicts(plan: &Plan, variants: &[VariantRecord]) -> Vec<Verdict> {
-        crate::verdicts::gate::expectations::verdicts(&plan.into(), &converted(variants))
+        cachebench_verdicts::gate::expectations::verdicts(&plan.into(), &converted(variants))
     }
 }
 
@@ -140,16 +137,16 @@ pub mod failures {
 
     use crate::recording::model::Recording;
 
-    pub use crate::verdicts::gate::failures::{Failed, Failure, FailureGate, of_contest};
+    pub use cachebench_verdicts::gate::failures::{Failed, Failure, FailureGate, of_contest};
 
     #[must_use]
     pub fn decide(baseline: &Recording, candidate: &Recording) -> Vec<FailureGate> {
-        crate::verdicts::gate::failures::decide(&baseline.into(), &candidate.into())
+        cachebench_verdicts::gate::failures::decide(&baseline.into(), &candidate.into())
     }
 
     #[must_use]
     pub fn decide_alone(recording: &Recording) -> Vec<FailureGate> {
-        crate::verdicts::gate::failures::decide_alone(&recording.into())
+        cachebench_verdicts::gate::failures::decide_alone(&recording.into())
     }
 }
 
@@ -164,7 +161,7 @@ pub mod side_by_side {
             .map(|(name, one)| (*name, (*one).into()))
             .collect();
         let own: Vec<_> = own.iter().map(|(name, one)| (*name, one)).collect();
-        crate::verdicts::gate::side_by_side::merge(&own, variant)
+        cachebench_verdicts::gate::side_by_side::merge(&own, variant)
             .as_ref()
             .map(Into::into)
     }
@@ -174,10 +171,10 @@ pub mod unanswered {
 
     use crate::recording::model::Recording;
 
-    pub use crate::verdicts::gate::unanswered::UnansweredGate;
+    pub use cachebench_verdicts::gate::unanswered::UnansweredGate;
 
     #[must_use]
     pub fn decide(recording: &Recording) -> Vec<UnansweredGate> {
-        crate::verdicts::gate::unanswered::decide(&recording.into())
+        cachebench_verdicts::gate::unanswered::decide(&recording.into())
     }
 }

@@ -1,16 +1,16 @@
 //! The released items of `cachebench::loadgen`.
 
-use crate::load::loadgen::released::with_jobs;
+use cachebench_loadgen::released::with_jobs;
 
-pub use crate::load::loadgen::released::Job;
-pub use crate::requests::phase::released::PhaseTraffic;
-pub use crate::load::loadgen::{
+pub use cachebench_loadgen::released::Job;
+pub use cachebench_loadgen::{
     Access, InterleavedLoad, KeyHistory, Limits, LoadError, PhaseProgress, PhaseResult, Published,
     ReceivedMessages, Share, SliceResult, StopFlag, StoredValue, SubscriberShare, ThreadUsage,
     TraceReplay, VirtualTime, open_connection, read_back, run_for_each_key,
 };
+pub use cachebench_traffic::phase::released::PhaseTraffic;
 
-pub use crate::requests::phase::requested_keys::RegeneratedRequests;
+pub use cachebench_traffic::phase::requested_keys::RegeneratedRequests;
 
 pub fn drive(
     job: &Job<'_>,
@@ -19,7 +19,7 @@ pub fn drive(
     progress: &mut dyn FnMut(&PhaseProgress),
 ) -> Result<PhaseResult, LoadError> {
     with_jobs(std::slice::from_ref(job), |jobs| {
-        crate::load::loadgen::drive(&jobs[0], known, interrupt, progress)
+        cachebench_loadgen::drive(&jobs[0], known, interrupt, progress)
     })
 }
 
@@ -41,22 +41,15 @@ pub fn run_share(
     progress: &mut dyn FnMut(&PhaseProgress),
 ) -> Result<Vec<PhaseResult>, LoadError> {
     with_jobs(jobs, |jobs| {
-        crate::load::loadgen::run_share(jobs, known, share, interrupt, started, progress)
+        cachebench_loadgen::run_share(jobs, known, share, interrupt, started, progress)
     })
 }
 
-
-
-
-
-
-
-
 pub(super) fn as_released<T>(
-    job: &crate::load::loadgen::Job<'_>,
+    job: &cachebench_loadgen::Job<'_>,
     then: impl FnOnce(&Job<'_>) -> T,
 ) -> T {
-    let crate::load::loadgen::Job {
+    let cachebench_loadgen::Job {
         access,
         traffic,
         replay,
@@ -67,7 +60,7 @@ pub(super) fn as_released<T>(
         virtual_time,
         ..
     } = job.clone();
-    let crate::requests::phase::phase_traffic::PhaseTraffic {
+    let cachebench_traffic::phase::phase_traffic::PhaseTraffic {
         load,
         keys,
         values,
@@ -98,85 +91,79 @@ pub(super) fn as_released<T>(
     })
 }
 
-
-
 pub mod acked_writes {
-    pub use crate::load::loadgen::acked_writes::{AckedWrites, ExpectedValue, version};
+    pub use cachebench_loadgen::acked_writes::{AckedWrites, ExpectedValue, version};
 }
 
 pub mod applied_writes {
-    pub use crate::load::loadgen::applied_writes::{AppliedWrites, CountedRequests};
+    pub use cachebench_loadgen::applied_writes::{AppliedWrites, CountedRequests};
 }
 
 pub mod cluster {
-    pub use crate::load::loadgen::cluster::{
+    pub use cachebench_loadgen::cluster::{
         ClusterConnection, Interruption, Library, LibraryConnection, Map, RedirectCounts,
     };
 
     pub mod topology {
-        pub use crate::load::loadgen::cluster::topology::{Shard, replicas, shards};
+        pub use cachebench_loadgen::cluster::topology::{Shard, replicas, shards};
     }
 }
 
 pub mod counters {
-    pub use crate::load::loadgen::counters::{
+    pub use cachebench_loadgen::counters::{
         Counts, Latencies, Measured, MeasuredKind, WorkerCounters,
     };
 }
 
 pub mod last_access {
-    pub use crate::verdicts::survival::last_access::{AccessTimes, KeyAccess};
+    pub use cachebench_traffic::survival::last_access::{AccessTimes, KeyAccess};
 }
 
 pub mod latency_buckets {
-    pub use crate::load::loadgen::latency_buckets::LatencyBuckets;
+    pub use cachebench_loadgen::latency_buckets::LatencyBuckets;
 }
 
 pub mod memcached {
-    pub use crate::load::loadgen::memcached::{Dialect, NotMemcached, Translator};
+    pub use cachebench_loadgen::memcached::{Dialect, NotMemcached, Translator};
 }
 
 pub mod replay {
-    pub use crate::load::loadgen::replay::TraceReplay;
-    pub use crate::requests::key_uses::{KeyUse, key_uses, number};
+    pub use cachebench_loadgen::replay::TraceReplay;
+    pub use cachebench_traces::key_uses::{KeyUse, key_uses, number};
 }
 
 pub mod resp {
 
     pub mod encode {
-        pub use crate::requests::phase::encode::{Encoder, RequestKeys, append_command};
+        pub use cachebench_traffic::phase::encode::{Encoder, RequestKeys, append_command};
     }
 
     pub mod scan {
-        pub use crate::load::loadgen::resp::scan::{LINE_LIMIT, Malformed, Reply, Scanner, Step};
+        pub use cachebench_loadgen::resp::scan::{LINE_LIMIT, Malformed, Reply, Scanner, Step};
     }
 
     pub mod value {
-        pub use crate::load::loadgen::resp::value::{FromReply, Value};
+        pub use cachebench_loadgen::resp::value::{FromReply, Value};
     }
 }
 
 pub mod schedule {
 
-    use crate::traffic::Stream;
-    use crate::workload::plan::Load;
-
-    pub use crate::load::loadgen::schedule::{PreciseSleep, Schedule, nanoseconds};
-
+    pub use cachebench_loadgen::schedule::{PreciseSleep, Schedule, nanoseconds};
 }
 
 pub mod server_address {
-    pub use crate::load::loadgen::server_address::{Access, LoginCommand, Peer};
+    pub use cachebench_loadgen::server_address::{Access, LoginCommand, Peer};
 }
 
 pub mod timeline {
-    pub use crate::load::loadgen::timeline::{Interval, Intervals, Timeline};
+    pub use cachebench_loadgen::timeline::{Interval, Intervals, Timeline};
 }
 
 pub mod tls {
-    pub use crate::load::loadgen::tls::{Blocking, Connector, Encrypted};
+    pub use cachebench_loadgen::tls::{Blocking, Connector, Encrypted};
 }
 
 pub mod transport {
-    pub use crate::load::loadgen::transport::Stream;
+    pub use cachebench_loadgen::transport::Stream;
 }

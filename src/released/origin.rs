@@ -1,3 +1,3 @@
 //! The released items of `cachebench::origin`.
 
-pub use crate::load::origin::{Answer, Origin, OriginError, Page, Pool};
+pub use cachebench_application::origin::{Answer, Origin, OriginError, Page, Pool};

@@ -1,11 +1,6 @@
 //! The released items of `cachebench::parts`.
 
-pub use crate::load::parts::released::{Contribution, Invitation};
-pub use crate::load::parts::{
+pub use cachebench_runner::parts::released::{Contribution, Invitation};
+pub use cachebench_runner::parts::{
     END, LEAVE, LostPart, Meeting, PATIENCE, PartsError, Place, Step, from_environment, from_flag,
 };
-
-
-
-
-

@@ -1,15 +1,15 @@
 //! The released items of `cachebench::plot`.
 
-use crate::output::plot::svg::{END, NARROW, Svg, UNITS_PER_PIXEL, WIDE};
 use crate::recording::model::Recording;
-use crate::stored::convert::converted;
+use cachebench_plot::svg::{END, NARROW, Svg, UNITS_PER_PIXEL, WIDE};
+use cachebench_stored::convert::converted;
 
-pub use crate::output::plot::{PlotError, colours};
 #[doc(hidden)]
 pub use crate::released::old_paths::in_plot::*;
+pub use cachebench_plot::{PlotError, colours};
 
 pub fn all(recording: &Recording) -> Result<Vec<Plot>, PlotError> {
-    Ok(converted(&crate::output::plot::all(&recording.into())?))
+    Ok(converted(&cachebench_plot::all(&recording.into())?))
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -18,8 +18,8 @@ pub struct Plot {
     pub svg: String,
 }
 
-impl From<&crate::output::plot::Plot> for Plot {
-    fn from(own: &crate::output::plot::Plot) -> Self {
+impl From<&cachebench_plot::Plot> for Plot {
+    fn from(own: &cachebench_plot::Plot) -> Self {
         Self {
             name: own.name,
             svg: own.svg.document.clone(),
@@ -28,7 +28,7 @@ impl From<&crate::output::plot::Plot> for Plot {
 }
 
 /// A program has only the text of a plot, so its parts are searched there. Texts in it are escaped, and cannot look like these tags.
-impl From<&Plot> for crate::output::plot::Plot {
+impl From<&Plot> for cachebench_plot::Plot {
     fn from(Plot { name, svg }: &Plot) -> Self {
         let between =
             |text: &str, start, end| Some(text.split_once(start)?.1.split_once(end)?.0.to_owned());
@@ -53,7 +53,7 @@ pub mod ab_pairs {
     use crate::plot::PlotError;
 
     pub fn draw(contest: &Contested) -> Result<Option<String>, PlotError> {
-        Ok(crate::output::plot::ab_pairs::draw(contest)?.map(|svg| svg.document))
+        Ok(cachebench_plot::ab_pairs::draw(contest)?.map(|svg| svg.document))
     }
 }
 
@@ -63,10 +63,7 @@ pub mod latency_percentiles {
     use crate::recording::model::Recording;
 
     pub fn draw(recording: &Recording) -> Result<Option<String>, PlotError> {
-        Ok(
-            crate::output::plot::latency_percentiles::draw(&recording.into())?
-                .map(|svg| svg.document),
-        )
+        Ok(cachebench_plot::latency_percentiles::draw(&recording.into())?.map(|svg| svg.document))
     }
 }
 
@@ -76,28 +73,28 @@ pub mod memory {
     use crate::recording::model::Recording;
 
     pub fn draw(recording: &Recording) -> Result<Option<String>, PlotError> {
-        Ok(crate::output::plot::memory::draw(&recording.into())?.map(|svg| svg.document))
+        Ok(cachebench_plot::memory::draw(&recording.into())?.map(|svg| svg.document))
     }
 }
 
 pub mod plan {
 
     use crate::plot::{Plot, PlotError};
-    use crate::stored::convert::converted;
     use crate::sizing::answer::Answer;
+    use cachebench_stored::convert::converted;
 
     pub fn all(answer: &Answer) -> Result<Vec<Plot>, PlotError> {
-        Ok(converted(&crate::output::plot::plan::all(answer)?))
+        Ok(converted(&cachebench_plot::plan::all(answer)?))
     }
 
     pub mod selection {
-        pub use crate::output::plot::plan::selection::{
+        pub use cachebench_plot::plan::selection::{
             is_movable, is_undecided, may_be_enough, orders,
         };
     }
 
     pub mod words {
-        pub use crate::output::plot::plan::words::{
+        pub use cachebench_sizing::words::{
             hit_ratio, masters, order, percent_interval, points, price, traffic_factor,
         };
     }
@@ -110,7 +107,7 @@ pub mod survival_by_insertion {
 
     pub fn draw(recording: &Recording) -> Result<Option<String>, PlotError> {
         Ok(
-            crate::output::plot::survival_by_insertion::draw(&recording.into())?
+            cachebench_plot::survival_by_insertion::draw(&recording.into())?
                 .map(|svg| svg.document),
         )
     }
@@ -123,7 +120,7 @@ pub mod survival_by_last_access {
 
     pub fn draw(recording: &Recording) -> Result<Option<String>, PlotError> {
         Ok(
-            crate::output::plot::survival_by_last_access::draw(&recording.into())?
+            cachebench_plot::survival_by_last_access::draw(&recording.into())?
                 .map(|svg| svg.document),
         )
     }
@@ -135,17 +132,17 @@ pub mod timeline {
     use crate::recording::model::Recording;
 
     pub fn draw(recording: &Recording) -> Result<Option<String>, PlotError> {
-        Ok(crate::output::plot::timeline::draw(&recording.into())?.map(|svg| svg.document))
+        Ok(cachebench_plot::timeline::draw(&recording.into())?.map(|svg| svg.document))
     }
 }
 
 pub mod trend {
-    pub use crate::output::plot::trend::Trend;
+    pub use cachebench_plot::trend::Trend;
 
     pub fn draw(
         trend: &Trend<'_>,
         say: impl Fn(f64) -> String,
     ) -> Result<Option<String>, super::PlotError> {
-        Ok(crate::output::plot::trend::draw(trend, say)?.map(|svg| svg.document))
+        Ok(cachebench_plot::trend::draw(trend, say)?.map(|svg| svg.document))
     }
 }

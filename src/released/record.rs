@@ -1,3 +1,3 @@
 //! The released items of `cachebench::record`.
 
-pub use crate::prediction::record::trace_of;
+pub use cachebench_proxy::trace_of;

@@ -2,12 +2,12 @@
 
 #[doc(hidden)]
 pub use crate::released::old_paths::in_recording::*;
-pub use crate::stored::recording::schema;
+pub use cachebench_stored::recording::schema;
 
 /// What application servers, their caches and the database did in a phase. This is part of the data model of
 /// recordings.
 pub mod application {
-    pub use crate::model::recording::application::{
+    pub use cachebench_model::recording::application::{
         ApplicationRecord, ApplicationServer, CacheMemory, OriginInterval,
     };
 }
@@ -20,33 +20,33 @@ pub mod hlog {
     use crate::recording::model::Recording;
 
     pub fn write<W: Write>(recording: &Recording, out: &mut W) -> io::Result<()> {
-        crate::output::tables::hlog::write(&recording.into(), out)
+        cachebench_files::tables::hlog::write(&recording.into(), out)
     }
 }
 
 #[doc(hidden)]
 pub mod latency {
-    pub use crate::model::recording::latency::{Damaged, PERCENTILES, quarter_of, quarter_s};
+    pub use cachebench_model::recording::latency::{Damaged, PERCENTILES, quarter_of, quarter_s};
 }
 
 #[doc(hidden)]
 pub mod lost_writes {
-    pub use crate::output::lost_writes::{FoundValue, LostWrite, list};
+    pub use cachebench_files::lost_writes::{FoundValue, LostWrite, list};
 }
 
 /// Adds the results of several parts of a run, which sent their requests at the same time from different processes.
 pub mod merge {
 
     use crate::recording::model::{Recording, Repetition};
-    use crate::stored::convert::changed;
     use crate::workload::plan::Plan;
+    use cachebench_stored::convert::changed;
 
-    pub use crate::model::recording::merge::Damaged;
+    pub use cachebench_model::recording::merge::Damaged;
 
     /// Whether `cachebench merge` leaves `metric` out, because it cannot be computed from separate recordings.
     #[must_use]
     pub fn is_left_out(metric: crate::workload::plan::Metric) -> bool {
-        crate::model::recording::merge::leaves_out(metric.into())
+        cachebench_model::recording::merge::leaves_out(metric.into())
     }
 
     /// Adds the results of `other`, a recording of the same workload at the same time, to those of `whole`. What cannot be added
@@ -57,7 +57,7 @@ pub mod merge {
     /// When `other` has data that cannot be decoded.
     pub fn add_recording(whole: &mut Recording, other: &Recording) -> Result<(), Damaged> {
         changed(whole, |own| {
-            crate::model::recording::merge::add_recording(own, &other.into())
+            cachebench_model::recording::merge::add_recording(own, &other.into())
         })
     }
 
@@ -73,14 +73,14 @@ pub mod merge {
         other: &Repetition,
     ) -> Result<(), Damaged> {
         changed(whole, |own| {
-            crate::model::recording::merge::add_repetition(&plan.into(), own, &other.into())
+            cachebench_model::recording::merge::add_repetition(&plan.into(), own, &other.into())
         })
     }
 
     /// Whether both recordings contain parts of the same run.
     #[must_use]
     pub fn have_common_run(one: &Recording, other: &Recording) -> bool {
-        crate::model::recording::merge::have_common_run(&one.into(), &other.into())
+        cachebench_model::recording::merge::have_common_run(&one.into(), &other.into())
     }
 }
 
@@ -88,23 +88,23 @@ pub mod merge {
 /// name says otherwise.
 pub mod model {
 
-    pub use crate::model::plan::metric::FigureKind;
-    pub use crate::model::recording::records::{
+    #[doc(hidden)]
+    pub use crate::released::old_paths::in_recording_model::*;
+    pub use cachebench_model::plan::metric::FigureKind;
+    pub use cachebench_model::recording::records::{
         AppliedRecord, Bucket, Census, ClusterLoad, ClusterRecord, ClusterSlice, Drawn,
         EventRecord, FanOutRecord, GroupSurvival, HotSlot, Ideal, Interval, Latency,
         LongestRecovery, Losses, Machine, MergedRecord, Outcome, PartRecord, ReadBackRecord, Reads,
         RecoveryRecord, SCHEMA, Sample, Server, SlotsRecord, SurvivalRecord, Verdict, Verified,
     };
-    #[doc(hidden)]
-    pub use crate::released::old_paths::in_recording_model::*;
-    pub use crate::stored::warnings::Doubt;
+    pub use cachebench_stored::warnings::Doubt;
 
-    pub use crate::stored::records::{PhaseRecord, Recording, Repetition, VariantRecord};
+    pub use cachebench_stored::records::{PhaseRecord, Recording, Repetition, VariantRecord};
 }
 
 #[doc(hidden)]
 pub mod packed_columns {
-    pub use crate::model::recording::packed_columns::{
+    pub use cachebench_model::recording::packed_columns::{
         Damaged, pack_bits, pack_numbers, unpack_bits, unpack_numbers,
     };
 }
@@ -115,14 +115,14 @@ pub mod read {
 
     use crate::recording::model::Recording;
 
-    pub use crate::stored::read::{ReadError, SIZE_MAX_BYTES};
+    pub use cachebench_stored::read::{ReadError, SIZE_MAX_BYTES};
 
     /// Parses the text of a `recording.json`. Error messages contain `path`.
     ///
     /// # Errors
     /// When `text` is truncated, corrupt, not a recording, or of a newer schema.
     pub fn parse(text: &[u8], path: &Path) -> Result<Recording, ReadError> {
-        Ok((&crate::stored::read::parse(text, path)?).into())
+        Ok((&cachebench_stored::read::parse(text, path)?).into())
     }
 
     /// Reads the recording at `path`, which is a `recording.json` or the folder that contains one, or `-` for the standard input.
@@ -130,7 +130,7 @@ pub mod read {
     /// # Errors
     /// When the file cannot be read, is too large, truncated, not a recording, or of a newer schema.
     pub fn read(path: &Path) -> Result<Recording, ReadError> {
-        Ok((&crate::stored::read::read(path)?).into())
+        Ok((&cachebench_stored::read::read(path)?).into())
     }
 }
 
@@ -142,7 +142,7 @@ pub mod write {
 
     use crate::recording::model::Recording;
 
-    pub use crate::stored::write::{
+    pub use cachebench_files::write::{
         GATE_FILE, RECORDING_FILE, Saved, WriteError, folder_for, remove_abandoned,
     };
 
@@ -155,7 +155,7 @@ pub mod write {
         path: &Path,
         content: impl FnOnce(&mut BufWriter<File>) -> io::Result<()>,
     ) -> Result<PathBuf, WriteError> {
-        crate::stored::write::write_atomically(path, content, |from, to| fs::rename(from, to))
+        cachebench_files::write::write_atomically(path, content, |from, to| fs::rename(from, to))
     }
 
     /// Writes `recording` into `folder`, which is created if necessary. If that fails, writes it into `fallback`.
@@ -167,7 +167,7 @@ pub mod write {
         folder: &Path,
         fallback: &Path,
     ) -> Result<Saved, WriteError> {
-        crate::stored::write::save(&recording.into(), folder, fallback)
+        cachebench_files::write::save(&recording.into(), folder, fallback)
     }
 
     /// Writes `recording.json` into `folder`, which is created if necessary. Returns the path of the file.
@@ -175,7 +175,7 @@ pub mod write {
     /// # Errors
     /// When the folder cannot be created or the file cannot be written.
     pub fn write_recording(recording: &Recording, folder: &Path) -> Result<PathBuf, WriteError> {
-        crate::stored::write::write_recording(&recording.into(), folder)
+        cachebench_files::write::write_recording(&recording.into(), folder)
     }
 
     /// Writes `latency.hlog`, `timeline.csv`, `survival.csv` and `lost_writes.csv`, if there is data for them. Returns the
@@ -184,6 +184,6 @@ pub mod write {
     /// # Errors
     /// When a file cannot be written.
     pub fn write_tables(recording: &Recording, folder: &Path) -> Result<Vec<PathBuf>, WriteError> {
-        crate::output::tables::write_tables(&recording.into(), folder)
+        cachebench_files::tables::write_tables(&recording.into(), folder)
     }
 }

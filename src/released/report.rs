@@ -4,26 +4,26 @@ use std::path::{Path, PathBuf};
 
 use crate::recording::model::Recording;
 
-pub use crate::output::report::{Figures, PAGE_FILE, ReportError, schema_of};
+pub use cachebench_report::{Figures, PAGE_FILE, ReportError, schema_of};
 
 /// Writes the CSV files, `plots/NAME.svg`, `report.html` and `answer.png` into `folder`. Returns the names of the files.
 ///
 /// # Errors
 /// When a file cannot be written. Files written before that are kept.
 pub fn write(recording: &Recording, folder: &Path) -> Result<Vec<PathBuf>, ReportError> {
-    crate::output::report::write(&recording.into(), folder)
+    cachebench_report::write(&recording.into(), folder)
 }
 
 #[doc(hidden)]
 pub mod comparison {
     use std::path::{Path, PathBuf};
 
-    use crate::output::report::plot_files::Pngs;
     use crate::recording::model::Recording;
-    use crate::stored::convert::named;
     use crate::report::ReportError;
+    use cachebench_report::plot_files::Pngs;
+    use cachebench_stored::convert::named;
 
-    pub use crate::output::report::comparison::{
+    pub use cachebench_report::comparison::{
         Change, Compared, ComparisonFigures, Row, SCHEMA, Verdict,
     };
 
@@ -32,56 +32,45 @@ pub mod comparison {
         figures: &ComparisonFigures,
         folder: &Path,
     ) -> Result<Vec<PathBuf>, ReportError> {
-        crate::output::report::comparison::write(&named(recordings), figures, folder, Pngs::Answer)
+        cachebench_report::comparison::write(&named(recordings), figures, folder, Pngs::Answer)
     }
 
-
     pub mod text {
-        pub use crate::output::report::comparison::text::summary;
+        pub use cachebench_report::comparison::text::summary;
     }
 }
 
 /// Computes all numbers of a report once, for the text, HTML and JSON output.
 pub mod figures {
 
-    use crate::recording::model::Recording;
-
-    pub use crate::output::report::figures::{
+    #[doc(hidden)]
+    pub use crate::released::old_paths::in_report_figures::*;
+    pub use cachebench_report::figures::{
         Estimate, ExpectationFigures, Figures, GroupFigures, KindFigures, LatencyFigures,
         LoadFigures, SCHEMA, SpaceFigures, VariantFigures,
     };
-    #[doc(hidden)]
-    pub use crate::released::old_paths::in_report_figures::*;
-
 }
 
 #[doc(hidden)]
 pub mod gate {
 
-    use crate::gate::Contested;
-    use crate::gate::exact::ExactGate;
-    use crate::recording::model::{Outcome, Recording};
-
-    pub use crate::output::report::released::Parts;
-    pub use crate::output::report::gate::{
-        Check, GateFigures, Kind, Passage, SCHEMA, SPEED_NOTE, write,
-    };
     #[doc(hidden)]
     pub use SPEED_NOTE as NO_TIMES;
-
-
-
+    pub use cachebench_report::gate::{
+        Check, GateFigures, Kind, Passage, SCHEMA, SPEED_NOTE, write,
+    };
+    pub use cachebench_report::released::Parts;
 
     pub mod junit {
-        pub use crate::output::report::gate::junit::report;
+        pub use cachebench_report::gate::junit::report;
     }
 
     pub mod markdown {
-        pub use crate::output::report::gate::markdown::summary;
+        pub use cachebench_report::gate::markdown::summary;
     }
 
     pub mod text {
-        pub use crate::output::report::gate::text::summary;
+        pub use cachebench_report::gate::text::summary;
     }
 }
 
@@ -90,48 +79,44 @@ pub mod html {
 
     use crate::plot::Plot;
     use crate::recording::model::Recording;
-    use crate::stored::convert::converted;
     use crate::report::Figures;
+    use cachebench_stored::convert::converted;
 
     #[must_use]
     pub fn page(recording: &Recording, figures: &Figures, plots: &[Plot]) -> String {
-        crate::output::report::html::page(&recording.into(), figures, &converted(plots))
+        cachebench_report::html::page(&recording.into(), figures, &converted(plots))
     }
 }
 
 #[doc(hidden)]
 pub mod plan {
-    pub use crate::output::report::plan::{PAGE_FILE, write};
+    pub use cachebench_report::plan::{PAGE_FILE, write};
 
     pub mod page {
 
         use crate::plot::Plot;
-        use crate::stored::convert::converted;
         use crate::sizing::answer::Answer;
+        use cachebench_stored::convert::converted;
 
         #[must_use]
         pub fn page(answer: &Answer, plots: &[Plot]) -> String {
-            crate::output::report::plan::page::page(answer, &converted(plots))
+            cachebench_report::plan::page::page(answer, &converted(plots))
         }
     }
 
     pub mod sentence {
-        pub use crate::output::report::plan::sentence::sentence;
+        pub use cachebench_report::plan::sentence::sentence;
     }
 
     pub mod text {
-        pub use crate::output::report::plan::text::summary;
+        pub use cachebench_report::plan::text::summary;
     }
 }
 
 #[doc(hidden)]
 pub mod simulation {
-    use std::path::PathBuf;
 
-    use crate::recording::model::Recording;
-
-    pub use crate::output::report::simulation::{CacheResult, Simulation};
-
+    pub use cachebench_report::simulation::{CacheResult, Simulation};
 }
 
 /// Formats the summary of a run for the terminal. The text contains ANSI styles; the caller removes them if stdout is
@@ -141,31 +126,26 @@ pub mod text {
     use crate::recording::model::Recording;
     use crate::report::Figures;
 
-    pub use crate::output::report::text::wrap;
+    pub use cachebench_report::text::wrap;
     #[doc(hidden)]
     pub use wrap as prose;
 
     /// Formats the summary of `recording` in lines of at most `columns` characters.
     #[must_use]
     pub fn summary(recording: &Recording, figures: &Figures, columns: usize) -> String {
-        crate::output::report::text::summary(&recording.into(), figures, columns)
+        cachebench_report::text::summary(&recording.into(), figures, columns)
     }
 }
 
 #[doc(hidden)]
 pub mod trend {
 
-    use crate::plot::PlotError;
-    use crate::recording::model::Recording;
-    use crate::stored::convert::named;
-
-    pub use crate::output::report::trend::{
+    pub use cachebench_report::trend::{
         Level, Point, Question, SCHEMA, TrendFigures, summary, write,
     };
-
 }
 
 #[doc(hidden)]
 pub mod unit {
-    pub use crate::model::plan::Unit;
+    pub use cachebench_model::plan::Unit;
 }

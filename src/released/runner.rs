@@ -6,13 +6,13 @@ use crate::workload::plan::Plan;
 
 mod events;
 
-pub use crate::load::loadgen::latency_buckets::LatencyBuckets;
-pub use crate::load::loadgen::{PhaseProgress, StopFlag};
-pub use crate::load::runner::{PhaseLength, Progress, RunError};
-pub use crate::model::recording::records::reads_by_space;
 #[doc(hidden)]
 pub use crate::released::old_paths::in_runner::*;
-pub use crate::requests::check_traces::Look;
+pub use cachebench_loadgen::latency_buckets::LatencyBuckets;
+pub use cachebench_loadgen::{PhaseProgress, StopFlag};
+pub use cachebench_model::recording::records::reads_by_space;
+pub use cachebench_runner::{PhaseLength, Progress, RunError};
+pub use cachebench_traces::check_traces::Look;
 
 /// Opens every trace of `plan` and reads its first requests.
 ///
@@ -20,7 +20,7 @@ pub use crate::requests::check_traces::Look;
 ///
 /// A message about the first trace that cannot be replayed.
 pub fn look(plan: &Plan) -> Result<Look, String> {
-    crate::requests::check_traces::look(&plan.into())
+    cachebench_traces::check_traces::look(&plan.into())
 }
 
 /// Runs `plan` and returns the recording.
@@ -53,7 +53,7 @@ pub fn run_part(
     interrupt: &StopFlag,
     parts: Option<&mut Meeting>,
 ) -> Result<Recording, RunError> {
-    let recording = crate::load::runner::run_part(
+    let recording = cachebench_runner::run_part(
         &plan.into(),
         command,
         &mut events::Forward(observer),
@@ -66,9 +66,8 @@ pub fn run_part(
 /// Returns the number of threads on which the clients of `plan` run.
 #[must_use]
 pub fn threads(plan: &Plan) -> u64 {
-    crate::load::runner::threads(&plan.into())
+    cachebench_runner::threads(&plan.into())
 }
-
 
 pub use events::{Event, NoObserver, Observer};
 #[doc(hidden)]
@@ -80,14 +79,14 @@ pub mod ab_test {
     use crate::runner::{RunError, StopFlag};
     use crate::workload::plan::Plan;
 
-    pub use crate::load::runner::ab_test::{AbProgress, Observer, Timing};
+    pub use cachebench_runner::ab_test::{AbProgress, Observer, Timing};
 
     pub fn contest(
         contest: &AbTest<'_>,
         observer: &mut dyn FnMut(AbProgress<'_>),
         interrupt: &StopFlag,
     ) -> Result<Contested, RunError> {
-        contest.with_own(|own| crate::load::runner::ab_test::contest(own, observer, interrupt))
+        contest.with_own(|own| cachebench_runner::ab_test::contest(own, observer, interrupt))
     }
 
     pub fn measure(
@@ -98,7 +97,7 @@ pub mod ab_test {
         interrupt: &StopFlag,
     ) -> Result<AbResult, RunError> {
         contest.with_own(|own| {
-            crate::load::runner::ab_test::measure(own, rules, time_limit, observer, interrupt)
+            cachebench_runner::ab_test::measure(own, rules, time_limit, observer, interrupt)
         })
     }
 
@@ -114,7 +113,7 @@ pub mod ab_test {
     impl AbTest<'_> {
         fn with_own<T>(
             &self,
-            then: impl FnOnce(&crate::load::runner::ab_test::AbTest<'_>) -> T,
+            then: impl FnOnce(&cachebench_runner::ab_test::AbTest<'_>) -> T,
         ) -> T {
             let Self {
                 baseline,
@@ -123,7 +122,7 @@ pub mod ab_test {
                 phase,
                 timing,
             } = *self;
-            then(&crate::load::runner::ab_test::AbTest {
+            then(&cachebench_runner::ab_test::AbTest {
                 baseline: &baseline.into(),
                 candidate: &candidate.into(),
                 variant,
@@ -136,7 +135,7 @@ pub mod ab_test {
 
 #[doc(hidden)]
 pub mod host {
-    pub use crate::model::host::machine;
+    pub use cachebench_model::host::machine;
 }
 
 #[doc(hidden)]
@@ -147,14 +146,14 @@ pub mod traces {
     use crate::workload::plan::RecordedTrace;
 
     pub fn file(recorded: &RecordedTrace) -> Result<File, String> {
-        crate::requests::traces::file(&recorded.into())
+        cachebench_traces::traces::file(&recorded.into())
     }
 
     pub fn has_times(recorded: &RecordedTrace) -> bool {
-        crate::requests::traces::has_times(&recorded.into())
+        cachebench_traces::traces::has_times(&recorded.into())
     }
 
     pub fn open(recorded: &RecordedTrace) -> Result<Trace, String> {
-        crate::requests::traces::open(&recorded.into())
+        cachebench_traces::traces::open(&recorded.into())
     }
 }

@@ -1,13 +1,13 @@
 //! The released items of `cachebench::simulate`.
 
-use crate::prediction::simulate::request::{Kind, Request};
 use crate::recording::model::Recording;
 use crate::sizing::server_memory::ServerMemory;
 use crate::workload::plan::Plan;
+use cachebench_simulator::request::{Kind, Request};
 
-pub use crate::prediction::simulate::{CacheSetting, CacheSize, Classify, Policy, SimulateError};
 #[doc(hidden)]
 pub use crate::released::old_paths::in_simulate::*;
+pub use cachebench_simulator::{CacheSetting, CacheSize, Classify, Policy, SimulateError};
 
 /// A read or write of a key in a plan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -39,7 +39,7 @@ pub fn for_each_event(
     classes: Option<Classify<'_>>,
     accept: &mut impl FnMut(KeyEvent),
 ) -> Result<(), SimulateError> {
-    crate::prediction::simulate::for_each_chunk(&plan.into(), server, classes, &mut |chunk| {
+    cachebench_simulator::for_each_chunk(&plan.into(), server, classes, &mut |chunk| {
         chunk.iter().filter_map(event).for_each(&mut *accept);
     })
 }
@@ -66,17 +66,17 @@ pub fn simulate(
     share: f64,
     command: Vec<String>,
 ) -> Result<Recording, SimulateError> {
-    Ok((&crate::prediction::simulate::simulate(&plan.into(), settings, share, command)?).into())
+    Ok((&cachebench_simulator::simulate(&plan.into(), settings, share, command)?).into())
 }
 
 pub mod variants {
 
-    use crate::stored::convert::changed;
     use crate::simulate::{CacheSetting, CacheSize, Policy, SimulateError};
     use crate::sizing::server_memory::ServerMemory;
     use crate::workload::plan::Plan;
+    use cachebench_stored::convert::changed;
 
-    pub use crate::prediction::simulate::variants::size;
+    pub use cachebench_simulator::variants::size;
 
     pub fn choose(
         plan: &mut Plan,
@@ -86,7 +86,7 @@ pub mod variants {
         share: f64,
     ) -> Result<Vec<CacheSetting>, SimulateError> {
         changed(plan, |own| {
-            crate::prediction::simulate::variants::choose(own, server, policies, sizes, share)
+            cachebench_simulator::variants::choose(own, server, policies, sizes, share)
         })
     }
 
@@ -94,7 +94,7 @@ pub mod variants {
         plan: &Plan,
         server: Option<ServerMemory>,
     ) -> Result<Vec<CacheSetting>, SimulateError> {
-        crate::prediction::simulate::variants::of_workload(&plan.into(), server)
+        cachebench_simulator::variants::of_workload(&plan.into(), server)
     }
 }
 
@@ -113,18 +113,13 @@ mod tests {
         let replay = format!("file: {}, format: monitor", path.display());
         let yaml =
             format!(r#"{{ values: {{ template: "{{i}}" }}, phases: [ replay: {{ {replay} }} ] }}"#);
-        let plan = crate::requests::workload::parse(&yaml).unwrap();
+        let plan = cachebench_workload::parse(&yaml).unwrap();
         let mut has_size = Vec::new();
-        for_each_event(
-            &(&plan).into(),
-            ServerMemory::Redis82,
-            None,
-            &mut |event| {
-                if let KeyEvent::Access(access) = event {
-                    has_size.push(access.bytes > 0);
-                }
-            },
-        )
+        for_each_event(&(&plan).into(), ServerMemory::Redis82, None, &mut |event| {
+            if let KeyEvent::Access(access) = event {
+                has_size.push(access.bytes > 0);
+            }
+        })
         .unwrap();
         assert_eq!(has_size, [true, false, false]);
     }

@@ -1,7 +1,7 @@
 //! The released items of `cachebench::sizing`.
 
 pub mod access_log {
-    pub use crate::prediction::sizing::key_growth::KeyGrowth;
+    pub use cachebench_sizing::key_growth::KeyGrowth;
 
     /// A read or write of a key.
     #[derive(Debug, Clone, Copy)]
@@ -22,7 +22,7 @@ pub mod access_log {
 }
 
 pub mod answer {
-    pub use crate::prediction::sizing::answer::{
+    pub use cachebench_sizing::answer::{
         Answer, Assumption, AssumptionCase, AssumptionKind, Basis, Curve, CurvePoint, Estimate,
         Goal, LossPoint, MemoryPart, MemoryPartKind, NodeLoss, Order, Question, SCHEMA,
         SelfTestPoint, SourceKind, VisitorCase,
@@ -30,23 +30,23 @@ pub mod answer {
 }
 
 pub mod error {
-    pub use crate::prediction::sizing::error::SizingError;
+    pub use cachebench_sizing::error::SizingError;
 }
 
 pub mod key_sample {
-    pub use crate::prediction::sizing::key_sample::{KeySample, SCHEMA, SampledKey};
+    pub use cachebench_sizing::key_sample::{KeySample, SCHEMA, SampledKey};
 }
 
 pub mod plan;
 
 pub mod price_list {
-    pub use crate::prediction::sizing::price_list::{NodeType, PriceListError, read_price_list};
+    pub use cachebench_sizing::price_list::{NodeType, PriceListError, read_price_list};
 }
 
 pub mod sampled_keys;
 
 pub mod server_memory {
-    pub use crate::model::server_memory::ServerMemory;
+    pub use cachebench_model::server_memory::ServerMemory;
 }
 
 pub mod source;

@@ -2,12 +2,12 @@
 
 #[doc(hidden)]
 pub use crate::released::old_paths::in_survival::*;
-pub use crate::verdicts::survival::score;
+pub use cachebench_traffic::survival::score;
 
 pub mod applied_writes {
-    pub use crate::load::read_back::applied_writes::compare;
+    pub use cachebench_loadgen::durability::applied_writes::compare;
 }
 
 pub mod lost_writes {
-    pub use crate::load::read_back::lost_writes::{acknowledged_keys, find_lost_writes};
+    pub use cachebench_loadgen::durability::lost_writes::{acknowledged_keys, find_lost_writes};
 }

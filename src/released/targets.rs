@@ -1,39 +1,33 @@
 //! The released items of `cachebench::targets`.
 
-use crate::loadgen::VirtualTime;
-use crate::recording::model::Server;
 use crate::runner::StopFlag;
-use crate::workload::plan::{ClusterAction, Directive, Endpoint, Plan, Target, Timeouts};
+use crate::workload::plan::{Directive, Plan, Target};
 
-pub use crate::load::targets::{
+pub use cachebench_runner::targets::{
     ClusterControl, Control, Info, LocalMeetingServer, Reservation, Room, RunningTarget,
     ServerSwitch, TargetError, Wait, Watch, Watched, left_behind, product, restore_all,
 };
 
 #[must_use]
 pub fn name(target: &Target) -> String {
-    crate::load::targets::name(&target.into())
+    cachebench_runner::targets::name(&target.into())
 }
 
 pub fn permit(plan: &Plan) -> Result<(), TargetError> {
-    crate::load::targets::permit(&plan.into())
+    cachebench_runner::targets::permit(&plan.into())
 }
 
 pub fn reserve(plans: &[&Plan], interrupt: &StopFlag) -> Result<Reservation, TargetError> {
     let own: Vec<_> = plans.iter().map(|plan| (*plan).into()).collect();
-    crate::load::targets::reserve(&own.iter().collect::<Vec<_>>(), interrupt)
+    cachebench_runner::targets::reserve(&own.iter().collect::<Vec<_>>(), interrupt)
 }
 
 pub fn try_directive(target: &Target, directive: &Directive) -> Result<(), String> {
-    crate::load::targets::try_directive(&target.into(), directive)
+    cachebench_runner::targets::try_directive(&target.into(), directive)
 }
 
-
-
-
-
 pub mod admin_connection {
-    pub use crate::load::targets::admin_connection::{Control, Info};
+    pub use cachebench_runner::targets::admin_connection::{Control, Info};
 }
 
 pub mod calibrate_maxmemory {
@@ -44,7 +38,7 @@ pub mod calibrate_maxmemory {
     use crate::targets::TargetError;
     use crate::workload::plan::{Directive, Load, Plan, Variant};
 
-    pub use crate::load::targets::calibrate_maxmemory::Calibration;
+    pub use cachebench_runner::targets::calibrate_maxmemory::Calibration;
 
     pub fn calibrate(
         plan: &Plan,
@@ -53,21 +47,21 @@ pub mod calibrate_maxmemory {
         interrupt: &StopFlag,
     ) -> Result<Calibration, TargetError> {
         let load = trace.as_ref().map(|keys| keys.load.into());
-        let open = |job: &crate::load::loadgen::Job<'_>| {
+        let open = |job: &cachebench_loadgen::Job<'_>| {
             trace
                 .as_ref()
                 .map_or(Ok(None), |keys| as_released(job, keys.open))
         };
         let own = trace.as_ref().zip(load.as_ref()).map(|(keys, load)| {
-            crate::load::targets::calibrate_maxmemory::TraceKeys {
+            cachebench_runner::targets::calibrate_maxmemory::TraceKeys {
                 load,
                 count: keys.count,
                 requests: keys.requests,
                 open: &open,
             }
         });
-        let plan: crate::model::plan::Plan = plan.into();
-        crate::load::targets::calibrate_maxmemory::calibrate(
+        let plan: cachebench_model::plan::Plan = plan.into();
+        cachebench_runner::targets::calibrate_maxmemory::calibrate(
             &plan,
             (plan.variants.first(), None),
             wanted,
@@ -78,7 +72,7 @@ pub mod calibrate_maxmemory {
 
     #[must_use]
     pub fn directives(plan: &Plan, variant: Option<&Variant>) -> Vec<Directive> {
-        crate::load::targets::calibrate_maxmemory::directives(&plan.into(), variant)
+        cachebench_runner::targets::calibrate_maxmemory::directives(&plan.into(), variant)
     }
 
     #[derive(Clone, Copy)]
@@ -96,13 +90,13 @@ pub mod external {
     use crate::targets::{Control, TargetError};
     use crate::workload::plan::Endpoint;
 
-    pub use crate::load::targets::external::connect_to_masters;
+    pub use cachebench_runner::targets::external::connect_to_masters;
 
     pub fn connect(endpoint: &Endpoint) -> Result<(Access, Control), TargetError> {
-        crate::load::targets::external::connect(&endpoint.into())
+        cachebench_runner::targets::external::connect(&endpoint.into())
     }
 }
 
 pub mod memory_overhead {
-    pub use crate::load::targets::memory_overhead::MemoryOverhead;
+    pub use cachebench_runner::targets::memory_overhead::MemoryOverhead;
 }

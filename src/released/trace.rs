@@ -4,7 +4,7 @@ use std::io::Read;
 
 #[doc(hidden)]
 pub use crate::released::old_paths::in_trace::*;
-pub use crate::requests::trace::{
+pub use cachebench_traces::trace::{
     Accept, Access, Action, Key, Kind, Request, Trace, TraceError, decompressed, is_compressed,
     ttl_option,
 };
@@ -13,15 +13,14 @@ pub fn recognize(
     file: &str,
     bytes: impl Read + Send + 'static,
 ) -> Result<Option<Format>, TraceError> {
-    Ok(crate::requests::trace::recognize(file, bytes)?
+    Ok(cachebench_traces::trace::recognize(file, bytes)?
         .as_ref()
         .map(Into::into))
 }
-
 
 pub use crate::released::workload::plan::TraceFormat as Format;
 
 pub use crate::released::workload::plan::TraceColumns as Columns;
 pub mod timestamps {
-    pub use crate::requests::trace::timestamps::spread;
+    pub use cachebench_traces::trace::timestamps::spread;
 }

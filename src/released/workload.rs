@@ -5,13 +5,13 @@ use plan::{Directive, Target};
 
 #[doc(hidden)]
 pub use crate::released::old_paths::in_workload::*;
-pub use crate::requests::workload::{
+pub use cachebench_workload::{
     Overrides, Problem, Problems, ReadFile, Source, Span, bytes, capacity, duration, rate, share,
 };
 
 /// A description of the plan in several lines, without a final line break. It contains no password.
 pub fn describe(plan: &Plan) -> String {
-    crate::requests::workload::describe(&plan.into())
+    cachebench_workload::describe(&plan.into())
 }
 
 /// Parses the URL of a running server, such as `redis://localhost:6379`.
@@ -20,7 +20,7 @@ pub fn describe(plan: &Plan) -> String {
 ///
 /// A message for the user when the URL is invalid.
 pub fn endpoint(url: &str) -> Result<Endpoint, String> {
-    Ok((&crate::requests::workload::endpoint(url)?).into())
+    Ok((&cachebench_workload::endpoint(url)?).into())
 }
 
 /// Parses the workload in `file`, whose content is `text`, with the changes from the command line. The workload cannot
@@ -30,7 +30,7 @@ pub fn endpoint(url: &str) -> Result<Endpoint, String> {
 ///
 /// All problems of the workload and of the command line, with their positions. No text causes a panic.
 pub fn load(file: &str, text: &str, overrides: &Overrides) -> Result<Plan, Problems> {
-    Ok((&crate::requests::workload::load(file, text, overrides)?).into())
+    Ok((&cachebench_workload::load(file, text, overrides)?).into())
 }
 
 /// Parses a workload that can name other files, which the function `read` reads. `try_directive` asks the embedded
@@ -46,18 +46,18 @@ pub fn load_with_files(
     read: &ReadFile<'_>,
     try_directive: &TryDirective<'_>,
 ) -> Result<Plan, Problems> {
-    let try_directive = |target: &crate::model::plan::Target, directive: &_| {
+    let try_directive = |target: &cachebench_model::plan::Target, directive: &_| {
         try_directive(&target.into(), directive)
     };
     Ok(
-        (&crate::requests::workload::load_with_files(file, text, overrides, read, &try_directive)?)
+        (&cachebench_workload::load_with_files(file, text, overrides, read, &try_directive)?)
             .into(),
     )
 }
 
 /// A description of the plan in a single line. It contains no password.
 pub fn outline(plan: &Plan) -> String {
-    crate::requests::workload::outline(&plan.into())
+    cachebench_workload::outline(&plan.into())
 }
 
 /// Parses the text of a workload file. Error messages call the file `workload.yaml`.
@@ -66,12 +66,12 @@ pub fn outline(plan: &Plan) -> String {
 ///
 /// All problems of the workload, with their positions. No text causes a panic.
 pub fn parse(text: &str) -> Result<Plan, Problems> {
-    Ok((&crate::requests::workload::parse(text)?).into())
+    Ok((&cachebench_workload::parse(text)?).into())
 }
 
 /// The warnings for `plan`, one sentence each.
 pub fn warnings(plan: &Plan) -> Vec<String> {
-    crate::requests::workload::warnings(&plan.into())
+    cachebench_workload::warnings(&plan.into())
 }
 
 /// A function that tries a directive on an embedded server. The error is a message for the user: the directive does not
@@ -80,46 +80,49 @@ pub type TryDirective<'a> = dyn Fn(&Target, &Directive) -> Result<(), String> + 
 
 #[doc(hidden)]
 pub mod commands {
-    pub use crate::requests::workload::commands::effect_of;
+    pub use cachebench_workload::commands::effect_of;
 }
 
 #[doc(hidden)]
 pub mod limits {
-    pub use crate::model::limits::{
+    #[doc(hidden)]
+    pub use crate::released::old_paths::in_workload_limits::*;
+    pub use cachebench_model::limits::{
         APPLICATION_SERVERS, ATTEMPTS, BYTES_IN_FLIGHT, CAPACITY_BYTES, CLIENTS,
         DATABASE_CONNECTIONS, DEPTH, DIRECTIVES, DURATION, EVENTS, EXPECTATIONS, EXPONENT,
         FILE_BYTES, GROUPS, KEYS, KEYS_PER_REQUEST, MASTERS, MESSAGE_BYTES, NAME_CHARACTERS, NODES,
         OPERATIONS, PAGE_TIME, PHASES, PIPELINE, PROBED_KEYS, RATE, REPEAT, REPLICAS, REQUESTS,
         ROWS, SPACES, SPEED, STEPS, TEMPLATE_BYTES, THREADS, VALUE_BYTES, VARIANTS,
     };
-    #[doc(hidden)]
-    pub use crate::released::old_paths::in_workload_limits::*;
 }
 
 #[doc(hidden)]
 pub mod objectives {
 
-    use crate::stored::convert::{changed, converted};
     use crate::workload::Problems;
     use crate::workload::plan::{Expectation, Metric, Plan};
+    use cachebench_stored::ExpectationExt as _;
+    use cachebench_stored::convert::{changed, converted};
 
-    pub use crate::requests::workload::objectives::{Tolerance, ToleranceKind, length, tolerance};
+    pub use cachebench_workload::objectives::{Tolerance, ToleranceKind, length, tolerance};
 
     pub fn add_objectives(plan: &mut Plan, objectives: Vec<Expectation>) -> Result<(), String> {
         changed(plan, |own| {
             let objectives: Vec<_> = objectives.into_iter().map(|one| one.in_plan(own)).collect();
-            crate::requests::workload::objectives::add_objectives(own, &objectives)
+            cachebench_workload::objectives::add_objectives(own, &objectives)
         })
     }
 
     pub fn metric(option: &str, text: &str, plan: &Plan) -> Result<Metric, Problems> {
-        crate::requests::workload::objectives::metric(option, text, &plan.into())
+        cachebench_workload::objectives::metric(option, text, &plan.into())
     }
 
     pub fn objective(option: &str, text: &str, plan: &Plan) -> Result<Vec<Expectation>, Problems> {
-        Ok(converted(
-            &crate::requests::workload::objectives::objective(option, text, &plan.into())?,
-        ))
+        Ok(converted(&cachebench_workload::objectives::objective(
+            option,
+            text,
+            &plan.into(),
+        )?))
     }
 }
 
@@ -128,18 +131,18 @@ pub mod permission {
 
     use crate::workload::plan::Plan;
 
-    pub use crate::requests::workload::permission::{
+    pub use cachebench_workload::permission::{
         Footprint, Refusal, is_write, key_prefix, keys_to_replay,
     };
 
     #[must_use]
     pub fn footprint(plan: &Plan) -> Footprint {
-        crate::requests::workload::permission::footprint(&plan.into())
+        cachebench_workload::permission::footprint(&plan.into())
     }
 
     #[must_use]
     pub fn refusal(plan: &Plan) -> Option<Refusal> {
-        crate::requests::workload::permission::refusal(&plan.into())
+        cachebench_workload::permission::refusal(&plan.into())
     }
 
     #[must_use]
@@ -150,7 +153,7 @@ pub mod permission {
                 .map(|one| one.command())
                 .find(|one| *one == name)
         };
-        crate::requests::workload::permission::unknown_commands(&own)
+        cachebench_workload::permission::unknown_commands(&own)
             .into_iter()
             .filter_map(written)
             .collect()
@@ -160,7 +163,9 @@ pub mod permission {
 /// The plan of a run: a workload with all defaults filled in, all names resolved and all quantities converted.
 pub mod plan {
 
-    pub use crate::model::plan::{
+    #[doc(hidden)]
+    pub use crate::released::old_paths::in_workload_plan::*;
+    pub use cachebench_model::plan::{
         Address, Application, ApplicationAction, ApplicationEvent, Argument, ArgumentPart,
         Authority, Balance, Better, CachePlace, Capacity, Client, ClientLibrary, ClockKind,
         ClusterNode, Comparison, Contents, CountingKey, Database, Directive, Effect, FanOut,
@@ -171,10 +176,8 @@ pub mod plan {
         Subscription, Survival, Template, Threads, Timeouts, Tls, TlsSettings, TraceContent,
         TraceOperation, Ttl, Unit, Values, Variant, Verification,
     };
-    #[doc(hidden)]
-    pub use crate::released::old_paths::in_workload_plan::*;
 
-    pub use crate::stored::plan::frozen::{
+    pub use cachebench_stored::plan::frozen::{
         Action, ClusterAction, Endpoint, Event, Expectation, Load, Operand, Phase, Plan,
         RecordedTrace, Target, TimeUnit, TraceColumns, TraceFormat,
     };
@@ -183,10 +186,10 @@ pub mod plan {
 /// The JSON schema of workload files, with which editors complete keys and mark mistakes. It is in draft 7, because the
 /// YAML plugins of editors support that version.
 pub mod schema {
-    pub use crate::requests::workload::schema::workload;
+    pub use cachebench_workload::schema::workload;
 }
 
 #[doc(hidden)]
 pub mod words {
-    pub use crate::support::words::{bytes, unknown};
+    pub use cachebench_support::words::{bytes, unknown};
 }

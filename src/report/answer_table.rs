@@ -3,10 +3,10 @@
 use super::document::{Cell, Column, Section, TableOf, literal};
 use super::headline::{Headline, Series, Topic, phases};
 use super::survival_strip;
-use crate::model::plan::metric::PhaseMeasure;
-use crate::model::recording::metric::Scope;
-use crate::model::recording::records::Recording;
-use crate::model::stats::format;
+use cachebench_model::plan::metric::PhaseMeasure;
+use cachebench_model::recording::metric::Scope;
+use cachebench_model::recording::records::Recording;
+use cachebench_model::stats::format;
 
 /// A terminal leaves out columns of a wider table.
 const WIDTH_MAX: usize = 80;

@@ -7,11 +7,11 @@ use serde::Serialize;
 
 use super::document::{Column, MISSING, Section, TableOf, brief, either};
 use super::figures::{Estimate, LoadFigures, VariantFigures, estimate};
-use crate::model::plan::metric::PhaseMeasure;
-use crate::model::recording::application::{ApplicationRecord, ApplicationServer};
-use crate::model::recording::metric::Scope;
-use crate::model::recording::records::{PhaseRecord, Recording, VariantRecord};
-use crate::model::stats::{format, percentile_s, pool};
+use cachebench_model::plan::metric::PhaseMeasure;
+use cachebench_model::recording::application::{ApplicationRecord, ApplicationServer};
+use cachebench_model::recording::metric::Scope;
+use cachebench_model::recording::records::{PhaseRecord, Recording, VariantRecord};
+use cachebench_model::stats::{format, percentile_s, pool};
 
 /// The share of failed requests above which no time answers 95% of them.
 const FAILED_MAX: f64 = 0.05;

@@ -2,7 +2,7 @@
 
 use super::document::{Cell, Column, TableOf};
 use super::figures::{Estimate, LatencyFigures, VariantFigures};
-use crate::model::stats::format;
+use cachebench_model::stats::format;
 
 /// Formats a mean of counts.
 pub(super) fn count(mean: f64) -> String {

@@ -2,13 +2,13 @@
 //! requests, the longest request, the recovery, lost writes, and how often the server executed a request whose reply was lost.
 
 use super::document::{self, MISSING, Section, TableOf, either};
-use super::unit::Unit;
-use crate::model::plan::metric::PhaseMeasure;
-use crate::model::plan::metric::RunMeasure;
-use crate::model::plan::{Client, LostReplies, Phase, Plan, Variant};
-use crate::model::recording::metric::{Scope, Selector};
-use crate::model::recording::records::{PhaseRecord, Recording, Repetition, VariantRecord};
-use crate::model::stats::format;
+use cachebench_model::plan::Unit;
+use cachebench_model::plan::metric::PhaseMeasure;
+use cachebench_model::plan::metric::RunMeasure;
+use cachebench_model::plan::{Client, LostReplies, Phase, Plan, Variant};
+use cachebench_model::recording::metric::{Scope, Selector};
+use cachebench_model::recording::records::{PhaseRecord, Recording, Repetition, VariantRecord};
+use cachebench_model::stats::format;
 
 /// The text for requests or messages that did not succeed again before the end of the phase.
 const NEVER: &str = "never";
@@ -309,8 +309,8 @@ pub(super) fn compares_libraries(recording: &Recording) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::recording::fixture;
-    use crate::model::recording::records::AppliedRecord;
+    use cachebench_model::recording::fixture;
+    use cachebench_model::recording::records::AppliedRecord;
 
     const YAML: &str = "
 target: embedded-cluster
@@ -325,7 +325,7 @@ compare: { replicas: [1, 2] }
     #[test]
     fn variants_with_the_same_events_are_compared() {
         let mut recording = fixture::failover();
-        recording.plan = crate::requests::workload::parse(YAML).unwrap();
+        recording.plan = cachebench_workload::parse(YAML).unwrap();
         let mut other = recording.variants[0].clone();
         other.label = "other".to_owned();
         let repetition = &mut other.repetitions[0];

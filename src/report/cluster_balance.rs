@@ -2,12 +2,13 @@
 //! node, the redirections, and the hash slot with the most requests. Sharded servers and a master with replicas count as nodes, too.
 
 use super::document::{Cell, Column, MISSING, Section, TableOf, either};
-use crate::model::plan::metric::PhaseMeasure;
-use crate::model::recording::metric::Scope;
-use crate::model::recording::records::{
+use cachebench_model::ClusterLoadExt as _;
+use cachebench_model::plan::metric::PhaseMeasure;
+use cachebench_model::recording::metric::Scope;
+use cachebench_model::recording::records::{
     ClusterLoad, ClusterRecord, HotSlot, Recording, VariantRecord,
 };
-use crate::model::stats::format;
+use cachebench_model::stats::format;
 
 /// Minimum share of a phase's requests for which the hottest hash slot is shown.
 const HOTTEST_SHARE_MIN: f64 = 0.01;

@@ -6,10 +6,10 @@ use serde::Serialize;
 
 use super::document::{Cell, Column, Section, TableOf};
 use super::figures::Estimate;
-use crate::model::plan::metric::PhaseMeasure;
-use crate::model::recording::metric::Scope;
-use crate::model::recording::records::{EventRecord, Recording, RecoveryRecord, VariantRecord};
-use crate::model::stats::format;
+use cachebench_model::plan::metric::PhaseMeasure;
+use cachebench_model::recording::metric::Scope;
+use cachebench_model::recording::records::{EventRecord, Recording, RecoveryRecord, VariantRecord};
+use cachebench_model::stats::format;
 
 /// How long a cluster took to recover from the events of a phase. In each repetition, the slowest master
 /// counts.
@@ -119,8 +119,8 @@ fn recovery(event: &EventRecord) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::recording::fixture;
-    use crate::output::report::document::{Document, html, terminal};
+    use crate::document::{Document, html, terminal};
+    use cachebench_model::recording::fixture;
 
     #[test]
     fn a_failed_event_is_listed_with_its_reason() {

@@ -8,10 +8,10 @@ use serde::Serialize;
 use super::document::{Block, Cell, Column, Document, Notice, Section, TableOf, Tone};
 use super::document::{detail, literal, prose};
 use super::key_patterns;
-use crate::model::stats::format;
-use crate::prediction::sizing::contents::{Contents, Counters, PatternContents};
-use crate::prediction::usage::table::{KeyTable, PatternRow};
-use crate::support::words::counted;
+use cachebench_model::stats::format;
+use cachebench_sizing::contents::{Contents, Counters, PatternContents};
+use cachebench_support::words::counted;
+use cachebench_traces::usage::table::{KeyTable, PatternRow};
 
 /// So many patterns fit on one screen beside the answer.
 const PATTERNS_SHOWN: usize = 5;
@@ -23,7 +23,7 @@ const CAPTURE: &str = "`cachebench capture redis://HOST --with-log --out keys.js
 
 /// What `cachebench report` finds in a sample, a dump or the output of INFO.
 #[derive(Debug, Serialize, JsonSchema)]
-pub(crate) struct ContentsReport {
+pub struct ContentsReport {
     /// `cachebench.contents/1`.
     schema: &'static str,
     /// The paths of the given files.
@@ -37,7 +37,7 @@ pub(crate) struct ContentsReport {
 }
 
 impl ContentsReport {
-    pub(crate) fn new(sources: Vec<String>, contents: Contents, log: Option<KeyTable>) -> Self {
+    pub fn new(sources: Vec<String>, contents: Contents, log: Option<KeyTable>) -> Self {
         let sentences = [
             Some(size(&contents)),
             fullest_master(&contents),
@@ -54,7 +54,7 @@ impl ContentsReport {
         }
     }
 
-    pub(crate) fn describe(&self) -> Document {
+    pub fn describe(&self) -> Document {
         let (contents, sources) = (&self.contents, format::list(&self.sources, 4));
         let of_logs = self.key_patterns.iter().flat_map(|table| &table.warnings);
         let unexplained = unexplained(contents);

@@ -7,15 +7,17 @@ use std::fs;
 use hdrhistogram::Histogram;
 use serde_json::{Number, Value};
 
-use crate::stored::recording::StoredRecording;
 use super::comparison::ComparisonFigures;
 use super::gate::{GateFigures, Parts, junit, markdown};
 use super::trend::{Question, TrendFigures};
 use super::{Figures, comparison, html, text, trend};
-use crate::model::plan::{Measure, Metric};
-use crate::model::recording::records::{Latency, Recording};
-use crate::output::plot;
-use crate::verdicts::gate::exact;
+use crate::ComparisonFiguresExt as _;
+use crate::FiguresExt as _;
+use cachebench_model::plan::{Measure, Metric};
+use cachebench_model::recording::records::{Latency, Recording};
+use cachebench_plot as plot;
+use cachebench_stored::recording::StoredRecording;
+use cachebench_verdicts::gate::exact;
 
 const RECORDINGS: [&str; 2] = [
     "tests/fixtures/schema_1.json",
@@ -167,5 +169,7 @@ fn changed_lists_in_a_recording_do_not_panic() {
 }
 
 fn parsed(value: Value) -> Option<Recording> {
-    serde_json::from_value::<StoredRecording<'_>>(value).ok().map(Recording::from)
+    serde_json::from_value::<StoredRecording<'_>>(value)
+        .ok()
+        .map(Recording::from)
 }

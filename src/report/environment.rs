@@ -1,12 +1,13 @@
 //! The server, the machine and the command of a run.
 
-use crate::stored::plan::frozen;
 use super::document::{Block, Section, Text, Tone, literal, time};
 use super::parts;
-use crate::model::recording::records::{Machine, Recording, Server};
-use crate::model::stats::format;
-use crate::support::shell;
-use crate::support::words::counted;
+use cachebench_model::MachineExt as _;
+use cachebench_model::recording::records::{Machine, Recording, Server};
+use cachebench_model::stats::format;
+use cachebench_stored::plan::frozen;
+use cachebench_support::shell;
+use cachebench_support::words::counted;
 
 /// The whole plan is too long for a ticket, so only the page has it.
 pub(super) fn section(recording: &Recording, is_page: bool) -> Section {
@@ -158,5 +159,6 @@ fn policy(recording: &Recording) -> Option<String> {
 
 /// Returns the plan of the run as JSON, because the recording does not contain the original YAML.
 fn plan(recording: &Recording) -> String {
-    serde_json::to_string_pretty(&frozen::Plan::from(&recording.plan)).unwrap_or_else(|error| error.to_string())
+    serde_json::to_string_pretty(&frozen::Plan::from(&recording.plan))
+        .unwrap_or_else(|error| error.to_string())
 }

@@ -2,13 +2,13 @@
 
 use super::document::{Check, Mark, Section, Text, literal};
 use super::figures::{ExpectationFigures, Figures};
-use super::unit::Unit;
-use crate::model::plan::metric::{AnyMetric, RunMeasure, Topic};
-use crate::model::plan::{Comparison, Expectation};
-use crate::model::recording::merge::leaves_out;
-use crate::model::recording::records::{Recording, Verdict};
-use crate::verdicts::gate::expectations::{holds, open_range};
-use crate::verdicts::gate::{batched_latency, failed_latency};
+use cachebench_model::plan::Unit;
+use cachebench_model::plan::metric::{AnyMetric, RunMeasure, Topic};
+use cachebench_model::plan::{Comparison, Expectation};
+use cachebench_model::recording::merge::leaves_out;
+use cachebench_model::recording::records::{Recording, Verdict};
+use cachebench_verdicts::gate::expectations::{holds, open_range};
+use cachebench_verdicts::gate::{batched_latency, failed_latency};
 
 pub(super) fn section(figures: &Figures) -> Section {
     let open = figures
@@ -197,14 +197,14 @@ fn unit(expectation: &Expectation) -> Unit {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::recording::fixture;
-    use crate::model::recording::records::MergedRecord;
+    use cachebench_model::recording::fixture;
+    use cachebench_model::recording::records::MergedRecord;
 
     #[test]
     fn a_result_that_merging_removes_is_explained() {
         let mut recording = fixture::zipf_read();
         let yaml = "keys: { count: 9 }\nphases: [ save ]\nread_back: true\nexpect: [ read_back.lost == 0 ]";
-        recording.plan = crate::requests::workload::parse(yaml).unwrap();
+        recording.plan = cachebench_workload::parse(yaml).unwrap();
         recording.expectations = vec![Verdict {
             text: "read_back.lost == 0".to_owned(),
             variant: "run".to_owned(),
@@ -226,7 +226,7 @@ mod tests {
     #[test]
     fn a_missing_recovery_is_explained() {
         let mut recording = fixture::failover();
-        recording.plan = crate::requests::workload::parse(
+        recording.plan = cachebench_workload::parse(
             "
 target: embedded-cluster
 keys: { count: 10 }

@@ -5,15 +5,16 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 
-use crate::model::plan::metric::{AnyMetric, Part, PhaseMeasure, RunMeasure, Topic};
-use crate::model::plan::{Better, Plan, Unit};
-use crate::model::recording::metric::Selector;
-use crate::model::recording::records::Recording;
-use crate::model::stats::Summary;
+use cachebench_model::SurvivalExt as _;
+use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure, RunMeasure, Topic};
+use cachebench_model::plan::{Better, Plan, Unit};
+use cachebench_model::recording::metric::Selector;
+use cachebench_model::recording::records::Recording;
+use cachebench_model::stats::Summary;
 
 /// The value of a metric in a variant.
 #[derive(Debug)]
-pub(crate) struct Exported {
+pub struct Exported {
     /// The workload, and the variant if there are several.
     run: String,
     /// The phase, and its operation or key space; empty for a metric of the whole run.
@@ -25,7 +26,7 @@ pub(crate) struct Exported {
 
 /// An entry for github-action-benchmark.
 #[derive(Debug, Serialize)]
-pub(crate) struct Entry {
+pub struct Entry {
     name: String,
     unit: &'static str,
     value: f64,
@@ -36,7 +37,7 @@ pub(crate) struct Entry {
 
 /// A metric for Bencher.
 #[derive(Debug, Serialize)]
-pub(crate) struct BencherMetric {
+pub struct BencherMetric {
     value: f64,
     #[serde(skip_serializing_if = "Option::is_none")]
     lower_value: Option<f64>,
@@ -45,7 +46,7 @@ pub(crate) struct BencherMetric {
 }
 
 /// The metrics that have a better direction, without the counts of which a ratio or a rate says more.
-pub(crate) fn usual(plan: &Plan) -> Vec<AnyMetric> {
+pub fn usual(plan: &Plan) -> Vec<AnyMetric> {
     use PhaseMeasure::{HitRatio, Hits, Misses, Operations};
     let loads = plan.phases.iter().enumerate();
     let loads = loads.filter(|(_, phase)| phase.load().is_some());
@@ -66,7 +67,7 @@ pub(crate) fn usual(plan: &Plan) -> Vec<AnyMetric> {
 }
 
 /// The values of `metrics` in all variants that have measured them. They can be infinite.
-pub(crate) fn values(recording: &Recording, metrics: &[AnyMetric]) -> Vec<Exported> {
+pub fn values(recording: &Recording, metrics: &[AnyMetric]) -> Vec<Exported> {
     let plan = &recording.plan;
     let of_variants = recording.variants.iter().flat_map(|variant| {
         metrics.iter().filter_map(move |&metric| {
@@ -104,13 +105,13 @@ fn name(plan: &Plan, metric: AnyMetric) -> Option<(Vec<String>, String)> {
 
 impl Exported {
     /// The name in objectives behind that of the run, as in `shop/mix.hit_ratio`.
-    pub(crate) fn name(&self) -> String {
+    pub fn name(&self) -> String {
         let parts = self.parts.iter().chain([&self.measure]);
         let parts: Vec<&str> = parts.map(String::as_str).collect();
         format!("{}/{}", self.run, parts.join("."))
     }
 
-    pub(crate) fn is_finite(&self) -> bool {
+    pub fn is_finite(&self) -> bool {
         self.summary.mean.is_finite()
     }
 
@@ -136,7 +137,7 @@ impl Exported {
 }
 
 /// The entries of the metrics that are `better` in one direction, because a file of github-action-benchmark has only one.
-pub(crate) fn for_github(recording: &Recording, all: &[Exported], better: Better) -> Vec<Entry> {
+pub fn for_github(recording: &Recording, all: &[Exported], better: Better) -> Vec<Entry> {
     let wanted = all
         .iter()
         .filter(|one| one.metric.definition().better == better);
@@ -160,7 +161,7 @@ pub(crate) fn for_github(recording: &Recording, all: &[Exported], better: Better
 }
 
 /// The metrics by benchmark and measure. A phase is a benchmark, so that one threshold for a measure covers all phases.
-pub(crate) fn for_bencher(all: &[Exported]) -> BTreeMap<String, BTreeMap<String, BencherMetric>> {
+pub fn for_bencher(all: &[Exported]) -> BTreeMap<String, BTreeMap<String, BencherMetric>> {
     let mut benchmarks: BTreeMap<String, BTreeMap<String, BencherMetric>> = BTreeMap::new();
     for one in all {
         let (mut parts, mut measure) = (one.parts.clone(), one.measure.replace(['.', '_'], "-"));

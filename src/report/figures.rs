@@ -11,13 +11,13 @@ use super::key_frequency::DrawnFigures;
 use super::lost_writes::ReadBackFigures;
 use super::pubsub::DeliveryFigures;
 use super::verified_values::VerifiedFigures;
-use crate::model::plan::metric::PhaseMeasure;
-use crate::model::plan::metric::RunMeasure;
-use crate::model::recording::metric::{Scope, Selector, Times, phase_names};
-use crate::model::recording::records::{
+use cachebench_model::plan::metric::PhaseMeasure;
+use cachebench_model::plan::metric::RunMeasure;
+use cachebench_model::recording::metric::{Scope, Selector, Times, phase_names};
+use cachebench_model::recording::records::{
     Latency, Outcome, PhaseRecord, Recording, Repetition, VariantRecord,
 };
-use crate::model::stats::Summary;
+use cachebench_model::stats::Summary;
 
 /// The name and version of the report's JSON format.
 pub const SCHEMA: &str = "cachebench.summary/1";

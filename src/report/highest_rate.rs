@@ -1,9 +1,9 @@
 //! The results of searches for the highest rate within an objective, and their trials.
 
 use super::document::{Column, Section, TableOf};
-use crate::model::recording::records::Recording;
-use crate::model::recording::search::{Found, Purpose, Trial};
-use crate::model::stats::format;
+use cachebench_model::recording::records::Recording;
+use cachebench_model::recording::search::{Found, Purpose, Trial};
+use cachebench_model::stats::format;
 
 const CAPTION: &str = "The highest rate met the objective in a long trial, whose results are those of the phase. The upper end of the interval \
     missed it at least twice. With repetitions, the interval covers all of them.";

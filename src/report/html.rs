@@ -2,11 +2,11 @@
 
 use super::document::html;
 use super::figures::Figures;
-use crate::model::recording::records::Recording;
-use crate::output::plot::Plot;
+use cachebench_model::recording::records::Recording;
+use cachebench_plot::Plot;
 
 /// Returns the HTML page of `recording` with its `figures` and `plots`.
 #[must_use]
-pub(crate) fn page(recording: &Recording, figures: &Figures, plots: &[Plot]) -> String {
+pub fn page(recording: &Recording, figures: &Figures, plots: &[Plot]) -> String {
     html::render(&super::describe(recording, figures, Some(plots)))
 }

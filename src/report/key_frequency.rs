@@ -7,10 +7,10 @@ use super::cells::{count, mean, with_range};
 use super::document::{Cell, Column, Section, TableOf};
 use super::figures::{Estimate, VariantFigures, estimate};
 use super::phase_rows;
-use crate::model::plan::metric::PhaseMeasure;
-use crate::model::recording::metric::Scope;
-use crate::model::recording::records::{Drawn, VariantRecord};
-use crate::model::stats::format;
+use cachebench_model::plan::metric::PhaseMeasure;
+use cachebench_model::recording::metric::Scope;
+use cachebench_model::recording::records::{Drawn, VariantRecord};
+use cachebench_model::stats::format;
 
 /// The distribution of a phase's requests over keys.
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]

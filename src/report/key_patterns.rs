@@ -7,19 +7,19 @@ use std::path::{Path, PathBuf};
 use super::document::{Block, Cell, Column, Document, Notice, Section, TableOf, Text, Tone};
 use super::document::{detail, either, html, literal, prose};
 use super::{PAGE_FILE, ReportError, reactions};
-use crate::model::stats::format;
-use crate::prediction::usage::table::{KeyTable, NamedKey, PatternRow};
-use crate::stored::own_files::finish_report;
-use crate::stored::write::write_file;
-use crate::support::shell;
-use crate::support::words::counted;
+use cachebench_files::own_files::finish_report;
+use cachebench_files::write::write_file;
+use cachebench_model::stats::format;
+use cachebench_support::shell;
+use cachebench_support::words::counted;
+use cachebench_traces::usage::table::{KeyTable, NamedKey, PatternRow};
 
 /// The terminal shows so many patterns, and pages fold the others.
 const PATTERNS_SHOWN: usize = 20;
 const KEYS_SHOWN: usize = 5;
 
 /// The report of a trace.
-pub(crate) fn describe(table: &KeyTable) -> Document {
+pub fn describe(table: &KeyTable) -> Document {
     let kind = if table.has_replies {
         "trace"
     } else {
@@ -41,7 +41,7 @@ pub(crate) fn describe(table: &KeyTable) -> Document {
 }
 
 /// Writes the page of a trace, or of the contents of a cache.
-pub(crate) fn write(report: &Document, folder: &Path) -> Result<PathBuf, ReportError> {
+pub fn write(report: &Document, folder: &Path) -> Result<PathBuf, ReportError> {
     let page = html::render(report);
     let page = write_file(&folder.join(PAGE_FILE), |out| {
         out.write_all(page.as_bytes())
@@ -51,7 +51,7 @@ pub(crate) fn write(report: &Document, folder: &Path) -> Result<PathBuf, ReportE
 }
 
 /// Adds the tables of the traces that a run or a simulation has replayed to its report.
-pub(crate) fn added_to(mut report: Document, tables: &[KeyTable]) -> Document {
+pub fn added_to(mut report: Document, tables: &[KeyTable]) -> Document {
     let of = |table: &KeyTable| {
         let name = Path::new(&table.file)
             .file_name()

@@ -2,10 +2,11 @@
 
 use super::document::{Block, Section, Tile};
 use super::headline::{Headline, Rating, Topic};
-use crate::model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
-use crate::model::recording::metric::Selector;
-use crate::model::recording::records::Recording;
-use crate::output::plot::{self, Plot, PlotError};
+use cachebench_model::SurvivalExt as _;
+use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
+use cachebench_model::recording::metric::Selector;
+use cachebench_model::recording::records::Recording;
+use cachebench_plot::{self as plot, Plot, PlotError};
 
 /// The name of the plot with the metrics of the answer for every variant.
 const SIDE_BY_SIDE: &str = "variants";

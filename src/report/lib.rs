@@ -5,58 +5,64 @@
 //! recordings, [`trend`] shows one metric over many, [`gate`] shows the result of a gate, and [`plan`] the answer of
 //! `cachebench plan`. Since a report depends only on recordings, it can be created again at any time.
 
-pub(crate) mod released;
 mod answer_table;
 mod application;
 mod cells;
 mod clients;
 mod cluster_balance;
 mod cluster_events;
-pub(crate) mod comparison;
-pub(crate) mod contents;
+pub mod comparison;
+pub mod contents;
 #[cfg(test)]
 mod damaged_recordings;
-pub(crate) mod document;
+pub mod document;
 mod environment;
 mod expectations;
-pub(crate) mod export;
-pub(crate) mod figures;
-pub(crate) mod gate;
-pub(crate) mod headline;
+pub mod export;
+pub mod figures;
+pub mod gate;
+pub mod headline;
 mod highest_rate;
-pub(crate) mod html;
+pub mod html;
 mod key_frequency;
-pub(crate) mod key_patterns;
+pub mod key_patterns;
 mod layout;
 mod load;
 mod lost_writes;
-pub(crate) mod metric_values;
+pub mod metric_values;
 mod needed_sizes;
 #[cfg(test)]
 mod one_value_tests;
-pub(crate) mod outlook;
+pub mod outlook;
 mod parts;
 mod phase_rows;
-pub(crate) mod plan;
-pub(crate) mod plot_files;
-pub(crate) mod policy_names;
+pub mod plan;
+pub mod plot_files;
+pub mod policy_names;
 mod pubsub;
 mod reactions;
-pub(crate) mod replayed_log;
+pub mod released;
+pub mod replayed_log;
 mod sampled_lru;
-pub(crate) mod simulation;
+pub mod simulation;
 mod summary;
 mod survival;
 mod survival_strip;
 #[cfg(test)]
 mod tests;
-pub(crate) mod text;
+pub mod text;
 mod totals;
-pub(crate) mod trend;
-pub(crate) mod unit;
+pub mod trend;
 mod verified_values;
 mod warnings;
-pub(crate) mod whose_bytes;
+pub mod whose_bytes;
+
+pub use comparison::ComparisonFiguresExt;
+pub use comparison::sections::ComparisonFiguresSectionsExt;
+pub use gate::sections::GateFiguresExt;
+pub use simulation::SimulationExt;
+pub use summary::FiguresExt;
+pub use trend::TrendFiguresExt;
 
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
@@ -64,21 +70,17 @@ use std::path::{Path, PathBuf};
 use self::document::{Document, Notice, Text, Tone, detail};
 use self::headline::Topic;
 use self::plot_files::Pngs;
-use crate::model::recording::records::{Outcome, Recording};
-use crate::output::plot::{Plot, PlotError};
-use crate::output::tables::write_tables_with_progress;
-use crate::prediction::usage::table::KeyTable;
-use crate::stored::own_files::finish_report;
-use crate::stored::write::{WriteError, write_file};
+use cachebench_files::own_files::finish_report;
+use cachebench_files::tables::write_tables_with_progress;
+use cachebench_files::write::{WriteError, write_file};
+use cachebench_model::recording::records::{Outcome, Recording};
+use cachebench_plot::{Plot, PlotError};
+use cachebench_traces::usage::table::KeyTable;
 
 pub use figures::Figures;
 
 /// Describes the report of a run. Pages fold the sections that are not about its answer.
-pub(crate) fn describe(
-    recording: &Recording,
-    figures: &Figures,
-    plots: Option<&[Plot]>,
-) -> Document {
+pub fn describe(recording: &Recording, figures: &Figures, plots: Option<&[Plot]>) -> Document {
     let variants = &figures.variants;
     let headline = headline::with_figures(recording, variants);
     let is_about = |topics: &[Topic]| topics.contains(&headline.topic);
@@ -193,12 +195,12 @@ pub enum ReportError {
 ///
 /// # Errors
 /// When a file cannot be written. Files written before that are kept.
-pub(crate) fn write(recording: &Recording, folder: &Path) -> Result<Vec<PathBuf>, ReportError> {
+pub fn write(recording: &Recording, folder: &Path) -> Result<Vec<PathBuf>, ReportError> {
     write_with_progress(recording, &[], folder, Pngs::Answer, &mut |_| {})
 }
 
 /// Like [`write`](fn@write). The page also shows `tables`. `progress` gets the share of the work that is done, if there is much of it.
-pub(crate) fn write_with_progress(
+pub fn write_with_progress(
     recording: &Recording,
     tables: &[KeyTable],
     folder: &Path,

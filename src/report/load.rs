@@ -3,8 +3,8 @@
 use super::cells::{count, mean, range_note, with_latency, with_range};
 use super::document::{Cell, Column, RowStyle, Section, TableOf, either};
 use super::figures::{KindFigures, LoadFigures, SpaceFigures, VariantFigures};
-use crate::model::recording::records::Recording;
-use crate::model::stats::format;
+use cachebench_model::recording::records::Recording;
+use cachebench_model::stats::format;
 
 struct Row<'a> {
     variant: &'a str,

@@ -7,10 +7,12 @@ use serde::Serialize;
 
 use super::document::{Cell, Column, Section, TableOf};
 use super::figures::VariantFigures;
-use crate::model::recording::records::{AppliedRecord, ReadBackRecord, Recording, VariantRecord};
-use crate::model::stats::format;
-use crate::output::lost_writes;
-use crate::output::lost_writes::{FoundValue, LostWrite};
+use cachebench_files::lost_writes;
+use cachebench_files::lost_writes::{FoundValue, LostWrite};
+use cachebench_model::recording::records::{
+    AppliedRecord, ReadBackRecord, Recording, VariantRecord,
+};
+use cachebench_model::stats::format;
 
 /// Maximum number of lost writes that a report lists. `lost_writes.csv` has all of them.
 const LISTED_MAX: usize = 20;

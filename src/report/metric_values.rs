@@ -6,17 +6,18 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::figures::Figures;
-use crate::model::plan::Plan;
-use crate::model::plan::metric::{PhaseMeasure, RunMeasure};
-use crate::model::recording::metric::{Scope, Selector, phase_names};
-use crate::model::recording::records::{Recording, VariantRecord};
-use crate::model::recording::search::Found;
-use crate::prediction::usage::table::KeyTable;
+use cachebench_model::SurvivalExt as _;
+use cachebench_model::plan::Plan;
+use cachebench_model::plan::metric::{PhaseMeasure, RunMeasure};
+use cachebench_model::recording::metric::{Scope, Selector, phase_names};
+use cachebench_model::recording::records::{Recording, VariantRecord};
+use cachebench_model::recording::search::Found;
+use cachebench_traces::usage::table::KeyTable;
 
 /// The results of a run. Times are in seconds, sizes in bytes, ratios from 0 to 1.
 #[derive(Debug, Serialize, JsonSchema)]
 #[schemars(title = "Figures")]
-pub(crate) struct WithMetrics {
+pub struct WithMetrics {
     #[serde(flatten)]
     figures: Figures,
     /// For the label of each variant, the metrics that it has measured, by their names in expectations, such as
@@ -33,11 +34,11 @@ pub(crate) struct WithMetrics {
     #[serde(skip_serializing_if = "Option::is_none")]
     latency_note: Option<&'static str>,
     /// The table by key pattern of each trace or log of MONITOR that was replayed.
-    pub(crate) key_patterns: Vec<KeyTable>,
+    pub key_patterns: Vec<KeyTable>,
 }
 
 impl WithMetrics {
-    pub(crate) fn of(recording: &Recording, figures: Figures) -> Self {
+    pub fn of(recording: &Recording, figures: Figures) -> Self {
         let variants = recording.variants.iter();
         let metrics = variants.map(|one| (one.label.clone(), values(&recording.plan, one)));
         Self {

@@ -1,6 +1,6 @@
 //! The sentence that says how much memory an objective needs, for simulations and for captures.
 
-use crate::model::stats::format;
+use cachebench_model::stats::format;
 
 /// Such as `95% hits`.
 pub(super) fn hits(ratio: f64) -> String {

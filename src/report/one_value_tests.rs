@@ -11,14 +11,18 @@ use super::Figures;
 use super::comparison::ComparisonFigures;
 use super::metric_values::WithMetrics;
 use super::trend::{Question, TrendFigures};
-use crate::model::plan::metric::{AnyMetric, Part, PhaseMeasure, RunMeasure};
-use crate::model::plan::{Comparison, Expectation, Plan, Side};
-use crate::model::recording::application::{ApplicationRecord, CacheMemory};
-use crate::model::recording::counts::{Bytes, Lag, Portion, Refills, Transactions};
-use crate::model::recording::fixture;
-use crate::model::recording::records::*;
-use crate::requests::workload::objectives::{any_metric, objective};
-use crate::verdicts::gate;
+use crate::ComparisonFiguresExt as _;
+use crate::FiguresExt as _;
+use crate::TrendFiguresExt as _;
+use cachebench_model::SurvivalExt as _;
+use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure, RunMeasure};
+use cachebench_model::plan::{Comparison, Expectation, Plan, Side};
+use cachebench_model::recording::application::{ApplicationRecord, CacheMemory};
+use cachebench_model::recording::counts::{Bytes, Lag, Portion, Refills, Transactions};
+use cachebench_model::recording::fixture;
+use cachebench_model::recording::records::*;
+use cachebench_verdicts::gate;
+use cachebench_workload::objectives::{any_metric, objective};
 
 /// The size of each repetition. All its numbers follow from it.
 const SIZES: [u64; 3] = [1, 6, 2];
@@ -159,7 +163,7 @@ fn phase(k: u64) -> PhaseRecord {
 
 fn recording() -> Recording {
     let mut recording = fixture::failover();
-    recording.plan = crate::requests::workload::parse(WORKLOAD).unwrap();
+    recording.plan = cachebench_workload::parse(WORKLOAD).unwrap();
     let groups = &mut recording.plan.survival.groups;
     groups.retain(|group| group.name == "low");
     let model = recording.variants[0].repetitions.remove(0);
@@ -184,7 +188,7 @@ fn recording() -> Recording {
             present: k,
         };
         let mut phase = phase(k);
-        phase.search = Some(crate::model::recording::search::SearchRecord {
+        phase.search = Some(cachebench_model::recording::search::SearchRecord {
             objective: "p99 < 1ms".to_owned(),
             highest_rate: Some(700.0 * k as f64),
             missed_rate: None,

@@ -3,19 +3,20 @@
 use super::document::{Block, Document, Notice, RowStyle, Section, TableOf, Tone, detail, prose};
 use super::needed_sizes;
 use super::simulation::{CacheResult, RangedCache};
-use crate::model::plan::Capacity;
-use crate::model::stats::format;
-use crate::output::plot::Plot;
-use crate::output::plot::plan::{policies, words};
-use crate::prediction::sizing::answer::Estimate;
-use crate::prediction::sizing::outlook::{Outlook, PolicyCurve};
+use cachebench_model::plan::Capacity;
+use cachebench_model::stats::format;
+use cachebench_plot::Plot;
+use cachebench_plot::plan::policies;
+use cachebench_sizing::answer::Estimate;
+use cachebench_sizing::outlook::{Outlook, PolicyCurve};
+use cachebench_sizing::words;
 
 const TITLE: &str = "Which policy and how much memory?";
 const METHOD: &str = "A model of the keys and their popularity is fitted to the sources, and calibrated to the hit ratio that the server measured. \
     Results are for the steady state with today's traffic, and with the default maxmemory-samples, lfu-log-factor and lfu-decay-time. \
     A range is meant to contain the true value nine times in ten.";
 
-pub(crate) struct Prediction<'a> {
+pub struct Prediction<'a> {
     outlook: &'a Outlook,
     sizes: Vec<Capacity>,
     /// The hit ratio that is asked for.
@@ -26,17 +27,17 @@ pub(crate) struct Prediction<'a> {
 
 /// One size under one policy.
 #[derive(Clone, Copy)]
-pub(crate) struct Cache<'a> {
+pub struct Cache<'a> {
     size: Capacity,
     bytes: f64,
     policy: &'a str,
     /// Absent if it would refuse writes.
-    pub(crate) hit_ratio: Option<Estimate>,
+    pub hit_ratio: Option<Estimate>,
 }
 
 impl<'a> Prediction<'a> {
     /// Without `sizes`, they are the smallest that reach the `goal`, or else half, once and twice today's memory.
-    pub(crate) fn new(outlook: &'a Outlook, mut sizes: Vec<Capacity>, goal: Option<f64>) -> Self {
+    pub fn new(outlook: &'a Outlook, mut sizes: Vec<Capacity>, goal: Option<f64>) -> Self {
         let are_given = !sizes.is_empty();
         if !are_given {
             let mut bytes: Vec<u64> = match goal {
@@ -78,7 +79,7 @@ impl<'a> Prediction<'a> {
             .collect()
     }
 
-    pub(crate) fn results(&self) -> Vec<RangedCache> {
+    pub fn results(&self) -> Vec<RangedCache> {
         self.caches()
             .iter()
             .map(|cache| cache.result(self.outlook.reads))
@@ -86,7 +87,7 @@ impl<'a> Prediction<'a> {
     }
 
     /// The smallest cache that reaches the goal, or else the best one.
-    pub(crate) fn chosen(&self) -> Option<Cache<'a>> {
+    pub fn chosen(&self) -> Option<Cache<'a>> {
         let (goal, mut caches) = (self.goal?, self.caches());
         caches.sort_by(|a, b| b.value().total_cmp(&a.value()));
         let enough = caches.iter().filter(|cache| cache.value() >= goal);
@@ -96,7 +97,7 @@ impl<'a> Prediction<'a> {
             .copied()
     }
 
-    pub(crate) fn answer(&self) -> String {
+    pub fn answer(&self) -> String {
         let sentences = match self.goal {
             Some(goal) => [
                 self.for_goal(goal),
@@ -278,13 +279,13 @@ impl<'a> Prediction<'a> {
         Some(needed_sizes::sentence(&hits, needs, masters))
     }
 
-    pub(crate) fn plots(&self) -> Vec<Plot> {
+    pub fn plots(&self) -> Vec<Plot> {
         let sizes = Vec::from_iter(self.caches().iter().map(|cache| cache.bytes));
         let name = "hit_ratio_by_memory";
         Vec::from_iter(policies::draw(self.outlook, &sizes).map(|svg| Plot { name, svg }))
     }
 
-    pub(crate) fn describe(&self, plots: &[Plot]) -> Document {
+    pub fn describe(&self, plots: &[Plot]) -> Document {
         let outlook = self.outlook;
         let today = outlook
             .maxmemory_bytes
@@ -393,7 +394,7 @@ impl<'a> Cache<'a> {
         }
     }
 
-    pub(crate) fn label(&self) -> String {
+    pub fn label(&self) -> String {
         format!("{} with {}", self.size_name(), self.policy)
     }
 
@@ -412,7 +413,7 @@ impl<'a> Cache<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::prediction::sizing::answer::{Curve, CurvePoint};
+    use cachebench_sizing::answer::{Curve, CurvePoint};
 
     const MIB: f64 = 1_048_576.0;
 

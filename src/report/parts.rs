@@ -1,7 +1,7 @@
 //! Describes the load generators that ran a workload together.
 
-use crate::model::recording::records::PartRecord;
-use crate::support::words::counted;
+use cachebench_model::recording::records::PartRecord;
+use cachebench_support::words::counted;
 
 /// Maximum number of machines that are named.
 const NAMED_MAX: usize = 8;

@@ -4,16 +4,16 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
 use super::document::Document;
-use crate::output::plot::Svg;
-use crate::stored::own_files::{self, PLOTS_FOLDER};
-use crate::stored::write::{WriteError, write_file};
+use cachebench_files::own_files::{self, PLOTS_FOLDER};
+use cachebench_files::write::{WriteError, write_file};
+use cachebench_plot::Svg;
 
 /// The file name of the first plot of a report.
-pub(crate) const ANSWER_FILE: &str = "answer.png";
+pub const ANSWER_FILE: &str = "answer.png";
 
 /// Which plots are written as PNG files.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Pngs {
+pub enum Pngs {
     Answer,
     All,
 }

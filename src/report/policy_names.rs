@@ -1,8 +1,8 @@
 //! Says what the names of simulated policies mean on a server, where `lru` stands for another one.
 
 use super::document::{Block, Section, Tone, prose};
-use crate::model::recording::records::Recording;
-use crate::verdicts::gate::exact::is_simulated;
+use cachebench_model::recording::records::Recording;
+use cachebench_verdicts::gate::exact::is_simulated;
 
 const MEANINGS: [(&str, &str); 3] = [
     (
@@ -13,7 +13,7 @@ const MEANINGS: [(&str, &str); 3] = [
     ("sieve", "`sieve` is `allkeys-sieve`."),
 ];
 
-pub(crate) fn section(recording: &Recording) -> Section {
+pub fn section(recording: &Recording) -> Section {
     let is_used = |name: &str| {
         let mut directives = recording
             .plan

@@ -7,10 +7,10 @@ use super::cells::{count, with_latency, with_range};
 use super::document::Section;
 use super::figures::{Estimate, LatencyFigures, VariantFigures, estimate, latency};
 use super::phase_rows;
-use crate::model::plan::metric::PhaseMeasure;
-use crate::model::recording::metric::Scope;
-use crate::model::recording::records::VariantRecord;
-use crate::model::stats::format;
+use cachebench_model::plan::metric::PhaseMeasure;
+use cachebench_model::recording::metric::Scope;
+use cachebench_model::recording::records::VariantRecord;
+use cachebench_model::stats::format;
 
 /// The delivery of the messages that a phase has published.
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]

@@ -1,9 +1,9 @@
 //! What an application sends after a miss, a hit and a stale hit, as it was learned from its log.
 
 use super::document::{Block, Cell, Column, Section, TableOf, Text, Tone, literal};
-use crate::model::reactions::{Learned, Reaction};
-use crate::model::stats::format;
-use crate::support::words::counted;
+use cachebench_model::reactions::{Learned, Reaction};
+use cachebench_model::stats::format;
+use cachebench_support::words::counted;
 
 /// The terminal shows so many rows, and pages fold the others.
 const ROWS_SHOWN: usize = 12;

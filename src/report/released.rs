@@ -8,12 +8,15 @@ use super::comparison::ComparisonFigures;
 use super::gate::GateFigures;
 use super::simulation::Simulation;
 use super::trend::{Question, TrendFigures};
-use crate::model::recording::records::Outcome;
-use crate::output::plot::PlotError;
-use crate::stored::convert::named;
-use crate::stored::records::Recording;
-use crate::verdicts::gate::Contested;
-use crate::verdicts::gate::exact::ExactGate;
+use crate::ComparisonFiguresExt as _;
+use crate::FiguresExt as _;
+use crate::SimulationExt as _;
+use cachebench_model::recording::records::Outcome;
+use cachebench_plot::PlotError;
+use cachebench_stored::convert::named;
+use cachebench_stored::records::Recording;
+use cachebench_verdicts::gate::Contested;
+use cachebench_verdicts::gate::exact::ExactGate;
 
 impl ComparisonFigures {
     #[must_use]
@@ -55,10 +58,7 @@ pub struct Parts<'a> {
 }
 
 impl Parts<'_> {
-    fn with_own<T>(
-        &self,
-        then: impl FnOnce(&crate::output::report::gate::Parts<'_>) -> T,
-    ) -> T {
+    fn with_own<T>(&self, then: impl FnOnce(&crate::gate::Parts<'_>) -> T) -> T {
         let Self {
             recording,
             baseline,
@@ -68,7 +68,7 @@ impl Parts<'_> {
             stopped,
         } = *self;
         let (recording, baseline) = (recording.map(Into::into), baseline.map(Into::into));
-        then(&crate::output::report::gate::Parts {
+        then(&crate::gate::Parts {
             recording: recording.as_ref(),
             baseline: baseline.as_ref(),
             exact,
@@ -96,4 +96,3 @@ impl TrendFigures {
         Ok(self.plot()?.map(|svg| svg.document))
     }
 }
-

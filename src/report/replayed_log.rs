@@ -1,10 +1,10 @@
 //! Which share of a replayed log was left out, how many refills were sent, and how many fields were missing in keys that exist.
 
 use super::document::{Cell, Section, TableOf};
-use crate::model::plan::metric::PhaseMeasure;
-use crate::model::recording::metric::{Scope, phase_names};
-use crate::model::recording::records::Recording;
-use crate::model::stats::format;
+use cachebench_model::plan::metric::PhaseMeasure;
+use cachebench_model::recording::metric::{Scope, phase_names};
+use cachebench_model::recording::records::Recording;
+use cachebench_model::stats::format;
 
 const CAPTION: &str = "Left out: commands that may use keys, but were not replayed; a warning names them. Missing fields: fields and \
     members that reads did not find in a key that exists. Such a read is a hit, as it is for the server. Refills: keys that were \
@@ -19,7 +19,7 @@ struct Row<'a> {
     refills: Option<(f64, f64)>,
 }
 
-pub(crate) fn section(recording: &Recording) -> Section {
+pub fn section(recording: &Recording) -> Section {
     let rows = recording.variants.iter().flat_map(|variant| {
         let phases = phase_names(&variant.repetitions).into_iter();
         phases.filter_map(move |phase| {

@@ -1,7 +1,7 @@
 //! Explains why sampled LRU evicts some keys that exact LRU would have kept.
 
-use crate::model::recording::records::{Recording, VariantRecord};
-use crate::model::stats::Summary;
+use cachebench_model::recording::records::{Recording, VariantRecord};
+use cachebench_model::stats::Summary;
 
 /// The default value of `maxmemory-samples` in Redis.
 pub(super) const SAMPLES: &str = "5";
@@ -60,7 +60,7 @@ pub(super) fn directive(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::recording::fixture;
+    use cachebench_model::recording::fixture;
 
     #[test]
     fn only_sampled_lru_is_explained() {

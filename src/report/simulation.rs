@@ -8,9 +8,9 @@ use serde::Serialize;
 use super::document::{Document, Notice, Section, TableOf, detail, prose, terminal};
 use super::figures::ExpectationFigures;
 use super::headline::phases::measured;
-use crate::model::recording::records::{Reads, Recording, VariantRecord};
-use crate::model::recording::warm_start::HitRange;
-use crate::model::stats::format;
+use cachebench_model::recording::records::{Reads, Recording, VariantRecord};
+use cachebench_model::recording::warm_start::HitRange;
+use cachebench_model::stats::format;
 
 /// The misses of simulated caches.
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
@@ -46,19 +46,27 @@ pub struct CacheResult {
 /// The result of one simulated cache.
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
 #[schemars(rename = "CacheResult")]
-pub(crate) struct RangedCache {
+pub struct RangedCache {
     #[serde(flatten)]
-    pub(crate) result: CacheResult,
+    pub result: CacheResult,
     /// The lowest hit ratio that the input allows for this cache, from 0 to 1; null if no range is known.
-    pub(crate) hit_ratio_low: Option<f64>,
+    pub hit_ratio_low: Option<f64>,
     /// The highest hit ratio that the input allows for this cache, from 0 to 1; null if no range is known.
-    pub(crate) hit_ratio_high: Option<f64>,
+    pub hit_ratio_high: Option<f64>,
 }
 
 impl Simulation {
-    /// Returns the results in `recording`, which was written to `files`.
+    /// Formats a table with a row for each cache, in lines of at most `columns` characters.
     #[must_use]
-    pub(crate) fn new(recording: &Recording, files: &[PathBuf]) -> Self {
+    pub fn text(&self, columns: usize) -> String {
+        terminal::render(&self.describe("", None, &[]), columns)
+    }
+}
+
+#[easy_ext::ext(SimulationExt)]
+pub impl Simulation {
+    /// Returns the results in `recording`, which was written to `files`.
+    fn new(recording: &Recording, files: &[PathBuf]) -> Self {
         let reads = recording
             .variants
             .first()
@@ -79,14 +87,8 @@ impl Simulation {
         }
     }
 
-    /// Formats a table with a row for each cache, in lines of at most `columns` characters.
-    #[must_use]
-    pub fn text(&self, columns: usize) -> String {
-        terminal::render(&self.describe("", None, &[]), columns)
-    }
-
     /// `ranged` has the same caches with their ranges, or is empty.
-    pub(crate) fn describe(
+    fn describe(
         &self,
         answer: &str,
         memory_note: Option<&str>,
@@ -137,7 +139,7 @@ fn counted(recording: &Recording) -> impl Fn(&str) -> bool {
 }
 
 impl RangedCache {
-    pub(crate) fn all(recording: &Recording) -> Vec<Self> {
+    pub fn all(recording: &Recording) -> Vec<Self> {
         let of = |variant: &VariantRecord| {
             let result = CacheResult::of(recording, variant);
             let range = variant

@@ -2,12 +2,12 @@
 
 use super::figures::{Figures, SCHEMA, variants_of};
 use super::{expectations, headline};
-use crate::model::recording::records::{Recording, Server};
+use cachebench_model::recording::records::{Recording, Server};
 
-impl Figures {
+#[easy_ext::ext(FiguresExt)]
+pub impl Figures {
     /// Computes all numbers that a report about `recording` shows.
-    #[must_use]
-    pub(crate) fn new(recording: &Recording) -> Self {
+    fn new(recording: &Recording) -> Self {
         let variants = variants_of(recording);
         Self {
             schema: SCHEMA.to_owned(),

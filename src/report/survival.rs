@@ -4,8 +4,8 @@ use super::cells::{count, range_note, with_range};
 use super::document::{Cell, Column, Section, TableOf, either, prose};
 use super::figures::VariantFigures;
 use super::sampled_lru;
-use crate::model::recording::records::Recording;
-use crate::model::stats::format;
+use cachebench_model::recording::records::Recording;
+use cachebench_model::stats::format;
 
 const CAPTION: &str = "Share of the written keys that were still present at the end. A key whose write was rejected counts \
     as missing. LRU agreement: share of the surviving keys that exact LRU would also have kept.";

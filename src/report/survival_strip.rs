@@ -1,6 +1,6 @@
 //! Survival by key number as a strip of block characters, for places that cannot show a plot.
 
-use crate::model::recording::records::{Bucket, VariantRecord};
+use cachebench_model::recording::records::{Bucket, VariantRecord};
 
 /// As many bars as fit into 80 columns beside the figures of `lru_flood`.
 const BARS: usize = 10;

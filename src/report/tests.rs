@@ -1,9 +1,10 @@
 //! Tests that reports are complete, fit the width of the terminal, and escape all text from the recording.
 
 use super::{Figures, html, text};
-use crate::model::recording::fixture;
-use crate::model::recording::records::{Outcome, Recording};
-use crate::output::plot;
+use crate::FiguresExt as _;
+use cachebench_model::recording::fixture;
+use cachebench_model::recording::records::{Outcome, Recording};
+use cachebench_plot as plot;
 
 fn page(recording: &Recording) -> String {
     html::page(
@@ -46,7 +47,7 @@ fn a_report_says_what_the_system_did_not_measure() {
 /// Gives the plan the phases that the recording has results of.
 fn with_phases(mut recording: Recording) -> Recording {
     let yaml = "keys: { count: 9 }\nphases: [ save, mix: { operations: get, count: 9 } ]";
-    recording.plan.phases = crate::requests::workload::parse(yaml).unwrap().phases;
+    recording.plan.phases = cachebench_workload::parse(yaml).unwrap().phases;
     recording
 }
 
@@ -226,7 +227,7 @@ keys: { count: 10 }
 phases: [ save, mix: { operations: get, for: 30s } ]
 events: [ { phase: mix, at: 7s, kill: master 1 } ]
 ";
-    recording.plan = crate::requests::workload::parse(yaml).unwrap();
+    recording.plan = cachebench_workload::parse(yaml).unwrap();
     let mut slower = recording.variants[0].repetitions[0].clone();
     let event = &mut slower.events[0].recoveries[0];
     (event.first_success_s, event.old_rate_s) = (Some(2.9), None);
@@ -357,8 +358,8 @@ fn the_same_recording_gives_the_same_report() {
     let (first, again) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let recording = fixture::lru_flood();
     let files = super::write(&recording, first.path()).unwrap();
-    let path = crate::stored::write::write_recording(&recording, again.path()).unwrap();
-    super::write(&crate::stored::read::read(&path).unwrap(), again.path()).unwrap();
+    let path = cachebench_files::write::write_recording(&recording, again.path()).unwrap();
+    super::write(&cachebench_stored::read::read(&path).unwrap(), again.path()).unwrap();
     assert_eq!(files.len(), 3 + 9 + 2);
     for file in files {
         let other = again.path().join(file.strip_prefix(first.path()).unwrap());
@@ -372,8 +373,8 @@ fn the_same_recording_gives_the_same_report() {
 
 #[test]
 fn one_pause_makes_no_variant_the_best() {
-    use crate::model::recording::pauses::tests::{pausing, served};
-    use crate::model::recording::records::{Latency, VariantRecord};
+    use cachebench_model::recording::fixture::{pausing, served};
+    use cachebench_model::recording::records::{Latency, VariantRecord};
     let variant = |label: &str, pauses: &[std::ops::Range<f64>]| {
         let mut repetition = served(5.0, |_| 5000.0, pausing(pauses));
         let mut histogram = hdrhistogram::Histogram::new(3).unwrap();
@@ -392,9 +393,9 @@ fn one_pause_makes_no_variant_the_best() {
         }
     };
     let answer = |pauses: &[std::ops::Range<f64>]| {
-        let mut recording = crate::model::recording::fixture::zipf_read();
+        let mut recording = cachebench_model::recording::fixture::zipf_read();
         let text = "keys: { count: 9 }\nphases: [ mix: { operations: set, for: 5s, rate: 5k/s } ]\ncompare: { hz: [10, 20] }";
-        recording.plan = crate::requests::workload::parse(text).unwrap();
+        recording.plan = cachebench_workload::parse(text).unwrap();
         recording.variants = vec![variant("a", &[]), variant("b", pauses)];
         recording.warnings.clear();
         super::headline::of(&recording).text()

@@ -3,12 +3,12 @@
 
 use super::document::terminal;
 use super::figures::Figures;
-use crate::model::recording::records::Recording;
+use cachebench_model::recording::records::Recording;
 
 pub use super::document::terminal::wrap;
 
 /// Formats the summary of `recording` in lines of at most `columns` characters.
 #[must_use]
-pub(crate) fn summary(recording: &Recording, figures: &Figures, columns: usize) -> String {
+pub fn summary(recording: &Recording, figures: &Figures, columns: usize) -> String {
     terminal::render(&super::describe(recording, figures, None), columns)
 }

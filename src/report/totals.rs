@@ -2,14 +2,14 @@
 
 use super::document::{Cell, Section, TableOf};
 use super::headline::{Headline, Topic};
-use crate::model::plan::metric::PhaseMeasure::{
+use cachebench_model::plan::metric::PhaseMeasure::{
     self, AbortRatio, Aborts, ByteMissRatio, BytesReceived, BytesReceivedPerSecond, BytesSent,
     BytesSentPerSecond, ConnectPercentile, Connections, HitRatio, TlsHandshakePercentile,
     Transactions,
 };
-use crate::model::recording::metric::{Scope, phase_names};
-use crate::model::recording::records::{Recording, VariantRecord};
-use crate::model::stats::format;
+use cachebench_model::recording::metric::{Scope, phase_names};
+use cachebench_model::recording::records::{Recording, VariantRecord};
+use cachebench_model::stats::format;
 
 const BYTES: &str = "Commands and replies, without the bytes that TLS and TCP add. Byte miss ratio: the size of the values that GET and \
     MGET did not find, divided by that of all values that they requested.";

@@ -13,20 +13,20 @@ use super::document::{
     terminal, time,
 };
 use super::plot_files::{self, Pngs};
-use super::unit::Unit;
-use crate::model::plan::Metric;
-use crate::model::plan::metric::{AnyMetric, FigureKind, Topic};
-use crate::model::recording::metric::Selector;
-use crate::model::recording::provenance::Provenance;
-use crate::model::recording::records::{Outcome, Recording};
-use crate::model::stats::change_points::{ChangePoint, MEASUREMENTS_MIN, change_points};
-use crate::output::plot;
-use crate::output::plot::PlotError;
-use crate::output::plot::Svg;
-use crate::stored::own_files;
-use crate::stored::write::write_file;
-use crate::verdicts::gate::comparable::{matching_variants, plan_differences};
-use crate::verdicts::gate::exact::nondeterminism_reason_of_pair;
+use cachebench_files::own_files;
+use cachebench_files::write::write_file;
+use cachebench_model::plan::Metric;
+use cachebench_model::plan::Unit;
+use cachebench_model::plan::metric::{AnyMetric, FigureKind, Topic};
+use cachebench_model::recording::metric::Selector;
+use cachebench_model::recording::provenance::Provenance;
+use cachebench_model::recording::records::{Outcome, Recording};
+use cachebench_model::stats::change_points::{ChangePoint, MEASUREMENTS_MIN, change_points};
+use cachebench_plot as plot;
+use cachebench_plot::PlotError;
+use cachebench_plot::Svg;
+use cachebench_verdicts::gate::comparable::{matching_variants, plan_differences};
+use cachebench_verdicts::gate::exact::nondeterminism_reason_of_pair;
 
 const PAGE_FILE: &str = "trend.html";
 
@@ -93,9 +93,9 @@ pub struct Level {
 /// The trend of one metric over many recordings.
 #[derive(Debug, Serialize, JsonSchema)]
 #[schemars(title = "TrendFigures")]
-pub(crate) struct History {
+pub struct History {
     #[serde(flatten)]
-    pub(crate) figures: TrendFigures,
+    pub figures: TrendFigures,
     /// The commit and the branch of each of `points`.
     commits: Vec<Provenance>,
     /// Where each of `changes` has happened.
@@ -114,10 +114,7 @@ struct Step {
 
 impl History {
     /// `provenance` gives that of the recording with a path.
-    pub(crate) fn of(
-        figures: TrendFigures,
-        provenance: impl Fn(&str) -> Option<Provenance>,
-    ) -> Self {
+    pub fn of(figures: TrendFigures, provenance: impl Fn(&str) -> Option<Provenance>) -> Self {
         let commits = figures.points.iter().map(|one| provenance(&one.path));
         let commits: Vec<Provenance> = commits.map(Option::unwrap_or_default).collect();
         let at = |index: usize| commits.get(index).cloned().unwrap_or_default();
@@ -174,8 +171,42 @@ impl TrendFigures {
         Self::of_any(recordings, &question)
     }
 
+    /// Draws the plot of the trend. Returns `None` for fewer than two measurements.
+    ///
+    /// # Errors
+    /// When the plot cannot be drawn, which would be a bug.
+    pub(crate) fn plot(&self) -> Result<Option<Svg>, PlotError> {
+        let values = values(&self.points);
+        let never = match values.contains(&f64::INFINITY) {
+            true => " Dots at the upper edge mean \u{201c}never\u{201d}.",
+            false => "",
+        };
+        let how_to_read = format!(
+            "{}, {}: each dot is one run. The orange lines are the means between significant changes (p < 0.001).{never}",
+            self.workload, self.variant
+        );
+        let trend = plot::trend::Trend {
+            title: &self.metric,
+            how_to_read: &how_to_read,
+            values: &values,
+            changes: &change_points(&values),
+        };
+        plot::trend::draw(&trend, |value| self.say(finite(value)))
+    }
+
+    /// Formats a measurement or a mean.
+    fn say(&self, value: Option<f64>) -> String {
+        value.map_or_else(|| "never".to_owned(), |value| self.unit.format(value))
+    }
+}
+
+#[easy_ext::ext(TrendFiguresExt)]
+pub impl TrendFigures
+where
+    Self: Sized,
+{
     /// Like [`Self::of`], for all metrics of the catalogue.
-    pub(crate) fn of_any(
+    fn of_any(
         recordings: &[(String, Recording)],
         question: &Question<'_, AnyMetric>,
     ) -> Option<Self> {
@@ -212,34 +243,6 @@ impl TrendFigures {
             files: Vec::new(),
         })
     }
-
-    /// Draws the plot of the trend. Returns `None` for fewer than two measurements.
-    ///
-    /// # Errors
-    /// When the plot cannot be drawn, which would be a bug.
-    pub(crate) fn plot(&self) -> Result<Option<Svg>, PlotError> {
-        let values = values(&self.points);
-        let never = match values.contains(&f64::INFINITY) {
-            true => " Dots at the upper edge mean \u{201c}never\u{201d}.",
-            false => "",
-        };
-        let how_to_read = format!(
-            "{}, {}: each dot is one run. The orange lines are the means between significant changes (p < 0.001).{never}",
-            self.workload, self.variant
-        );
-        let trend = plot::trend::Trend {
-            title: &self.metric,
-            how_to_read: &how_to_read,
-            values: &values,
-            changes: &change_points(&values),
-        };
-        plot::trend::draw(&trend, |value| self.say(finite(value)))
-    }
-
-    /// Formats a measurement or a mean.
-    fn say(&self, value: Option<f64>) -> String {
-        value.map_or_else(|| "never".to_owned(), |value| self.unit.format(value))
-    }
 }
 
 /// Returns `None` for an infinite value, which JSON cannot contain.
@@ -263,7 +266,7 @@ pub fn write(figures: &TrendFigures, file: &Path) -> Result<Vec<PathBuf>, Report
 }
 
 /// Like [`write`], with the commits.
-pub(crate) fn write_history(
+pub fn write_history(
     history: &History,
     file: &Path,
     pngs: Pngs,
@@ -287,7 +290,7 @@ pub(crate) fn write_history(
 }
 
 /// Describes the trend with its plot, the significant changes and all measurements.
-pub(crate) fn describe(history: &History, svg: Option<Svg>) -> Document {
+pub fn describe(history: &History, svg: Option<Svg>) -> Document {
     let figures = &history.figures;
     let has_commits = history.commits.iter().any(|one| one.commit.is_some());
     let changes = TableOf::new(figures.changes.iter().zip(&history.changed_at))
@@ -488,8 +491,8 @@ pub fn summary(figures: &TrendFigures, columns: usize) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::plan::Measure;
-    use crate::model::recording::fixture::{failover, zipf_read};
+    use cachebench_model::plan::Measure;
+    use cachebench_model::recording::fixture::{failover, zipf_read};
 
     fn recordings(count: usize) -> Vec<(String, Recording)> {
         let recording = |index: usize| {
@@ -514,8 +517,8 @@ mod tests {
     /// Adds phases to the plan of the test recording, which has none. Metrics are looked up by the phase names in the
     /// plan.
     fn with_phase(mut recordings: Vec<(String, Recording)>) -> Vec<(String, Recording)> {
-        let plan = crate::requests::workload::parse("keys: { count: 9 }\nphases: [{ save: {} }]\n")
-            .unwrap();
+        let plan =
+            cachebench_workload::parse("keys: { count: 9 }\nphases: [{ save: {} }]\n").unwrap();
         recordings
             .iter_mut()
             .for_each(|(_, one)| one.plan.phases.clone_from(&plan.phases));
@@ -543,7 +546,7 @@ mod tests {
         let files = write(&figures, &folder.path().join("picture.svg")).unwrap();
         let page = std::fs::read_to_string(&files[1]).unwrap();
         assert!(page.contains("One significant change.") && page.contains("<svg"));
-        let schema = crate::output::report::schema_of::<TrendFigures>().to_value();
+        let schema = crate::schema_of::<TrendFigures>().to_value();
         jsonschema::validate(&schema, &serde_json::to_value(figures).unwrap()).unwrap();
     }
 
@@ -556,7 +559,7 @@ phases: [ save, mix: { operations: get, for: 30s } ]
 events: [ { phase: mix, at: 7s, kill: master 1 } ]
 ";
         let mut one = failover();
-        one.plan = crate::requests::workload::parse(yaml).unwrap();
+        one.plan = cachebench_workload::parse(yaml).unwrap();
         let recording = |index: u32| {
             let mut one = one.clone();
             let event = &mut one.variants[0].repetitions[0].events[0];
@@ -580,7 +583,7 @@ events: [ { phase: mix, at: 7s, kill: master 1 } ]
         assert!(plain.contains("newest value never"), "{plain}");
         let svg = figures.plot().unwrap().unwrap();
         assert!(svg.contains("→ never"), "{svg:?}");
-        let schema = crate::output::report::schema_of::<TrendFigures>().to_value();
+        let schema = crate::schema_of::<TrendFigures>().to_value();
         jsonschema::validate(&schema, &serde_json::to_value(figures).unwrap()).unwrap();
     }
 

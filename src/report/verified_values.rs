@@ -6,8 +6,8 @@ use serde::Serialize;
 use super::document::Section;
 use super::figures::VariantFigures;
 use super::phase_rows;
-use crate::model::recording::records::{VariantRecord, Verified};
-use crate::model::stats::format;
+use cachebench_model::recording::records::{VariantRecord, Verified};
+use cachebench_model::stats::format;
 
 /// The result of checking the values that a phase has read, over all repetitions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]

@@ -1,8 +1,8 @@
 //! The warnings of a run, with those first that matter most to its answer.
 
 use super::document::{Notice, Section, prose};
-use crate::model::recording::records::{FigureKind, Recording};
-use crate::model::recording::warning::{Kind, Warning};
+use cachebench_model::recording::records::{FigureKind, Recording};
+use cachebench_model::recording::warning::{Kind, Warning};
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Weight {

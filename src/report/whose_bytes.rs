@@ -2,10 +2,10 @@
 
 use super::document::{Block, Section, Tone, prose};
 use super::headline::{Headline, Topic};
-use crate::model::plan::MEMORY_LIKE;
-use crate::model::plan::metric::{AnyMetric, RunMeasure};
-use crate::model::recording::records::{Recording, VariantRecord};
-use crate::verdicts::gate::exact::is_simulated;
+use cachebench_model::plan::MEMORY_LIKE;
+use cachebench_model::plan::metric::{AnyMetric, RunMeasure};
+use cachebench_model::recording::records::{Recording, VariantRecord};
+use cachebench_verdicts::gate::exact::is_simulated;
 
 const OF_THE_EMBEDDED_SERVER: &str = "Sizes in bytes are the embedded server's own, and the same keys need more or less memory in Redis \
     or Valkey. To count as a real server does, give it the directive `memory-like: redis-8.8` (or redis-7.0, redis-7.4, valkey-9.1).";
@@ -17,7 +17,7 @@ const OF_NAMES_AND_VALUES: &str = "Sizes in bytes count only names and values, a
     To count as a real server does, add `--memory-like redis-8.8` (or redis-7.0, redis-7.4, valkey-9.1).";
 
 /// Returns the note for a recording, or `None` if all its bytes are a real server's, or it has none.
-pub(crate) fn note(recording: &Recording) -> Option<&'static str> {
+pub fn note(recording: &Recording) -> Option<&'static str> {
     let configuration = &recording.server.configuration;
     if is_simulated(recording) {
         return match configuration.get("server").map(String::as_str) {

@@ -16,32 +16,35 @@ use std::time::{Duration, Instant};
 
 use self::gauges::{Gauges, Usage};
 use self::servers::{AbServers, Instance, Side};
-pub(crate) use self::whole::Runner;
+pub use self::whole::Runner;
 use super::repetition::initial_keys;
 use super::repetition::jobs::{jobs, replaying};
 use super::{NoObserver, RunError, StopFlag, free_memory};
-use crate::load::loadgen::{
-    InterleavedLoad, Job, LoadError, SliceResult, ThreadUsage, TraceReplay,
+use crate::targets;
+use crate::targets::calibrate_maxmemory::directives;
+use crate::targets::{Reservation, TargetError};
+use cachebench_loadgen::InterleavedLoadExt as _;
+use cachebench_loadgen::StopFlagExt as _;
+use cachebench_loadgen::{InterleavedLoad, Job, LoadError, SliceResult, ThreadUsage, TraceReplay};
+use cachebench_model::host;
+use cachebench_model::plan::clean_up::CleanUp;
+use cachebench_model::plan::modes::Mode;
+use cachebench_model::plan::{Capacity, Directive, Load, Phase, PhaseEnd, Plan, Rate, Speed};
+use cachebench_model::recording::records::{Outcome, Server};
+use cachebench_model::stats::percentile_s;
+use cachebench_traces::check_traces::look;
+use cachebench_traffic::Stream;
+use cachebench_traffic::phase::own_data::OwnData;
+use cachebench_traffic::rng::derive;
+use cachebench_verdicts::gate::ab::whole::WholeRuns;
+use cachebench_verdicts::gate::ab::{
+    Judgement, Latencies, Rules, Sample, Samples, judge, judge_with,
 };
-use crate::load::targets;
-use crate::load::targets::calibrate_maxmemory::directives;
-use crate::load::targets::{Reservation, TargetError};
-use crate::model::host;
-use crate::model::plan::clean_up::CleanUp;
-use crate::model::plan::modes::Mode;
-use crate::model::plan::{Capacity, Directive, Load, Phase, PhaseEnd, Plan, Rate, Speed};
-use crate::model::recording::records::{Outcome, Server};
-use crate::model::stats::percentile_s;
-use crate::requests::check_traces::look;
-use crate::requests::phase::own_data::OwnData;
-use crate::requests::traffic::Stream;
-use crate::requests::traffic::rng::derive;
-use crate::verdicts::gate::ab::whole::WholeRuns;
-use crate::verdicts::gate::ab::{Judgement, Latencies, Rules, Sample, Samples, judge, judge_with};
-use crate::verdicts::gate::ab_decision::{
+use cachebench_verdicts::gate::ab_decision::{
     Decision, Figures, PAIRS_A_LAUNCH, Pair, next_checkpoint,
 };
-use crate::verdicts::gate::{AbResult, Contested, Replayed};
+use cachebench_verdicts::gate::{AbResult, Contested, Replayed};
+use cachebench_verdicts::{AbResultExt as _, RulesExt as _, SampleExt as _, SamplesExt as _};
 
 /// Largest factor by which a time slice may have more or fewer requests than the one before.
 const CHANGE_MAX: f64 = 4.0;
@@ -58,7 +61,7 @@ const ORDER_DRAWS: u64 = 0x0a_0b;
 
 /// The definition of an A/B test: what is compared, and for how long.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct AbTest<'a> {
+pub struct AbTest<'a> {
     /// The workload with the baseline's target.
     pub baseline: &'a Plan,
     /// The same workload with the candidate's target.
@@ -92,9 +95,10 @@ impl Default for Timing {
     }
 }
 
-impl Timing {
+#[easy_ext::ext(TimingExt)]
+pub impl Timing {
     /// The durations with which all pairs of a test fit into `limit`, if the servers start quickly.
-    pub(crate) fn within(limit: Duration) -> Self {
+    fn within(limit: Duration) -> Self {
         Self {
             pair: limit / 240,
             warm_up: limit / 120,
@@ -134,7 +138,7 @@ pub enum AbProgress<'a> {
 ///
 /// When a target is not allowed, cannot be started or fails, or when the user stops the test, before the first pair is
 /// measured. After that, the result is returned and says that the test is incomplete.
-pub(crate) fn contest(
+pub fn contest(
     contest: &AbTest<'_>,
     observer: &mut dyn FnMut(AbProgress<'_>),
     interrupt: &StopFlag,
@@ -151,7 +155,7 @@ pub type Observer<'a> = dyn FnMut(AbProgress<'_>, Option<&Judgement>) + 'a;
 /// # Errors
 ///
 /// As for [`contest`], and if the time limit ends the test before the first pair is measured.
-pub(crate) fn measure(
+pub fn measure(
     contest: &AbTest<'_>,
     rules: &Rules,
     time_limit: Option<Duration>,
@@ -170,7 +174,7 @@ pub(crate) fn measure(
 }
 
 /// Like [`measure`]. `runner` makes the whole runs, and `runs` keeps them, also if an error follows.
-pub(crate) fn measure_with(
+pub fn measure_with(
     contest: &AbTest<'_>,
     (rules, mut time_limit): (&Rules, Option<Duration>),
     observer: &mut Observer<'_>,
@@ -450,14 +454,14 @@ impl<'a> AbRun<'a> {
         if self.servers.is_none() {
             if self.sides.iter().any(|side| side.plan.target.is_external()) {
                 self.gauges = Gauges::of_external(&mut sides, self.interrupt);
-                self.rules.memory_noise_bytes = MEMORY_NOISE_BYTES;
+                self.rules.set_memory_noise(MEMORY_NOISE_BYTES);
             }
             // Two calibrations of equal servers differ by their buffers.
             let is_calibrated = |plan: &Plan| {
                 matches!(plan.capacity, Capacity::Keys(_)) && !plan.target.is_embedded()
             };
             if self.sides.iter().any(|side| is_calibrated(side.plan)) {
-                self.rules.memory_noise_bytes = MEMORY_NOISE_BYTES;
+                self.rules.set_memory_noise(MEMORY_NOISE_BYTES);
             }
             let mut identities = sides.0.iter_mut().filter_map(|one| one.identity.take());
             self.servers = identities.next().zip(identities.next_back());
@@ -592,11 +596,8 @@ impl<'a> AbRun<'a> {
                 .map(|cpu_s| cpu_s / self.shares.iter().sum::<f64>());
             sample(turn, &Usage { cpu_s, ..*usage }, self.gauges.is_one_server)
         });
-        Some(Samples {
-            baseline: sides.next()?,
-            candidate: sides.next_back()?,
-            again: sides.next(),
-        })
+        let (baseline, candidate) = (sides.next()?, sides.next_back()?);
+        Some(Samples::new(baseline, sides.next(), candidate))
     }
 
     /// Returns the result of the test. `stopped` is the reason if the test ended early.
@@ -629,16 +630,16 @@ impl<'a> AbRun<'a> {
             pairs: self.pairs.iter().map(Pair::from).collect(),
             replays: self.replays,
         };
-        Ok(AbResult {
-            contested,
-            rules: self.rules,
-            judgement,
-            samples: self.pairs,
-            is_out_of_time,
-            is_one_server: self.gauges.is_one_server,
-            evictions: self.evictions.into_values().collect(),
-            held_back: self.held_back.into_values().collect(),
-        })
+        let mut result = AbResult::from(&contested).with_warnings(
+            self.evictions.into_values().collect(),
+            self.held_back.into_values().collect(),
+        );
+        result.rules = self.rules;
+        result.judgement = judgement;
+        result.samples = self.pairs;
+        result.is_out_of_time = is_out_of_time;
+        result.is_one_server = self.gauges.is_one_server;
+        Ok(result)
     }
 
     fn fault(&self, fault: &LoadError) -> RunError {
@@ -707,12 +708,13 @@ fn sample(turn: &SliceResult, usage: &Usage, is_one_server: bool) -> Sample {
         errors: turn.counts.errors,
         damaged_values: turn.damaged_values,
     };
-    Sample {
+    // The silence is measured in steps that may span several fast replies.
+    let stall_s = usage.stall_ns.min(turn.latency.max()) as f64 * 1e-9;
+    Sample::measured(
         figures,
         reads,
-        cpu_s: usage.cpu_s,
-        // The silence is measured in steps that may span several fast replies.
-        stall_s: Some(usage.stall_ns.min(turn.latency.max()) as f64 * 1e-9),
-        latencies: Latencies::of(&turn.latency),
-    }
+        usage.cpu_s,
+        stall_s,
+        Latencies::of(&turn.latency),
+    )
 }

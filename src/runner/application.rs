@@ -5,12 +5,14 @@ use super::last_second::LastSecond;
 use super::repetition::RepetitionState;
 use super::repetition::jobs::job;
 use super::{Event, Run, RunEnd, RunError};
-use crate::load::application::Application;
-use crate::load::loadgen::{Access, LoadError, PhaseProgress, PhaseResult};
-use crate::load::origin::Origin;
-use crate::load::targets::{ClusterControl, Control, ServerSwitch, Wait};
-use crate::model::plan::{self, ApplicationAction, ClusterAction, ClusterNode, Load};
-use crate::model::recording::warning::Kind;
+use crate::targets::{ClusterControl, Control, ServerSwitch, Wait};
+use cachebench_application::Application;
+use cachebench_application::ApplicationExt as _;
+use cachebench_application::OriginExt as _;
+use cachebench_application::origin::Origin;
+use cachebench_loadgen::{Access, LoadError, PhaseProgress, PhaseResult};
+use cachebench_model::plan::{self, ApplicationAction, ClusterAction, ClusterNode, Load};
+use cachebench_model::recording::warning::Kind;
 
 /// The node of a distributed cache that events stop.
 const FIRST: ClusterNode = ClusterNode::Master(1);

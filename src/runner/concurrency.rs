@@ -4,15 +4,15 @@ use std::thread::available_parallelism;
 
 use super::needs::Needs;
 use super::threads::needs_one_core;
-use crate::model::plan::compared::Dimension;
-use crate::model::plan::{Directive, Plan};
-use crate::support::system;
+use cachebench_model::plan::compared::Dimension;
+use cachebench_model::plan::{Directive, Plan};
+use cachebench_support::system;
 
 /// Repetitions that overlap may use the machine's memory divided by this number, which leaves room for errors of the estimate.
 pub(super) const MEMORY_PARTS: u64 = 4;
 
 /// How many repetitions of `plan` run at the same time on this machine.
-pub(crate) fn concurrency(plan: &Plan) -> usize {
+pub fn concurrency(plan: &Plan) -> usize {
     let cores = available_parallelism().map_or(1, usize::from);
     concurrency_on(plan, cores, system::memory_limit().unwrap_or(0))
 }
@@ -46,7 +46,7 @@ fn concurrency_on(plan: &Plan, cores: usize, memory_bytes: u64) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::requests::workload::parse;
+    use cachebench_workload::parse;
 
     const WORKLOAD: &str = "keys: 600\nvalues: 500b\ncapacity: 100kb\nrepeat: 2\nsurvival: { groups: { all: 0..600 } }\nphases: [ save, read ]\n";
     const POLICIES: &str = "compare: { policy: [allkeys-lru, allkeys-random, allkeys-lfu] }\n";

@@ -4,9 +4,9 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use crate::load::targets::{ClusterControl, Wait};
-use crate::model::plan::{Event, Plan};
-use crate::model::recording::records::EventRecord;
+use crate::targets::{ClusterControl, Wait};
+use cachebench_model::plan::{Event, Plan};
+use cachebench_model::recording::records::EventRecord;
 
 /// Minimum waiting time before an event. Even an event without a delay thus notices that the phase has ended.
 const MOMENT: Duration = Duration::from_micros(1);
@@ -154,7 +154,7 @@ mod tests {
         let events = vec![event(hour, "restart"), event(Duration::ZERO, "kill")];
         let (first, done, missed) = with_events(events, Instant::now(), |started| {
             started();
-            happened.recv_timeout(crate::support::test_runtime::LIMIT)
+            happened.recv_timeout(cachebench_support::test_runtime::LIMIT)
         });
         assert_eq!(first, Ok(()));
         let done: Vec<&str> = done.iter().map(|event| event.what.as_str()).collect();

@@ -8,19 +8,22 @@ use std::ops::{ControlFlow, Range};
 use super::key_names::for_each_replayed_write;
 use super::stranded_pages::{self, WrittenClasses};
 use super::{RunError, key_memory};
-use crate::load::loadgen::StopFlag;
-use crate::load::loadgen::allowance::Shortage;
-use crate::load::loadgen::memcached::stored_key_bytes;
-use crate::load::loadgen::server_address::Peer;
-use crate::load::targets::{
+use crate::targets::{
     ADMINISTRATION_BYTES, Demand, RunningTarget, Shared, Sharing, TargetError, readers_max,
 };
-use crate::model::plan::clean_up::CleanUp;
-use crate::model::plan::{
+use cachebench_loadgen::MapExt as _;
+use cachebench_loadgen::StopFlag;
+use cachebench_loadgen::allowance::Shortage;
+use cachebench_loadgen::memcached::stored_key_bytes;
+use cachebench_loadgen::server_address::Peer;
+use cachebench_model::OperationExt as _;
+use cachebench_model::plan::clean_up::CleanUp;
+use cachebench_model::plan::{
     Capacity, Endpoint, KeyDistribution, Load, Operation, PhaseEnd, Plan, ValueOptions,
 };
-use crate::model::stats::format;
-use crate::requests::traffic::{KeyNames, ValueGenerator};
+use cachebench_model::stats::format;
+use cachebench_traffic::{KeyNames, ValueGenerator};
+use cachebench_workload::permission::{generates_writes, may_store};
 
 /// A run that stores no more than this may use a server that tells neither its memory nor its keys. The connections with which
 /// cachebench finds that out take as much memory there.
@@ -42,7 +45,7 @@ fn protected(plan: &Plan) -> Option<&Endpoint> {
 
 fn stores(plan: &Plan) -> bool {
     let reads_only_traces = || for_each_replayed_write(plan, &mut |_, _| ControlFlow::Break(()));
-    plan.generates_writes() || !reads_only_traces()
+    generates_writes(plan) || !reads_only_traces()
 }
 
 /// Returns an error if `plan` must not run beside other applications' keys. Call this before anything is changed on the server.
@@ -57,7 +60,7 @@ pub(super) fn check_variant(
     classes: &mut WrittenClasses,
     interrupt: &StopFlag,
 ) -> Result<(), TargetError> {
-    let may_not_fit = plan.may_store() || plan.max_clients() > readers_max(0);
+    let may_not_fit = may_store(plan) || plan.max_clients() > readers_max(0);
     let Some(endpoint) = protected(plan).filter(|_| may_not_fit) else {
         return Ok(());
     };

@@ -4,9 +4,10 @@ use std::collections::HashMap;
 use std::ops::ControlFlow;
 
 use super::key_names::for_each_replayed_write;
-use crate::model::command_table::Growth;
-use crate::model::plan::Plan;
-use crate::requests::traffic::{KeyNames, ValueGenerator};
+use cachebench_model::OperationExt as _;
+use cachebench_model::command_table::Growth;
+use cachebench_model::plan::Plan;
+use cachebench_traffic::{KeyNames, ValueGenerator};
 
 /// Number of keys from which the mean size of names and values is estimated.
 const KEYS_SAMPLED: u64 = 256;

@@ -2,14 +2,14 @@
 
 use std::ops::ControlFlow;
 
-use crate::load::loadgen::replay::Databases;
-use crate::load::loadgen::replay::writes::{Tell, for_each_write};
-use crate::load::targets::KeyList;
-use crate::model::plan::{Load, Operation, Plan};
-use crate::requests::phase::phase_traffic::PhaseTraffic;
-use crate::requests::phase::regenerated_commands::RegeneratedCommands;
-use crate::requests::traces;
-use crate::requests::workload::permission::{has_listable_keys, keys_to_replay};
+use crate::targets::KeyList;
+use cachebench_loadgen::replay::Databases;
+use cachebench_loadgen::replay::writes::{Tell, for_each_write};
+use cachebench_model::plan::{Load, Operation, Plan};
+use cachebench_traces::traces;
+use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
+use cachebench_traffic::phase::regenerated_commands::RegeneratedCommands;
+use cachebench_workload::permission::{has_listable_keys, keys_to_replay};
 
 /// The largest key space for each of whose keys the names in command templates are listed.
 const KEYS_MAX: u64 = 10_000_000;

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use super::Progress;
-use crate::load::loadgen::PhaseProgress;
+use cachebench_loadgen::PhaseProgress;
 
 /// Length in nanoseconds of the period for which rates are computed.
 const SPAN_NS: u64 = 1_000_000_000;
@@ -65,7 +65,7 @@ fn between(before: &PhaseProgress, now: &PhaseProgress) -> Progress {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::load::loadgen::counters::Counts;
+    use cachebench_loadgen::counters::Counts;
 
     fn at(elapsed_ms: u64, operations: u64, hits: u64, misses: u64) -> PhaseProgress {
         PhaseProgress {

@@ -3,7 +3,7 @@
 //! Nothing here prints. An [`Observer`] receives the progress, and a [`StopFlag`] stops the run early. If a server
 //! crashes or the user stops the run, the results so far are kept, and [`Outcome`] contains the reason.
 
-pub(crate) mod ab_test;
+pub mod ab_test;
 mod application;
 mod concurrency;
 mod detect_cluster;
@@ -13,58 +13,63 @@ mod free_memory;
 mod highest_rate;
 mod key_memory;
 mod key_names;
-mod key_statistics;
 mod last_second;
 mod maxmemory;
 mod moved_keys;
-pub(crate) mod needs;
+pub mod needs;
 mod node_figures;
 mod observer;
-mod optimum;
 mod own_count;
-pub(crate) mod own_data;
+pub mod own_data;
 mod own_plans;
 mod pages;
+pub mod parts;
 mod reconcile;
 mod recovery;
 mod repetition;
 mod scale;
 mod slot_load;
 mod stranded_pages;
+pub mod targets;
 mod threads;
 mod to_recording;
-pub(crate) mod trace_summary;
+pub mod trace_summary;
 mod unclear_reads;
 mod unplanned_failovers;
 mod warm_up;
 mod warnings;
 mod written_keys;
 
-use crate::model::host;
-use crate::model::plan::modes::Mode;
-use crate::requests::check_traces::{Look, look};
+pub use ab_test::TimingExt;
+pub use parts::MeetingExt;
+pub use targets::admin_connection::{ControlExt, InfoExt};
+
+use cachebench_model::host;
+use cachebench_model::plan::modes::Mode;
+use cachebench_traces::check_traces::{Look, look};
 use std::collections::BTreeMap;
 use std::time::Instant;
 
-pub(crate) use crate::load::loadgen::latency_buckets::LatencyBuckets;
-pub(crate) use crate::load::loadgen::{PhaseProgress, StopFlag};
-pub(crate) use concurrency::concurrency;
-pub(crate) use observer::{Event, NoObserver, Observer};
+pub use cachebench_loadgen::latency_buckets::LatencyBuckets;
+pub use cachebench_loadgen::{PhaseProgress, StopFlag};
+pub use concurrency::concurrency;
+pub use observer::{Event, NoObserver, Observer};
 pub use observer::{PhaseLength, Progress};
-pub(crate) use repetition::complete_optimums;
-pub(crate) use threads::threads;
+pub use repetition::complete_optimums;
+pub use threads::threads;
 
-use crate::load::origin::Origin;
-use crate::load::parts::Meeting;
-use crate::load::targets;
-use crate::load::targets::{Reservation, TargetError};
-use crate::model::plan::Plan;
-use crate::model::recording::records::{
+use crate::parts::Meeting;
+use crate::targets::{Reservation, TargetError};
+use cachebench_application::origin::Origin;
+use cachebench_loadgen::StopFlagExt as _;
+use cachebench_model::plan::Plan;
+use cachebench_model::recording::records::{
     Outcome, Recording, Repetition, SCHEMA, Server, VariantRecord,
 };
-use crate::model::recording::warning::{self, Warning};
-use crate::requests::workload;
-use crate::verdicts::gate::expectations;
+use cachebench_model::recording::warning::{self, Warning};
+use cachebench_traces::LookExt as _;
+use cachebench_verdicts::gate::expectations;
+use cachebench_workload as workload;
 use observer::Audience;
 use own_plans::OwnPlans;
 use repetition::End;
@@ -97,7 +102,7 @@ pub enum RunError {
 ///
 /// Only before the first measurement. Later errors and interrupts end the run, and the recording says so with
 /// `Outcome::Failed` or `Outcome::Interrupted`.
-pub(crate) fn run(
+pub fn run(
     plan: &Plan,
     command: Vec<String>,
     observer: &mut dyn Observer,
@@ -112,7 +117,7 @@ pub(crate) fn run(
 /// # Errors
 ///
 /// See [`run`].
-pub(crate) fn run_part(
+pub fn run_part(
     plan: &Plan,
     command: Vec<String>,
     observer: &mut dyn Observer,

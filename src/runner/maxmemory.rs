@@ -4,14 +4,15 @@ use std::collections::HashSet;
 use std::ops::ControlFlow;
 
 use super::{Event, Run, RunEnd, repetition, warnings};
-use crate::load::loadgen::StopFlag;
-use crate::load::targets::TargetError;
-use crate::load::targets::calibrate_maxmemory;
-use crate::load::targets::calibrate_maxmemory::{Calibration, TraceKeys};
-use crate::model::plan::{Action, Capacity, Load, Plan, Servers, Variant};
-use crate::requests::key_uses::key_uses;
-use crate::requests::traces;
-use crate::requests::traffic::belady::Use;
+use crate::targets::TargetError;
+use crate::targets::calibrate_maxmemory;
+use crate::targets::calibrate_maxmemory::{Calibration, TraceKeys};
+use cachebench_loadgen::StopFlag;
+use cachebench_model::plan::{Action, Capacity, Load, Plan, Servers, Variant};
+use cachebench_traces::TraceReplayedExt as _;
+use cachebench_traces::key_uses::key_uses;
+use cachebench_traces::traces;
+use cachebench_traffic::belady::Use;
 
 /// Maximum number of requests that are read from a trace to find its keys. This takes up to 150 MiB of memory.
 const SCANNED_MAX: u64 = 1 << 23;
@@ -192,7 +193,7 @@ fn stored_keys(load: &Load, wanted: u64) -> Option<Stored> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::load::targets::memory_overhead::MemoryOverhead;
+    use crate::targets::memory_overhead::MemoryOverhead;
 
     #[test]
     fn a_limit_with_too_many_keys_is_rejected_with_the_causes() {

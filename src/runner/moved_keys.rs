@@ -3,10 +3,11 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use crate::load::loadgen::Access;
-use crate::load::loadgen::cluster::{Map, Router};
-use crate::model::plan::{ClusterAction, Event, KeySpace, Plan};
-use crate::requests::traffic::KeyNames;
+use cachebench_loadgen::Access;
+use cachebench_loadgen::MapExt as _;
+use cachebench_loadgen::cluster::{Map, Router};
+use cachebench_model::plan::{ClusterAction, Event, KeySpace, Plan};
+use cachebench_traffic::KeyNames;
 
 /// Of a larger key space, this number of keys at equal distances is looked at.
 const KEYS_MAX: u64 = 200_000;

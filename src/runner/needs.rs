@@ -6,14 +6,14 @@
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::key_statistics::{FORESEEN_MAX, KEYS_MAX, RETRACED_MAX};
 use super::{key_memory, threads};
-use crate::model::plan::{Capacity, KeyDistribution, Load, Plan, Rate, SurvivalCsv, Variant};
-use crate::model::stats::format;
-use crate::requests::traces;
-use crate::requests::traffic::KeyNames;
-use crate::requests::workload;
-use crate::support::system;
+use cachebench_loadgen::key_statistics::{FORESEEN_MAX, KEYS_MAX, RETRACED_MAX};
+use cachebench_model::plan::{Capacity, KeyDistribution, Load, Plan, Rate, SurvivalCsv, Variant};
+use cachebench_model::stats::format;
+use cachebench_support::system;
+use cachebench_traces::traces;
+use cachebench_traffic::KeyNames;
+use cachebench_workload as workload;
 
 /// The program with its buffers and histograms.
 const PROCESS_BYTES: f64 = (45 << 20) as f64;
@@ -29,23 +29,23 @@ const ROWS_SAMPLED: u64 = 256;
 
 /// The memory and the disk space that a run needs, estimated from its plan.
 #[derive(Debug, Clone, Copy, Serialize, JsonSchema)]
-pub(crate) struct Needs {
+pub struct Needs {
     /// The peak memory of cachebench and of the servers that it starts, in bytes. It lacks their keys if `server_bytes` is null.
-    pub(crate) memory_bytes: u64,
+    pub memory_bytes: u64,
     /// The memory of the keys in all servers, in bytes; null if it is not known before the run.
-    pub(crate) server_bytes: Option<u64>,
+    pub server_bytes: Option<u64>,
     /// The part of `memory_bytes` that finding the surviving keys takes.
-    pub(crate) survival_bytes: u64,
+    pub survival_bytes: u64,
     /// The size of all result files, in bytes.
-    pub(crate) disk_bytes: u64,
+    pub disk_bytes: u64,
     /// The part of `disk_bytes` that `recording.json` takes.
-    pub(crate) recording_bytes: u64,
+    pub recording_bytes: u64,
     /// The part of `disk_bytes` that `survival.csv` takes, in the form that the workload asks for.
-    pub(crate) survival_csv_bytes: u64,
+    pub survival_csv_bytes: u64,
 }
 
 impl Needs {
-    pub(crate) fn of(plan: &Plan) -> Self {
+    pub fn of(plan: &Plan) -> Self {
         let each = plan.own_plans().iter().map(Self::of_one);
         let largest = each.max_by_key(|needs| (needs.memory_bytes, needs.server_bytes));
         largest.unwrap_or_else(|| Self::of_one(plan))
@@ -87,7 +87,7 @@ impl Needs {
 /// Returns an error if the data that `plan` keeps about each key exceed a cap on the memory of this process. The run would be aborted or
 /// killed, and could not clean up. The memory of the machine is no cap, because it may swap. `threads` are those that send the load, so a
 /// simulation has none.
-pub(crate) fn check_caps(plan: &Plan, threads: u64) -> Result<(), String> {
+pub fn check_caps(plan: &Plan, threads: u64) -> Result<(), String> {
     check_within(
         plan,
         threads,

@@ -1,10 +1,10 @@
 //! Measures during a phase what only several servers have: moved keys and the lag of replicas.
 
 use super::moved_keys::Placement;
-use crate::load::targets::{ReplicaLag, RunningTarget};
-use crate::model::plan::{KeySpace, Phase, Plan};
-use crate::model::recording::counts::{Lag, Portion};
-use crate::model::recording::records::Repetition;
+use crate::targets::{ReplicaLag, RunningTarget};
+use cachebench_model::plan::{KeySpace, Phase, Plan};
+use cachebench_model::recording::counts::{Lag, Portion};
+use cachebench_model::recording::records::Repetition;
 
 pub(super) struct NodeFigures {
     /// The index of the first of the phases that run together.

@@ -1,10 +1,10 @@
 //! The events of a run, such as the start of a phase, and the trait for receiving them.
 
-use crate::load::loadgen::PhaseProgress;
-use crate::model::recording::records::{PhaseRecord, Server, SurvivalRecord};
+use cachebench_loadgen::PhaseProgress;
+use cachebench_model::recording::records::{PhaseRecord, Server, SurvivalRecord};
 
 /// Receives the events of a run, for example to show the progress.
-pub(crate) trait Observer {
+pub trait Observer {
     /// Handles an event. This method is called on the thread that called [`super::run`]. The load runs on other
     /// threads, so a slow observer does not slow it down.
     fn on(&mut self, event: Event<'_>);
@@ -21,7 +21,7 @@ pub(crate) trait Observer {
 
 /// An observer that ignores all events.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct NoObserver;
+pub struct NoObserver;
 
 impl Observer for NoObserver {
     fn on(&mut self, _event: Event<'_>) {}
@@ -49,7 +49,7 @@ impl Audience<'_> {
 
 /// An event of a run.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Event<'a> {
+pub enum Event<'a> {
     /// The first server of the run is ready.
     Connected {
         /// The name, version and configuration of the server.

@@ -3,11 +3,12 @@
 use std::time::Duration;
 
 use super::written_keys::{is_regenerated, written_keys};
-use crate::load::targets::KeyNumbers;
-use crate::model::command_table::Command;
-use crate::model::plan::{Argument, Effect, Load, Operation, Plan, Ttl};
-use crate::model::recording::records::{PhaseRecord, Repetition};
-use crate::requests::phase::phase_traffic::PhaseTraffic;
+use crate::targets::KeyNumbers;
+use cachebench_model::OperationExt as _;
+use cachebench_model::command_table::Command;
+use cachebench_model::plan::{Argument, Effect, Load, Operation, Plan, Ttl};
+use cachebench_model::recording::records::{PhaseRecord, Repetition};
+use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
 
 /// memcached lets keys expire up to a second early.
 const TTL_ERROR: Duration = Duration::from_secs(1);

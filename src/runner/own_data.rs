@@ -6,13 +6,13 @@ use std::collections::BTreeMap;
 use xxhash_rust::xxh3::Xxh3;
 
 use super::RunError;
-use crate::load::loadgen::StopFlag;
-use crate::load::targets::{self, RunningTarget, TargetError};
-use crate::model::plan::{
+use crate::targets::{self, RunningTarget, TargetError};
+use cachebench_loadgen::StopFlag;
+use cachebench_model::plan::{
     ExistingKeys, GeneratedValues, HistogramBucket, Plan, SizeDistribution, Values,
 };
-use crate::requests::phase::value_file;
-use crate::requests::traffic::Texts;
+use cachebench_traffic::Texts;
+use cachebench_traffic::phase::value_file;
 
 /// Maximum number of sizes by which a plan describes the values of a file.
 const SIZES_MAX: usize = 200;
@@ -60,7 +60,7 @@ pub(super) fn resolve<'a>(
 }
 
 /// Gives the plan the sizes of the values in its files, from which the memory of a run is estimated, and a hash of their contents.
-pub(crate) fn describe_value_files(plan: &mut Plan) -> Result<(), String> {
+pub fn describe_value_files(plan: &mut Plan) -> Result<(), String> {
     let mut options = plan.value_options.clone();
     for file in &mut options.files {
         let values = value_file::read(file)?;

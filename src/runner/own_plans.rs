@@ -1,8 +1,9 @@
 //! Changes between the plans of variants that differ in their load or their target.
 
 use super::Run;
-use crate::model::plan::{Plan, compared::Dimension, compared::Matrix};
-use crate::model::recording::records::Server;
+use cachebench_model::plan::Plan;
+use cachebench_model::plan::compared::{Dimension, Matrix};
+use cachebench_model::recording::records::Server;
 
 /// The plans of all variants, and what a run has found out for each. The [`Run`] itself holds that for the current plan.
 #[derive(Default)]

@@ -3,13 +3,13 @@
 use super::repetition::RepetitionState;
 use super::warnings::OFF;
 use super::{Run, RunEnd};
-use crate::load::loadgen::StopFlag;
-use crate::load::targets::memcached::pages::{IdlePages, Pages};
-use crate::model::plan::Endpoint;
-use crate::model::recording::records::FigureKind;
-use crate::model::recording::warning::{Kind, Warning};
-use crate::model::stats::format;
-use crate::support::words::counted;
+use crate::targets::memcached::pages::{IdlePages, Pages};
+use cachebench_loadgen::StopFlag;
+use cachebench_model::plan::Endpoint;
+use cachebench_model::recording::records::FigureKind;
+use cachebench_model::recording::warning::{Kind, Warning};
+use cachebench_model::stats::format;
+use cachebench_support::words::counted;
 
 /// More size classes than these are counted instead of named.
 const CLASSES_MAX: usize = 4;

@@ -7,10 +7,10 @@ use super::Run;
 use super::own_count::{OwnRemovals, acknowledged_keys};
 use super::repetition::RepetitionState;
 use super::warnings::{OFF, about_keys};
-use crate::load::targets::Removals;
-use crate::model::recording::records::Repetition;
-use crate::model::recording::warning::{Kind, Warning};
-use crate::model::stats::format;
+use crate::targets::Removals;
+use cachebench_model::recording::records::Repetition;
+use cachebench_model::recording::warning::{Kind, Warning};
+use cachebench_model::stats::format;
 
 const AGAIN: &str = "The hit ratio and the survival are too low; run the workload again when nobody else changes the server";
 
@@ -187,7 +187,7 @@ fn settle(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::recording::fixture;
+    use cachebench_model::recording::fixture;
 
     /// Returns the evicted keys in the results, and the warning.
     fn settled(account: Account, gone: u64) -> (Option<u64>, String) {

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use super::unplanned_failovers::{Observed, UnplannedFailovers};
-use crate::load::loadgen::cluster::{Interruption, Map};
-use crate::load::loadgen::server_address::Peer;
-use crate::model::recording::records::{EventRecord, RecoveryRecord};
+use cachebench_loadgen::cluster::{Interruption, Map};
+use cachebench_loadgen::server_address::Peer;
+use cachebench_model::recording::records::{EventRecord, RecoveryRecord};
 
 /// Time in seconds between two samples of the request counts.
 const STEP_S: f64 = 0.1;

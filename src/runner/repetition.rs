@@ -21,7 +21,7 @@ use checks::{info_if_evicting, unix_s};
 use jobs::job;
 use phases::{extent, record_slot_load};
 pub(super) use state::RepetitionState;
-pub(crate) use statistics::complete_optimums;
+pub use statistics::complete_optimums;
 use statistics::room;
 
 use super::key_names;
@@ -29,17 +29,19 @@ use super::slot_load::SlotLoad;
 use super::threads::threads;
 use super::written_keys::written_keys;
 use super::{Event, Run, RunEnd, RunError, tell_failure, warnings};
-use crate::load::loadgen::acked_writes::AckedWrites;
-use crate::load::loadgen::applied_writes::AppliedWrites;
-use crate::load::loadgen::{KeyHistory, LoadError};
-use crate::load::targets::calibrate_maxmemory::directives;
-use crate::load::targets::{Info, Removals, RunningTarget, Watch};
-use crate::model::plan::{Directive, Load, Plan};
-use crate::model::recording::records::{PhaseRecord, Repetition};
-use crate::model::recording::warning::Kind;
-use crate::requests::phase::phase_traffic::PhaseTraffic;
-use crate::requests::traffic::rng::derive;
-use crate::verdicts::survival::last_access::AccessTimes;
+use crate::targets::calibrate_maxmemory::directives;
+use crate::targets::{Info, Removals, RunningTarget, Watch};
+use cachebench_loadgen::AckedWritesExt as _;
+use cachebench_loadgen::acked_writes::AckedWrites;
+use cachebench_loadgen::applied_writes::AppliedWrites;
+use cachebench_loadgen::{KeyHistory, LoadError};
+use cachebench_model::OperationExt as _;
+use cachebench_model::plan::{Directive, Load, Plan};
+use cachebench_model::recording::records::{PhaseRecord, Repetition};
+use cachebench_model::recording::warning::Kind;
+use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
+use cachebench_traffic::rng::derive;
+use cachebench_traffic::survival::last_access::AccessTimes;
 
 /// Makes the seed of the embedded server differ from that of the load, so that their random choices are independent.
 const SERVER_DRAWS: u64 = 0x5e_7e_d1;
@@ -170,7 +172,7 @@ impl Run<'_> {
             self.server = Some(described);
             let untold = server.missing_data().map_err(|error| self.stop(error))?;
             self.warn(untold);
-        } else if target.is_spawned() || crate::load::targets::has_memory_like(&directives) {
+        } else if target.is_spawned() || crate::targets::has_memory_like(&directives) {
             // Redis allocates 24 KB at the first use of a command, which would leave less room for keys only in the first variant.
             (server.identify(&self.plan.target)).map_err(|error| self.stop(error))?;
         }

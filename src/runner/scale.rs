@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use super::{Observer, RunError, free_memory, key_memory};
-use crate::load::loadgen::StopFlag;
-use crate::load::targets::{self, RunningTarget, TargetError};
-use crate::model::limits;
-use crate::model::plan::{Operation, Plan, Scaling, Ttl};
-use crate::model::stats::format;
-use crate::requests::phase::encode::Encoder;
-use crate::requests::traffic::{KeyNames, ValueGenerator};
+use crate::targets::{self, RunningTarget, TargetError};
+use cachebench_loadgen::StopFlag;
+use cachebench_model::limits;
+use cachebench_model::plan::{Operation, Plan, Scaling, Ttl};
+use cachebench_model::stats::format;
+use cachebench_traffic::phase::encode::Encoder;
+use cachebench_traffic::{KeyNames, ValueGenerator};
 
 /// The TTL of keys on a server that may evict only keys with one. It is longer than a run.
 const TTL: Duration = Duration::from_secs(24 * 60 * 60);

@@ -6,13 +6,14 @@ use std::time::Instant;
 
 use super::recovery::Recovery;
 use super::unplanned_failovers::UnplannedFailovers;
-use crate::load::loadgen::PhaseResult;
-use crate::load::loadgen::cluster::Map;
-use crate::load::loadgen::server_address::Peer;
-use crate::load::targets::FailoverWatch;
-use crate::model::plan::SLOTS;
-use crate::model::recording::packed_columns::pack_numbers;
-use crate::model::recording::records::{
+use crate::targets::FailoverWatch;
+use cachebench_loadgen::MapExt as _;
+use cachebench_loadgen::PhaseResult;
+use cachebench_loadgen::cluster::Map;
+use cachebench_loadgen::server_address::Peer;
+use cachebench_model::plan::SLOTS;
+use cachebench_model::recording::packed_columns::pack_numbers;
+use cachebench_model::recording::records::{
     ClusterLoad, ClusterSlice, EventRecord, HotSlot, SlotsRecord,
 };
 

@@ -4,11 +4,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::load::loadgen::allowance::Slabs;
-use crate::load::loadgen::memcached::stored_key_bytes;
-use crate::load::targets::{Shared, Sharing};
-use crate::model::plan::{Operation, Plan};
-use crate::requests::traffic::{KeyNames, ValueGenerator};
+use crate::targets::{Shared, Sharing};
+use cachebench_loadgen::allowance::Slabs;
+use cachebench_loadgen::memcached::stored_key_bytes;
+use cachebench_model::plan::{Operation, Plan};
+use cachebench_traffic::{KeyNames, ValueGenerator};
 
 /// The sizes of this many keys of a phase take some milliseconds, and miss only classes with a few keys in 100,000.
 const KEYS_MAX: u64 = 100_000;

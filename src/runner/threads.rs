@@ -2,11 +2,11 @@
 
 use std::thread::available_parallelism;
 
-use crate::model::plan::{Load, Plan, Target, Threads};
+use cachebench_model::plan::{Load, Plan, Target, Threads};
 
 /// Returns the number of threads on which the clients of `plan` run.
 #[must_use]
-pub(crate) fn threads(plan: &Plan) -> u64 {
+pub fn threads(plan: &Plan) -> u64 {
     let cores = available_parallelism().map_or(1, |cores| cores.get() as u64);
     match plan.threads {
         Threads::Fixed(count) => u64::from(count),
@@ -46,7 +46,7 @@ fn suitable(target: &Target, cores: u64) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::plan::{Address, ClockKind, Endpoint};
+    use cachebench_model::plan::{Address, ClockKind, Endpoint};
 
     #[test]
     fn one_core_is_left_for_a_server_on_this_machine() {

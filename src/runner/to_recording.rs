@@ -4,16 +4,17 @@ use std::collections::BTreeMap;
 
 use hdrhistogram::Histogram;
 
-use crate::load::loadgen::PhaseResult;
-use crate::load::loadgen::cluster::RedirectCounts;
-use crate::load::loadgen::counters::Totals;
-use crate::load::loadgen::counters::{Measured, MeasuredKind};
-use crate::load::loadgen::timeline::Intervals;
-use crate::load::targets::{CpuTimes, RunningTarget};
-use crate::model::plan::{KeySpace, Load, Rate};
-use crate::model::recording::counts::{Bytes, Transactions};
-use crate::model::recording::records::reads_by_space;
-use crate::model::recording::records::{
+use crate::targets::{CpuTimes, RunningTarget};
+use cachebench_loadgen::PhaseResult;
+use cachebench_loadgen::cluster::RedirectCounts;
+use cachebench_loadgen::counters::MeasuredExt as _;
+use cachebench_loadgen::counters::Totals;
+use cachebench_loadgen::counters::{Measured, MeasuredKind};
+use cachebench_loadgen::timeline::Intervals;
+use cachebench_model::plan::{KeySpace, Load, Rate};
+use cachebench_model::recording::counts::{Bytes, Transactions};
+use cachebench_model::recording::records::reads_by_space;
+use cachebench_model::recording::records::{
     ClusterRecord, FanOutRecord, Interval, Latency, PhaseRecord,
 };
 
@@ -115,7 +116,7 @@ pub(super) fn phase(
         latency_by_kind: latency_by_kind(measured),
         errors: measured.errors(),
         unspecific_error: (measured.unspecific_error().as_deref())
-            .map(crate::support::mask::ids_in),
+            .map(cachebench_support::mask::ids_in),
         due: driven.due,
         in_flight: driven.in_flight,
         hits: measured.counts.hits,
@@ -150,10 +151,10 @@ pub(super) fn phase(
         reconnects: driven.reconnects,
         cluster: seen.cluster,
         server_cpu_s: seen.server_cpu_s,
-        missing_fields: measured.fields.missing,
+        missing_fields: measured.fields().missing,
         ..PhaseRecord::default()
     };
-    add_totals(&mut record, &measured.totals, load);
+    add_totals(&mut record, measured.totals(), load);
     record
 }
 
@@ -253,7 +254,7 @@ pub(super) fn timeline(
     let numbered = (0..).zip(&intervals.list);
     let placed =
         numbered.map(|(number, interval)| (began_ns + number * intervals.width_ns, interval));
-    let record = |(at_ns, interval): (u64, &crate::load::loadgen::timeline::Interval)| Interval {
+    let record = |(at_ns, interval): (u64, &cachebench_loadgen::timeline::Interval)| Interval {
         at_s: seconds(at_ns),
         // The last interval is shorter, because it ends with the phase.
         length_s: seconds(

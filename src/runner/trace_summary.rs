@@ -7,18 +7,20 @@ use std::ops::ControlFlow;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::model::plan::{Plan, RecordedTrace, TraceFormat};
-use crate::model::stats::format;
-use crate::requests::key_uses::key_uses;
-use crate::requests::traces::open;
-use crate::support::words::counted;
+use cachebench_model::plan::{Plan, RecordedTrace, TraceFormat};
+use cachebench_model::stats::format;
+use cachebench_support::words::counted;
+use cachebench_traces::TraceExt as _;
+use cachebench_traces::TraceReplayedExt as _;
+use cachebench_traces::key_uses::key_uses;
+use cachebench_traces::traces::open;
 
 /// Reading so many requests takes about a second.
 const REQUESTS_MAX: u64 = 2_000_000;
 
 /// How a trace is read.
 #[derive(Debug, Default, Serialize, JsonSchema)]
-pub(crate) struct TraceSummary {
+pub struct TraceSummary {
     /// The path of the trace.
     file: String,
     /// The format, as a workload names it.
@@ -48,7 +50,7 @@ pub(crate) struct TraceSummary {
 }
 
 /// Reads the traces of `plan`. The error is a message about the first one that cannot be replayed.
-pub(crate) fn summaries(plan: &Plan) -> Result<Vec<TraceSummary>, String> {
+pub fn summaries(plan: &Plan) -> Result<Vec<TraceSummary>, String> {
     let replays = plan.loads().filter_map(|load| {
         let limit = load.until.count().unwrap_or(u64::MAX);
         Some(TraceSummary::of(load.recorded.as_deref()?, limit))

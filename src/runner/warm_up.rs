@@ -6,8 +6,8 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use super::{NoObserver, Run, RunEnd};
-use crate::load::loadgen::StopFlag;
-use crate::model::plan::{Plan, Survival};
+use cachebench_loadgen::StopFlag;
+use cachebench_model::plan::{Plan, Survival};
 
 /// Maximum duration of the warm-up.
 const LENGTH: Duration = Duration::from_millis(500);

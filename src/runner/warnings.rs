@@ -4,15 +4,15 @@ use std::cmp::Reverse;
 use std::time::Duration;
 
 use super::maxmemory;
-use crate::load::targets::Info;
-use crate::load::targets::calibrate_maxmemory::Calibration;
-use crate::load::targets::memory_overhead::MemoryOverhead;
-use crate::model::plan::memcached_options::{PAGE_BYTES, PAGES_MIN};
-use crate::model::plan::{Directive, Load, Plan, Target};
-use crate::model::recording::records::{FigureKind, PhaseRecord, Sample, SurvivalRecord};
-use crate::model::recording::warning::{EVERYTHING, Kind, Warning};
-use crate::model::stats::format;
-use crate::support::words::counted;
+use crate::targets::Info;
+use crate::targets::calibrate_maxmemory::Calibration;
+use crate::targets::memory_overhead::MemoryOverhead;
+use cachebench_model::plan::memcached_options::{PAGE_BYTES, PAGES_MIN};
+use cachebench_model::plan::{Directive, Load, Plan, Target};
+use cachebench_model::recording::records::{FigureKind, PhaseRecord, Sample, SurvivalRecord};
+use cachebench_model::recording::warning::{EVERYTHING, Kind, Warning};
+use cachebench_model::stats::format;
+use cachebench_support::words::counted;
 
 pub(super) fn of_plan(text: String) -> Warning {
     if Plan::NO_EVENTS.iter().any(|start| text.starts_with(start)) {
@@ -354,7 +354,7 @@ fn reconnected(record: &PhaseRecord) -> Option<String> {
     })
 }
 
-fn percentile(latency: &crate::model::recording::records::Latency, name: &str) -> f64 {
+fn percentile(latency: &cachebench_model::recording::records::Latency, name: &str) -> f64 {
     latency.percentiles_s.get(name).copied().unwrap_or(0.0)
 }
 
@@ -599,8 +599,8 @@ mod tests {
     use hdrhistogram::Histogram;
 
     use super::*;
-    use crate::load::runner::to_recording;
-    use crate::model::recording::records::Latency;
+    use crate::to_recording;
+    use cachebench_model::recording::records::Latency;
 
     /// Returns the warnings for an open loop of ten seconds in which all requests have the given lateness and latency.
     fn open_loop(busy_s: f64, delayed_s: f64, lateness_ns: u64, latency_ns: u64) -> Vec<String> {

@@ -1,9 +1,11 @@
 //! Finds the keys that a repetition may have written by generating its requests again, so that only these must be deleted.
 
-use crate::load::targets::KeyNumbers;
-use crate::model::plan::{KeyChoice, KeyDistribution, Load, Operation};
-use crate::requests::phase::phase_traffic::PhaseTraffic;
-use crate::requests::phase::requested_keys::RegeneratedRequests;
+use crate::targets::KeyNumbers;
+use cachebench_model::OperationExt as _;
+use cachebench_model::plan::{KeyChoice, KeyDistribution, Load, Operation};
+use cachebench_traffic::RegeneratedRequestsExt as _;
+use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
+use cachebench_traffic::phase::requested_keys::RegeneratedRequests;
 
 /// With more requests for each key of the workload, all its keys are deleted.
 const REQUESTS_PER_KEY_MAX: u64 = 4;

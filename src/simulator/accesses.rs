@@ -9,9 +9,9 @@ use super::plan_steps::PlanSteps;
 use super::reading::has_log;
 use super::request::{KEEP, Kind, Request};
 use super::value_sizes::ValueSizes;
-use crate::model::plan::Plan;
-use crate::model::server_memory::ServerMemory;
-use crate::prediction::sizing::touches::{Action, KeyUse};
+use cachebench_model::plan::Plan;
+use cachebench_model::server_memory::ServerMemory;
+use cachebench_sizing::touches::{Action, KeyUse};
 
 /// A function that returns the class of a key from its name. The caller chooses the classes, for example by how keys grow with
 /// traffic.
@@ -19,7 +19,7 @@ pub type Classify<'a> = &'a dyn Fn(&[u8]) -> u8;
 
 /// Calls `accept` for each request to a key of `plan`, in time order. A write has its TTL, and expirations are left out, so that the
 /// caller can compute them for other traffic.
-pub(crate) fn for_each_use(
+pub fn for_each_use(
     plan: &Plan,
     server: ServerMemory,
     patterns: Classify<'_>,
@@ -52,7 +52,7 @@ fn key_use(request: &Request) -> Option<KeyUse> {
     })
 }
 
-pub(crate) fn for_each_chunk(
+pub fn for_each_chunk(
     plan: &Plan,
     server: ServerMemory,
     classes: Option<Classify<'_>>,
@@ -140,7 +140,7 @@ mod tests {
         let replay = format!("file: {}, format: monitor", path.display());
         let yaml =
             format!(r#"{{ values: {{ template: "{{i}}" }}, phases: [ replay: {{ {replay} }} ] }}"#);
-        let plan = crate::requests::workload::parse(&yaml).unwrap();
+        let plan = cachebench_workload::parse(&yaml).unwrap();
         let mut has_size = Vec::new();
         for_each_use(&plan, ServerMemory::Redis82, &|_| 0, &mut |used| {
             has_size.push(used.bytes > 0);

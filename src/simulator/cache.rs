@@ -14,11 +14,11 @@ use super::server_policy::ServerPolicy;
 use super::setting::{CacheSize, Policy};
 use super::steps::Writes;
 use super::tables::Tables;
-use crate::model::plan::Space;
-use crate::model::recording::records::Reads;
-use crate::model::server_memory::TableOf;
-use crate::prediction::execution::Keys;
-use crate::verdicts::survival::last_access::AccessTimes;
+use cachebench_model::plan::Space;
+use cachebench_model::recording::records::Reads;
+use cachebench_model::server_memory::TableOf;
+use cachebench_traces::execution::Keys;
+use cachebench_traffic::survival::last_access::AccessTimes;
 
 /// A simulated cache with its eviction policy.
 pub(super) struct SimulatedCache {

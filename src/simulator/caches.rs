@@ -17,8 +17,8 @@ use super::request::Request;
 use super::value_sizes::ValueSizes;
 use super::variants::expire_cycle;
 use super::{CacheSetting, CacheSize, Counts, OnProgress, Policy, Processed, SimulateError, Turn};
-use crate::model::plan::{Plan, Space};
-use crate::requests::trace::TraceError;
+use cachebench_model::plan::{Plan, Space};
+use cachebench_traces::trace::TraceError;
 
 /// Minimum number of LRU caches for which it is faster to compute the misses of all sizes together than to simulate
 /// each cache.

@@ -7,11 +7,11 @@ use eviction::prefetch::prefetch;
 
 use super::request::{KEEP, Kind};
 use super::steps::{Reads, Role, Steps, Writes};
-use crate::model::command_table::Command;
-use crate::model::plan::Effect;
-use crate::prediction::execution::{Executable, Words};
-use crate::requests::reactions::{Interned, Reactions};
-use crate::requests::trace::replayed::{self, is_only_length};
+use cachebench_model::command_table::Command;
+use cachebench_model::plan::Effect;
+use cachebench_traces::execution::{Executable, Words};
+use cachebench_traces::reactions::{Interned, Reactions};
+use cachebench_traces::trace::replayed::{self, is_only_length};
 
 /// Each size of a value makes another form. The shapes of so many are kept, which fit into the processor's cache.
 const SHAPES_MAX: usize = 4096;

@@ -3,38 +3,39 @@
 use std::collections::HashMap;
 
 use super::contents::Follower;
-use crate::model::command_table::Miss;
-use crate::model::key_contents::Contents;
-use crate::model::plan::RecordedTrace;
-use crate::model::server_memory::{ServerMemory, ServerVersion};
-use crate::model::stats::format;
-use crate::prediction::execution::{EventKind, Executed, Execution};
-use crate::prediction::sizing::capture::HotKey;
-use crate::prediction::sizing::touches::{Action, Context, KeyUse};
-use crate::requests::key_uses;
-use crate::requests::key_uses::key_uses;
-use crate::requests::reactions::{Role, Touches};
+use cachebench_model::command_table::Miss;
+use cachebench_model::key_contents::Contents;
+use cachebench_model::plan::RecordedTrace;
+use cachebench_model::server_memory::{ServerMemory, ServerVersion};
+use cachebench_model::stats::format;
+use cachebench_sizing::capture::HotKey;
+use cachebench_sizing::touches::{Action, Context, KeyUse};
+use cachebench_traces::execution::{EventKind, Executed, Execution};
+use cachebench_traces::key_uses;
+use cachebench_traces::key_uses::key_uses;
+use cachebench_traces::reactions::{Role, Touches};
 
-use crate::requests::trace::{Key, Outcome};
-use crate::requests::traces;
-use crate::requests::traffic::belady::Use;
+use cachebench_traces::TraceExt as _;
+use cachebench_traces::trace::{Key, Outcome};
+use cachebench_traces::traces;
+use cachebench_traffic::belady::Use;
 
 const NIL: &str = "$-1\r\n";
 
 /// What a log shows besides the uses of its keys.
 #[derive(Debug, Default)]
-pub(crate) struct LogFindings {
+pub struct LogFindings {
     /// For each class of keys, the type of the key that was changed last.
-    pub(crate) types: HashMap<u8, &'static str>,
-    pub(crate) contents: HashMap<u8, Contents>,
+    pub types: HashMap<u8, &'static str>,
+    pub contents: HashMap<u8, Contents>,
     /// The [checksum](HotKey::checksum) of each key, by its number.
-    pub(crate) checksums: Vec<u16>,
+    pub checksums: Vec<u16>,
     /// What is missing in the log or was left out, as sentences.
-    pub(crate) remarks: Vec<String>,
+    pub remarks: Vec<String>,
 }
 
 /// Calls `accept` for each key of the commands in the first `records` of a log. `patterns` is called once for each key.
-pub(crate) fn for_each_command_use(
+pub fn for_each_command_use(
     (recorded, records): (&RecordedTrace, u64),
     touches: Touches<'_>,
     server: ServerVersion,

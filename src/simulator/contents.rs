@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use crate::model::command_table::{Flag, Growth, Write};
-use crate::model::key_contents::{Contents, Rising};
-use crate::prediction::execution::{EventKind, Executed, KeyState, Keys};
-use crate::requests::trace::replayed::Replayed;
+use cachebench_model::command_table::{Flag, Growth, Write};
+use cachebench_model::key_contents::{Contents, Rising};
+use cachebench_traces::execution::{EventKind, Executed, KeyState, Keys};
+use cachebench_traces::trace::replayed::Replayed;
 
 /// With fewer later gains, a key is rather a record with a few fields, or the list of one visitor.
 const GAINS_MIN: u32 = 10;

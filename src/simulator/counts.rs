@@ -1,7 +1,7 @@
 //! The counters of a simulated cache.
 
-use crate::model::recording::counts::Refills;
-use crate::model::recording::warm_start::OpenLookups;
+use cachebench_model::recording::counts::Refills;
+use cachebench_model::recording::warm_start::OpenLookups;
 
 /// The hits, misses, evictions and other events in a simulated cache since the start of the simulation.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

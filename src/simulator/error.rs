@@ -1,6 +1,7 @@
 //! Why a plan cannot be simulated.
 
-use crate::requests::trace::TraceError;
+use cachebench_support::input::BadInput;
+use cachebench_traces::trace::TraceError;
 
 /// Maximum number of keys in a workload. Each of them takes up to 16 bytes in every cache, and more if the cache contains the key.
 pub(super) const KEYS_MAX: u64 = 1 << 28;
@@ -48,5 +49,11 @@ pub enum SimulateError {
 impl From<TraceError> for SimulateError {
     fn from(error: TraceError) -> Self {
         Self::Trace(error.to_string())
+    }
+}
+
+impl From<SimulateError> for BadInput {
+    fn from(error: SimulateError) -> Self {
+        Self(error.to_string())
     }
 }

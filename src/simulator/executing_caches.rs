@@ -12,10 +12,11 @@ use super::plan_steps::PlanSteps;
 use super::steps::Steps;
 use super::value_sizes::ValueSizes;
 use super::{Counts, OnProgress, Processed, SimulateError, Turn};
-use crate::model::host;
-use crate::model::plan::Plan;
-use crate::model::server_memory::ServerMemory;
-use crate::support::words;
+use cachebench_model::ServerMemoryExt as _;
+use cachebench_model::host;
+use cachebench_model::plan::Plan;
+use cachebench_model::server_memory::ServerMemory;
+use cachebench_support::words;
 
 const UNKNOWN_KEYS: &str = "scripts wrote keys that their calls do not name, and no cache counted or evicted these keys; pass every key to \
     its script as one of KEYS";

@@ -3,11 +3,11 @@
 use super::request::{AHEAD, KEEP, Kind, NEVER, Request, ttl};
 use super::steps::{CommandStep, Reads, Role, Step, Steps, UNNAMED, Writes};
 use super::unmodelled::LazyFreeing;
-use crate::model::plan::{Directive, FollowUpCondition};
-use crate::model::server_memory::ServerMemory;
-use crate::prediction::execution::{EventKind, KeyState, Store};
-use crate::requests::reactions::{Outcomes, Verdict};
-use crate::requests::trace::replayed::missing_fields;
+use cachebench_model::plan::{Directive, FollowUpCondition};
+use cachebench_model::server_memory::ServerMemory;
+use cachebench_traces::execution::{EventKind, KeyState, Store};
+use cachebench_traces::reactions::{Outcomes, Verdict};
+use cachebench_traces::trace::replayed::missing_fields;
 
 /// What a server needs for an argument besides its string: an object and a pointer.
 const ARGUMENT_BYTES: u64 = 24;

@@ -3,7 +3,7 @@
 //! A cache that evicts writes keys again at other times, so it has deadlines of its own: see `lifetimes.rs`.
 
 use super::request::{KEEP, Kind, NEVER, Request};
-use crate::prediction::execution::Deadlines;
+use cachebench_traces::execution::Deadlines;
 
 /// When the keys of a simulation expire.
 #[derive(Debug, Default)]

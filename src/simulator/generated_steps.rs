@@ -4,14 +4,14 @@ use super::request::{KEEP, Kind, Request};
 use super::steps::{Reads, Role, Step, Steps, Writes};
 use super::timing::GeneratedClock;
 use super::value_sizes::ValueSizes;
-use crate::model::command_table::Command;
-use crate::model::plan::{Effect, FollowUpCondition, Load, Operation};
-use crate::prediction::execution::Executable;
-use crate::requests::phase::phase_traffic::PhaseTraffic;
-use crate::requests::phase::regenerated_commands::RegeneratedCommands;
-use crate::requests::traffic::belady::Use;
-use crate::requests::traffic::{KeyNames, ValueGenerator};
-use crate::requests::workload::commands::effect_of;
+use cachebench_model::command_table::Command;
+use cachebench_model::plan::{Effect, FollowUpCondition, Load, Operation};
+use cachebench_traces::execution::Executable;
+use cachebench_traffic::belady::Use;
+use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
+use cachebench_traffic::phase::regenerated_commands::RegeneratedCommands;
+use cachebench_traffic::{KeyNames, ValueGenerator};
+use cachebench_workload::commands::effect_of;
 
 /// The requests of a phase without a trace.
 pub(super) struct GeneratedSteps<'a> {

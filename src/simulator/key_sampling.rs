@@ -8,9 +8,9 @@
 
 use super::counts::Counts;
 use super::setting::{CacheSetting, CacheSize};
-use crate::model::plan::Variant;
-use crate::requests::traffic::belady::Use;
-use crate::requests::traffic::rng::mix;
+use cachebench_model::plan::Variant;
+use cachebench_traffic::belady::Use;
+use cachebench_traffic::rng::mix;
 
 /// Minimum number of sampled keys that a simulated cache must hold for a result. With fewer keys, the miss ratio can be wrong by
 /// several points.
@@ -156,7 +156,7 @@ impl KeySampling {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::prediction::simulate::Policy;
+    use crate::Policy;
 
     #[test]
     fn a_sample_cannot_tell_whether_about_all_keys_fit() {

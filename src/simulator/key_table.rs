@@ -6,7 +6,7 @@
 use eviction::Rng;
 
 use super::by_key::ByKey;
-use crate::requests::traffic::rng::mix;
+use cachebench_traffic::rng::mix;
 
 /// Marks the end of the chain of keys in a bucket.
 const NONE: u32 = u32::MAX;

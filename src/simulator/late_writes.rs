@@ -4,7 +4,7 @@
 use super::plan_requests::fills;
 use super::request::Request;
 use super::timing::in_flight;
-use crate::model::plan::{Load, Plan};
+use cachebench_model::plan::{Load, Plan};
 
 /// Whether `plan` can have such reads.
 pub(super) fn can_occur(plan: &Plan) -> bool {

@@ -27,19 +27,19 @@ mod lru_curve;
 mod memcached;
 mod operations;
 mod optimal;
-pub(crate) mod own_plans;
+pub mod own_plans;
 mod passes;
 mod plan_requests;
 mod plan_steps;
 mod read_ahead;
 mod reading;
 mod recorded_steps;
-pub(crate) mod request;
-pub(crate) mod scaled_model;
+pub mod request;
+pub mod scaled_model;
 mod segmented_lru;
 mod server_policy;
 mod setting;
-pub(crate) mod smallest;
+pub mod smallest;
 mod steps;
 mod tables;
 mod timing;
@@ -48,23 +48,24 @@ mod trace_keys;
 mod turns;
 mod unmodelled;
 mod value_sizes;
-pub(crate) mod variants;
+pub mod variants;
 mod warm_up;
 
 pub use accesses::Classify;
-pub(crate) use accesses::{for_each_chunk, for_each_use};
-pub(crate) use command_uses::{LogFindings, for_each_command_use};
+pub use accesses::{for_each_chunk, for_each_use};
+pub use command_uses::{LogFindings, for_each_command_use};
 pub use error::SimulateError;
 pub use setting::{CacheSetting, CacheSize, Policy};
 
-use crate::model::plan::modes::Mode;
-use crate::model::plan::{Plan, Variant};
-use crate::model::recording::counts::Portion;
-use crate::model::recording::records::Recording;
-use crate::model::recording::warning::Kind;
-use crate::model::server_memory::ServerMemory;
-use crate::requests::check_traces;
-use crate::requests::trace::replayed::Coverage;
+use cachebench_model::ServerMemoryExt as _;
+use cachebench_model::plan::modes::Mode;
+use cachebench_model::plan::{Plan, Variant};
+use cachebench_model::recording::counts::Portion;
+use cachebench_model::recording::records::Recording;
+use cachebench_model::recording::warning::Kind;
+use cachebench_model::server_memory::ServerMemory;
+use cachebench_traces::check_traces;
+use cachebench_traces::trace::replayed::Coverage;
 use counts::Counts;
 use error::KEYS_MAX;
 use key_sampling::KeySampling;
@@ -76,7 +77,7 @@ use value_sizes::ValueSizes;
 const OWN_CLIENTS: u64 = 2;
 
 /// Receives the share of some work that is done.
-pub(crate) type OnProgress<'a> = &'a dyn Fn(f64);
+pub type OnProgress<'a> = &'a dyn Fn(f64);
 
 /// What is known after the caches have processed all phases.
 struct Processed {
@@ -105,7 +106,7 @@ struct Turn {
 /// # Errors
 ///
 /// When a trace of the plan is missing or invalid.
-pub(crate) fn simulate(
+pub fn simulate(
     plan: &Plan,
     settings: &[CacheSetting],
     share: f64,
@@ -115,7 +116,7 @@ pub(crate) fn simulate(
 }
 
 /// Like [`simulate`]. `progress` is called only if the number of requests is known in advance.
-pub(crate) fn with_progress(
+pub fn with_progress(
     plan: &Plan,
     settings: &[CacheSetting],
     share: f64,

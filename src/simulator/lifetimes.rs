@@ -6,7 +6,7 @@ use eviction::expire_cycle;
 
 use super::by_key::ByKey;
 use super::key_table::DatabaseTables;
-use crate::prediction::execution::Deadlines;
+use cachebench_traces::execution::Deadlines;
 
 /// The active expire cycle of a server.
 #[derive(Debug, Clone, Copy)]

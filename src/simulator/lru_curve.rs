@@ -11,7 +11,7 @@ use std::hint::black_box;
 
 use super::counts::Counts;
 use super::request::{BLOCK, Request};
-use crate::requests::traffic::belady::Use;
+use cachebench_traffic::belady::Use;
 
 /// Stands for the position of the last access if a key is not in the cache.
 const ABSENT: u32 = u32::MAX;

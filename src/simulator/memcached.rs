@@ -6,11 +6,11 @@ use super::by_key::ByKey;
 use super::counts::Counts;
 use super::segmented_lru::{Item, Limit, SegmentedLru};
 use super::setting::{CacheSetting, CacheSize, Policy};
-use crate::model::plan::memcached_options::{
+use cachebench_model::plan::memcached_options::{
     PAGE_BYTES, chunk_sizes, closest_pages, is_extended, item_overhead_bytes,
 };
-use crate::model::plan::{Plan, Variant};
-use crate::requests::workload::{self, directive};
+use cachebench_model::plan::{Plan, Variant};
+use cachebench_workload::{self as workload, directive};
 
 /// The extended options that are followed, with their defaults: the share and the age of HOT, and of WARM.
 const LIMITS: [[(&str, f64); 2]; 2] = [

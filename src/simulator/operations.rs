@@ -6,14 +6,14 @@
 use std::time::Duration;
 
 use super::request::Kind;
-use crate::model::plan::{
+use cachebench_model::plan::{
     Argument, ArgumentPart, Effect, FollowUpCondition, KeyRequest, KeyTraffic, Load, Operation,
     Plan, Ttl,
 };
-use crate::requests::key_uses::key_uses;
-use crate::requests::trace::{Action, Key, Request};
-use crate::requests::traffic::KeyNames;
-use crate::requests::traffic::belady::Use;
+use cachebench_traces::key_uses::key_uses;
+use cachebench_traces::trace::{Action, Key, Request};
+use cachebench_traffic::KeyNames;
+use cachebench_traffic::belady::Use;
 
 /// Stands for the name of the requested key in the text of a command. No key in a workload contains this character.
 const NAME: char = '\u{1}';
@@ -311,7 +311,7 @@ fn text(part: &ArgumentPart) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::requests::workload;
+    use cachebench_workload as workload;
 
     /// Returns for each operation the key number, the kind and the TTL of its steps if it requests key 7 of 100.
     fn steps(operations: &str) -> Vec<Vec<(u64, Kind, NewTtl)>> {

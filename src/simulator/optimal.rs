@@ -2,8 +2,8 @@
 
 use super::counts::Counts;
 use super::request::{Kind, Request};
-use crate::requests::traffic::belady::Use;
-use crate::requests::traffic::optimum::{Budget, Requests, Step};
+use cachebench_traffic::belady::Use;
+use cachebench_traffic::optimum::{Budget, Requests, Step};
 
 /// Collects the requests of all phases, because the optimal choice depends on the future.
 pub(super) struct OptimalCaches {

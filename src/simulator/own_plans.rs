@@ -1,10 +1,9 @@
 //! Simulates a workload whose variants differ in their load or their target. Each of their plans needs a pass of its own over the
 //! requests, and the results are put together in one recording.
 
-use crate::model::plan::{
-    Plan, Variant, compared::Dimension, compared::Matrix, compared::Position, compared::SEPARATOR,
-};
-use crate::model::recording::records::Recording;
+use cachebench_model::plan::compared::{Dimension, Matrix, Position, SEPARATOR};
+use cachebench_model::plan::{Plan, Variant};
+use cachebench_model::recording::records::Recording;
 
 /// Returns the recording that `simulate` gives for `plan`, or one with the results for all plans of its variants. `simulate` may
 /// replace the variants of its plan, as `--policy` does.
@@ -12,7 +11,7 @@ use crate::model::recording::records::Recording;
 /// # Errors
 ///
 /// The first error of `simulate`.
-pub(crate) fn for_each<E>(
+pub fn for_each<E>(
     plan: Plan,
     mut simulate: impl FnMut(Plan) -> Result<Recording, E>,
 ) -> Result<Recording, E> {
@@ -167,7 +166,7 @@ fn relabel(written: &Matrix, parts: &mut [(usize, Recording)]) -> Matrix {
         name: if has_sizes {
             "maxmemory"
         } else {
-            crate::requests::workload::POLICY
+            cachebench_workload::POLICY
         }
         .to_owned(),
         labels,

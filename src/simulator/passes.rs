@@ -9,9 +9,9 @@ use super::value_sizes::ValueSizes;
 use super::variants::capacity;
 use super::{CacheSetting, CacheSize, Counts, OnProgress, Processed, SimulateError};
 use super::{by_phase, bytes_of, executing_caches, reading};
-use crate::model::plan::{Plan, Space};
-use crate::model::server_memory::ServerMemory;
-use crate::requests::workload::nominal_rate;
+use cachebench_model::plan::{Plan, Space};
+use cachebench_model::server_memory::ServerMemory;
+use cachebench_workload::nominal_rate;
 
 pub(super) struct Passes<'a> {
     pub(super) plan: &'a Plan,

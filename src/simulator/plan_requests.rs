@@ -12,14 +12,19 @@ use super::timing::{GeneratedClock, Progress, ReplayClock, closed_loop_rate};
 use super::trace_keys::TraceKeys;
 use super::turns::{self, Turns};
 use super::value_sizes::ValueSizes;
-use crate::model::plan::{Effect, FollowUpCondition, KeyTraffic, Load, Plan, RecordedTrace, Ttl};
-use crate::requests::key_uses;
-use crate::requests::key_uses::KeyUse;
-use crate::requests::phase::phase_traffic::PhaseTraffic;
-use crate::requests::phase::requested_keys::RegeneratedRequests;
-use crate::requests::trace::{self, Action as Recorded, Key, Trace, TraceError};
-use crate::requests::traffic::rng::mix;
-use crate::requests::traffic::{KeyNames, Stream, TtlDistribution, ValueGenerator};
+use cachebench_model::OperationExt as _;
+use cachebench_model::plan::{
+    Effect, FollowUpCondition, KeyTraffic, Load, Plan, RecordedTrace, Ttl,
+};
+use cachebench_traces::KeyUseExt as _;
+use cachebench_traces::key_uses;
+use cachebench_traces::key_uses::KeyUse;
+use cachebench_traces::trace::{self, Action as Recorded, Key, Trace, TraceError};
+use cachebench_traffic::RegeneratedRequestsExt as _;
+use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
+use cachebench_traffic::phase::requested_keys::RegeneratedRequests;
+use cachebench_traffic::rng::mix;
+use cachebench_traffic::{KeyNames, Stream, TtlDistribution, ValueGenerator};
 
 /// Number of requests that are read at once. With fewer requests, starting the threads for each chunk would take longer.
 const CHUNK: usize = 1 << 16;
@@ -465,7 +470,7 @@ impl Conversion<'_, '_> {
 
 /// Whether the operation at `first` and its followers read nothing but whole values.
 fn reads_whole_values(load: &Load, first: usize) -> bool {
-    let all = crate::model::plan::chain(&load.operations, first, |_| true);
+    let all = cachebench_model::plan::chain(&load.operations, first, |_| true);
     let mut all = all.filter_map(|index| load.operations.get(index));
     all.all(|one| one.reads_whole_values() || !one.effect.may_miss())
 }
@@ -511,8 +516,7 @@ mod tests {
                 path.display()
             );
             let plan =
-                crate::requests::workload::parse(&format!("phases: [ replay: {{ {replay} }} ]"))
-                    .unwrap();
+                cachebench_workload::parse(&format!("phases: [ replay: {{ {replay} }} ]")).unwrap();
             let sizes = ValueSizes::new(&plan, None, false);
             let mut source = PlanRequests::new(&plan, sizes);
             source.next_turn().unwrap();

@@ -14,12 +14,12 @@ use super::steps::{SharedKeys, Steps};
 use super::timing::{GeneratedClock, Progress, ReplayClock, closed_loop_rate};
 use super::turns::{self, Turns};
 use super::value_sizes::ValueSizes;
-use crate::model::plan::{PhaseEnd, Plan};
-use crate::requests::phase::phase_traffic::PhaseTraffic;
-use crate::requests::reactions::Script;
-use crate::requests::trace::replayed::{Commands, Coverage};
-use crate::requests::traces;
-use crate::requests::traffic::{KeyNames, ValueGenerator};
+use cachebench_model::plan::{PhaseEnd, Plan};
+use cachebench_traces::reactions::Script;
+use cachebench_traces::trace::replayed::{Commands, Coverage};
+use cachebench_traces::traces;
+use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
+use cachebench_traffic::{KeyNames, ValueGenerator};
 
 /// The steps of a plan in virtual time.
 pub(super) struct PlanSteps<'a> {

@@ -4,9 +4,10 @@ use std::io::{self, BufRead, Read};
 use std::sync::mpsc::{self, Receiver, SendError, SyncSender};
 use std::thread;
 
-use crate::model::plan::RecordedTrace;
-use crate::requests::trace::{Trace, decompressed, is_compressed};
-use crate::requests::traces;
+use cachebench_model::plan::RecordedTrace;
+use cachebench_traces::TraceExt as _;
+use cachebench_traces::trace::{Trace, decompressed, is_compressed};
+use cachebench_traces::traces;
 
 const BLOCK_BYTES: u64 = 128 << 10;
 /// Maximum number of blocks that wait to be processed.

@@ -5,7 +5,7 @@
 
 use super::generated_steps::{has_own_effect, is_executed};
 use super::operations::KeyForms;
-use crate::model::plan::{Argument, ArgumentPart, FollowUpCondition, Load, Operation, Plan};
+use cachebench_model::plan::{Argument, ArgumentPart, FollowUpCondition, Load, Operation, Plan};
 
 /// Whether `plan` replays a log of commands.
 pub(super) fn has_log(plan: &Plan) -> bool {

@@ -5,15 +5,16 @@ use super::request::{KEEP, Kind, Request, ttl};
 use super::steps::{Role, Step, Steps};
 use super::timing::ReplayClock;
 use super::value_sizes::ValueSizes;
-use crate::prediction::execution::{Executable, for_each_executable};
-use crate::requests::key_uses::{KeyUse, number};
-use crate::requests::reactions::{Cue, Interned, Look, Script, Sink};
-use crate::requests::trace::replayed::{
+use cachebench_traces::TraceExt as _;
+use cachebench_traces::execution::{Executable, for_each_executable};
+use cachebench_traces::key_uses::{KeyUse, number};
+use cachebench_traces::reactions::{Cue, Interned, Look, Script, Sink};
+use cachebench_traces::trace::replayed::{
     Commands, Coverage, Replayed, recorded_ttl_ms, shorten_ttls,
 };
-use crate::requests::trace::{Access, Action, Key, Trace, TraceError};
-use crate::requests::traffic::belady::Use;
-use crate::requests::traffic::{KeyNames, ValueGenerator};
+use cachebench_traces::trace::{Access, Action, Key, Trace, TraceError};
+use cachebench_traffic::belady::Use;
+use cachebench_traffic::{KeyNames, ValueGenerator};
 
 /// The trace of a phase.
 pub(super) struct RecordedSteps {

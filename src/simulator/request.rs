@@ -1,8 +1,8 @@
 //! The requests that simulated caches process.
 
-use crate::requests::key_uses::KeyUse;
-use crate::requests::trace;
-use crate::requests::traffic::belady::Use;
+use cachebench_traces::key_uses::KeyUse;
+use cachebench_traces::trace;
+use cachebench_traffic::belady::Use;
 
 /// Number of requests whose keys are looked up at once, before the requests are processed one by one. The processor then overlaps
 /// the accesses to memory, which it cannot do while it waits for the result of the previous lookup.
@@ -13,21 +13,21 @@ pub(super) const AHEAD: usize = 16;
 
 /// A request for one key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Request {
+pub struct Request {
     /// When the request is sent, in milliseconds since the start of the simulation.
-    pub(crate) at_ms: u64,
+    pub at_ms: u64,
     /// The number of the key. All keys of a simulation are numbered from 0.
-    pub(crate) key: u32,
+    pub key: u32,
     /// The memory that the cache needs for the key with its value, in bytes.
-    pub(crate) bytes: u32,
+    pub bytes: u32,
     /// The size of the value that a read asks for, for the byte miss ratio; 0 if it is unknown.
     pub(super) value_bytes: u32,
     /// The TTL of the written key in milliseconds, or one of [`NEVER`] and [`KEEP`].
     pub(super) ttl_ms: u32,
-    pub(crate) kind: Kind,
+    pub kind: Kind,
     /// The class that a [`Classify`](super::Classify) function has returned for the key's name, or 0 without such a
     /// function.
-    pub(crate) class: u8,
+    pub class: u8,
     /// The same number for successive reads that are in flight together. If one of them misses, the write that follows comes too late
     /// for the others.
     pub(super) batch: u8,
@@ -49,7 +49,7 @@ pub(super) fn ttl(ttl_ms: Option<u64>) -> u32 {
 
 /// What a request does with its key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Kind {
+pub enum Kind {
     /// The request reads the key.
     Read,
     /// The request asks whether the key exists, which is no access for the eviction policy.
@@ -99,7 +99,7 @@ impl Kind {
         }
     }
 
-    pub(crate) fn is_read(self) -> bool {
+    pub fn is_read(self) -> bool {
         matches!(self, Self::Read | Self::Peek | Self::ReadAndFill)
     }
 

@@ -6,10 +6,10 @@ use super::cache::SimulatedCache;
 use super::executor::Holder as _;
 use super::request::{Kind, Request, ttl};
 use super::setting::{CacheSize, Policy};
-use crate::prediction::sizing::scaled_traffic::ScaledTraffic;
+use cachebench_sizing::scaled_traffic::ScaledTraffic;
 
 /// Returns the misses of each pattern, or `None` for a policy that must know the future.
-pub(crate) fn misses(traffic: &ScaledTraffic, policy: &str) -> Option<Vec<u32>> {
+pub fn misses(traffic: &ScaledTraffic, policy: &str) -> Option<Vec<u32>> {
     let Ok(Policy::Eviction(policy)) = Policy::named(policy) else {
         return None;
     };

@@ -4,8 +4,8 @@ use std::fmt;
 
 use eviction::{PolicyName, PolicyParameters, SimulatedPolicy};
 
-use crate::model::server_memory::ServerMemory;
-use crate::support::words;
+use cachebench_model::server_memory::ServerMemory;
+use cachebench_support::words;
 
 /// A cache to simulate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -41,7 +41,7 @@ impl Policy {
     /// A message for the user with the known names.
     pub fn named(name: &str) -> Result<Self, String> {
         let is_known = Self::all().any(|policy| policy.name() == name);
-        let in_full = crate::requests::workload::full_policy(name).filter(|_| !is_known);
+        let in_full = cachebench_workload::full_policy(name).filter(|_| !is_known);
         let name = in_full.unwrap_or(name);
         Self::all()
             .find(|policy| [policy.name(), policy.name_on_servers()].contains(&name))

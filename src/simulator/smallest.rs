@@ -4,10 +4,10 @@ use super::to_recording::directives;
 use super::variants::{assume_rate, count_keys};
 use super::warm_up::{WarmUp, first_measured};
 use super::{CacheSetting, CacheSize, OnProgress, SimulateError, with_progress};
-use crate::model::plan::{Load, Phase, Plan};
-use crate::model::recording::records::{Recording, VariantRecord};
-use crate::model::recording::size_search::{AS_WRITTEN, COLD, STEADY, UNSTEADY};
-use crate::model::stats::format;
+use cachebench_model::plan::{Load, Phase, Plan};
+use cachebench_model::recording::records::{Recording, VariantRecord};
+use cachebench_model::recording::size_search::{AS_WRITTEN, COLD, STEADY, UNSTEADY};
+use cachebench_model::stats::format;
 
 /// A pass over a trace divides the remaining sizes into this many parts, because reading it takes longer than running a cache.
 const PARTS_FOR_TRACES: usize = 4;
@@ -37,7 +37,7 @@ type BeginStep<'a> = &'a dyn Fn(&str) -> Box<dyn Fn(f64)>;
 type Probe = (usize, CacheSetting);
 
 /// A search for caches that meet the expectations of a plan.
-pub(crate) struct Search<'a> {
+pub struct Search<'a> {
     written: &'a Plan,
     /// One for each variant.
     settings: &'a [CacheSetting],
@@ -57,7 +57,7 @@ struct Trial {
 }
 
 impl<'a> Search<'a> {
-    pub(crate) fn new(
+    pub fn new(
         written: &'a Plan,
         settings: &'a [CacheSetting],
         share: f64,
@@ -74,14 +74,14 @@ impl<'a> Search<'a> {
     }
 
     /// The plan with the warm-up that has been needed so far.
-    pub(crate) fn plan(&self) -> &Plan {
+    pub fn plan(&self) -> &Plan {
         self.warm_up
             .as_ref()
             .map_or(self.written, |warm_up| &warm_up.plan)
     }
 
     /// How far the caches are warmed up. It is `None` if the measured traffic stores nothing, so that more of it would not help.
-    pub(crate) fn state(&self) -> Option<&'static str> {
+    pub fn state(&self) -> Option<&'static str> {
         let measured = first_measured(self.written)?;
         let mut loads = self.written.phases[measured.clone()]
             .iter()
@@ -94,12 +94,12 @@ impl<'a> Search<'a> {
         }
     }
 
-    pub(crate) fn notes(&self) -> Vec<String> {
+    pub fn notes(&self) -> Vec<String> {
         self.warm_up.iter().flat_map(WarmUp::notes).collect()
     }
 
     /// Warms up the caches at the sizes that their settings have.
-    pub(crate) fn warm_given(&mut self) -> Result<(), SimulateError> {
+    pub fn warm_given(&mut self) -> Result<(), SimulateError> {
         self.warm(
             &Vec::from_iter(self.settings.iter().copied().enumerate()),
             false,
@@ -109,7 +109,7 @@ impl<'a> Search<'a> {
 
     /// Returns for each variant the smallest round size that is enough, in the unit of its setting. A larger cache is taken to be
     /// enough too. It is `None` if no size is, or if a warm server's log says too little about it.
-    pub(crate) fn sizes(&mut self) -> Result<Vec<Option<u64>>, SimulateError> {
+    pub fn sizes(&mut self) -> Result<Vec<Option<u64>>, SimulateError> {
         let sizes = self.candidates()?;
         let largest = sizes.last().copied().unwrap_or(1);
         self.warm(
@@ -294,7 +294,7 @@ fn try_caches(
     Ok(trials.collect())
 }
 
-pub(crate) fn is_met(recording: &Recording, variant: &str) -> bool {
+pub fn is_met(recording: &Recording, variant: &str) -> bool {
     recording.variants.iter().any(|one| one.label == variant)
         && recording
             .expectations
@@ -304,7 +304,7 @@ pub(crate) fn is_met(recording: &Recording, variant: &str) -> bool {
 
 /// Lets a cache that refuses writes fail all objectives of `plan`. An objective that a simulation has left unchecked is an error,
 /// since any size would seem to meet it.
-pub(crate) fn judge(recording: &mut Recording, plan: &Plan) -> Result<(), SimulateError> {
+pub fn judge(recording: &mut Recording, plan: &Plan) -> Result<(), SimulateError> {
     for variant in &recording.variants {
         let mut phases = variant
             .repetitions

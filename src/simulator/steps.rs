@@ -9,12 +9,12 @@ use std::ops::Range;
 use super::key_sampling::KeySampling;
 use super::request::Request;
 use super::timing::Progress;
-use crate::model::command_table::NoField;
-use crate::model::plan::FollowUpCondition;
-use crate::prediction::execution::{Executable, Keys, NamedKeys, Words};
-use crate::requests::key_uses::number;
-use crate::requests::reactions::{Cue, Look};
-use crate::requests::traffic::rng::mix;
+use cachebench_model::command_table::NoField;
+use cachebench_model::plan::FollowUpCondition;
+use cachebench_traces::execution::{Executable, Keys, NamedKeys, Words};
+use cachebench_traces::key_uses::number;
+use cachebench_traces::reactions::{Cue, Look};
+use cachebench_traffic::rng::mix;
 
 /// A chunk is full with this many steps, or with this many bytes of commands.
 const STEPS_MAX: usize = 1 << 15;

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use crate::model::plan::{Load, PhaseEnd, Plan, Rate, RecordedTrace, Speed, Ttl};
-use crate::requests::traces;
-use crate::requests::traffic::{Arrivals, Stream};
-use crate::requests::workload::nominal_rate;
+use cachebench_model::plan::{Load, PhaseEnd, Plan, Rate, RecordedTrace, Speed, Ttl};
+use cachebench_traces::traces;
+use cachebench_traffic::{Arrivals, Stream};
+use cachebench_workload::nominal_rate;
 
 /// Number of requests per virtual second if the plan gives none, because its server has a real clock.
 const NOMINAL_RATE: f64 = 10_000.0;

@@ -9,22 +9,24 @@ use super::passes::closed_loop_rates;
 use super::reading::has_inexact_phase;
 use super::variants::asks_for_memory;
 use super::{CacheSetting, CacheSize, Counts, bytes_of, empty_bytes};
-use crate::model::host;
-use crate::model::plan::metric::{AnyMetric, Part, PhaseMeasure};
-use crate::model::plan::modes::Mode;
-use crate::model::plan::{Directive, Expectation, MEMORY_LIKE, Plan};
-use crate::model::recording::records::reads_by_space;
-use crate::model::recording::records::{
+use cachebench_model::ClockKindExt as _;
+use cachebench_model::host;
+use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure};
+use cachebench_model::plan::modes::Mode;
+use cachebench_model::plan::{Directive, Expectation, MEMORY_LIKE, Plan};
+use cachebench_model::recording::records::reads_by_space;
+use cachebench_model::recording::records::{
     FigureKind, Latency, Outcome, PhaseRecord, Recording, Repetition, SCHEMA, Sample, Server,
     SurvivalRecord, VariantRecord,
 };
-use crate::requests::check_traces::Look;
-use crate::requests::traces;
-use crate::requests::workload::directive;
-use crate::verdicts::assumed_rate;
-use crate::verdicts::gate::exact::{SAMPLE, SIMULATED};
-use crate::verdicts::gate::expectations;
-use crate::verdicts::survival::score;
+use cachebench_traces::LookExt as _;
+use cachebench_traces::check_traces::Look;
+use cachebench_traces::traces;
+use cachebench_traffic::survival::score;
+use cachebench_verdicts::assumed_rate;
+use cachebench_verdicts::gate::exact::{SAMPLE, SIMULATED};
+use cachebench_verdicts::gate::expectations;
+use cachebench_workload::directive;
 
 /// Creates the recording of a simulation. `phases` holds for each phase the counts of all caches at its end.
 pub(super) fn recording(
@@ -80,7 +82,7 @@ pub(super) fn recording(
             target: SIMULATED.to_owned(),
             name: "simulated cache".to_owned(),
             version: String::new(),
-            clock: crate::model::plan::ClockKind::Virtual.name().to_owned(),
+            clock: cachebench_model::plan::ClockKind::Virtual.name().to_owned(),
             run_id: String::new(),
             configuration,
         },
@@ -277,7 +279,7 @@ fn phase_record(name: &str, before: Counts, after: Counts) -> PhaseRecord {
     record.missing_fields = after.missing_fields - before.missing_fields;
     let misses = after.missed_bytes - before.missed_bytes;
     let hits = after.read_bytes - before.read_bytes - misses;
-    record.value_bytes = Some(crate::model::recording::records::Reads { hits, misses })
+    record.value_bytes = Some(cachebench_model::recording::records::Reads { hits, misses })
         .filter(|bytes| *bytes != Default::default());
     record
 }
@@ -319,9 +321,9 @@ pub(super) fn directives(setting: CacheSetting) -> Vec<Directive> {
 
 #[cfg(test)]
 mod tests {
-    use crate::model::server_memory::ServerMemory;
-    use crate::prediction::simulate::{simulate, variants};
-    use crate::requests::workload;
+    use crate::{simulate, variants};
+    use cachebench_model::server_memory::ServerMemory;
+    use cachebench_workload as workload;
 
     #[test]
     fn a_recording_names_what_can_make_its_results_differ() {

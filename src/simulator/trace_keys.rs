@@ -1,8 +1,8 @@
 //! Numbers the keys of traces in the order of their first request. Small ids are indices of a table, and need no hash table.
 
 use super::request::{AHEAD, Request};
-use crate::prediction::execution::KeyNumbers;
-use crate::requests::traffic::rng::mix;
+use cachebench_traces::execution::KeyNumbers;
+use cachebench_traffic::rng::mix;
 
 /// Ids below this one are indices. Their table takes at most 64 MiB.
 const SMALL_IDS: u64 = 1 << 24;

@@ -2,7 +2,7 @@
 //! the order of their times.
 
 use super::timing::{Progress, milliseconds, planned_requests};
-use crate::model::plan::{Action, Load, Plan};
+use cachebench_model::plan::{Action, Load, Plan};
 
 /// A turn has about this share of the requests since the start of its parallel phases, and this many requests at least and at most.
 /// Shorter turns are more exact, but each has its own counts.

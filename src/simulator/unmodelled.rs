@@ -6,10 +6,12 @@ use super::caches::Simulated;
 use super::memcached::is_memcached;
 use super::timing::in_flight;
 use super::{CacheSetting, CacheSize, Counts, room_for_keys};
-use crate::model::plan::{Directive, Load, Plan};
-use crate::model::server_memory::ServerMemory;
-use crate::prediction::execution::KeyState;
-use crate::support::words;
+use cachebench_model::OperationExt as _;
+use cachebench_model::ServerMemoryExt as _;
+use cachebench_model::plan::{Directive, Load, Plan};
+use cachebench_model::server_memory::ServerMemory;
+use cachebench_support::words;
+use cachebench_traces::execution::KeyState;
 
 /// The loss of a smaller share of the keys changes a hit ratio by less than the error of a simulation.
 const LOST_SHARE_MAX: f64 = 0.015;

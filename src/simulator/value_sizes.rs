@@ -1,8 +1,9 @@
 //! The sizes of values for requests that do not contain them, such as the reads in the output of MONITOR.
 
 use super::request::Request;
-use crate::model::plan::Plan;
-use crate::model::server_memory::ServerMemory;
+use cachebench_model::ValuesExt as _;
+use cachebench_model::plan::Plan;
+use cachebench_model::server_memory::ServerMemory;
 
 /// Maximum share of requests whose value size is unknown. Above it, there is a warning.
 const GUESSED_MAX: f64 = 0.02;

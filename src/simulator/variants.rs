@@ -14,12 +14,13 @@ use super::plan_steps::PlanSteps;
 use super::reading::has_log;
 use super::setting::{CacheSetting, CacheSize, Policy, UNLIMITED_BYTES};
 use super::to_recording::directives;
-use crate::model::plan::metric::{AnyMetric, RunMeasure};
-use crate::model::plan::{Capacity, Directive, MEMORY_LIKE, Plan, Variant};
-use crate::model::server_memory::ServerMemory;
-use crate::model::stats::format;
-use crate::requests::workload;
-use crate::requests::workload::{POLICY, directive, nominal_rate};
+use cachebench_model::ServerMemoryExt as _;
+use cachebench_model::plan::metric::{AnyMetric, RunMeasure};
+use cachebench_model::plan::{Capacity, Directive, MEMORY_LIKE, Plan, Variant};
+use cachebench_model::server_memory::ServerMemory;
+use cachebench_model::stats::format;
+use cachebench_workload as workload;
+use cachebench_workload::{POLICY, directive, nominal_rate};
 
 /// The sizes of caches if neither the user nor the workload gives any, in percent of the number of keys.
 const PERCENTAGES: [u64; 7] = [1, 2, 5, 10, 20, 50, 100];
@@ -35,7 +36,7 @@ const LRU: Policy = Policy::Eviction(SimulatedPolicy::Lru);
 /// # Errors
 ///
 /// When a variant has a policy or a memory limit that cannot be simulated, or a trace whose keys must be counted cannot be read.
-pub(crate) fn choose(
+pub fn choose(
     plan: &mut Plan,
     server: Option<ServerMemory>,
     policies: &[Policy],
@@ -176,7 +177,7 @@ fn matching(named: &[usize], before: &[Variant], after: &[Variant]) -> Vec<usize
 /// # Errors
 ///
 /// When a variant has a policy or a memory limit that cannot be simulated.
-pub(crate) fn of_workload(
+pub fn of_workload(
     plan: &Plan,
     server: Option<ServerMemory>,
 ) -> Result<Vec<CacheSetting>, SimulateError> {
@@ -336,7 +337,7 @@ fn labels(all: &[(CacheSetting, Vec<Directive>)]) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::prediction::simulate::simulate;
+    use crate::simulate;
 
     const COMPARED: &str = "
 target: { embedded: { maxmemory-policy: allkeys-lru } }

@@ -4,13 +4,14 @@ use std::ops::Range;
 use std::time::Duration;
 
 use super::timing::{closed_loop_rate, planned_requests};
-use crate::model::command_table::Growth;
-use crate::model::plan::metric::AnyMetric;
-use crate::model::plan::{
+use cachebench_model::OperationExt as _;
+use cachebench_model::command_table::Growth;
+use cachebench_model::plan::metric::AnyMetric;
+use cachebench_model::plan::{
     KeyChoice, KeyDistribution, Load, Operation, Phase, PhaseEnd, Plan, Rate, Side, Ttl,
 };
-use crate::model::recording::records::{Reads, VariantRecord};
-use crate::model::stats::format;
+use cachebench_model::recording::records::{Reads, VariantRecord};
+use cachebench_model::stats::format;
 
 /// After this many requests per key, a key with a tenth of the mean popularity has been requested with a chance of 99.8%.
 const REQUESTS_PER_KEY_MAX: u64 = 64;
@@ -347,8 +348,7 @@ mod tests {
             ("read: { on_miss: set }".to_owned(), None),
         ] {
             let plan =
-                crate::requests::workload::parse(&format!("keys: 100\nphases: [ {phases} ]"))
-                    .unwrap();
+                cachebench_workload::parse(&format!("keys: 100\nphases: [ {phases} ]")).unwrap();
             let found = WarmUp::of(&plan).map(|warm_up| {
                 (
                     warm_up.phases.clone(),

@@ -6,7 +6,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::model::server_memory::ServerMemory;
+use cachebench_model::server_memory::ServerMemory;
 
 /// The version of the data model that this program writes into the field `schema` of an answer.
 pub const SCHEMA: &str = "cachebench.plan/1";

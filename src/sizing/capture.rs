@@ -7,167 +7,167 @@ use serde::{Deserialize, Serialize};
 
 use super::key_sample::{KeySample, SampledKey};
 use super::reading::FIGURE_ERROR_MAX;
-use crate::model::server_memory::{ServerMemory, ServerVersion};
-use crate::model::stats::format;
+use cachebench_model::server_memory::{ServerMemory, ServerVersion};
+use cachebench_model::stats::format;
 
 /// Maximum number of patterns with a model of their own, apart from those that options name.
 pub(crate) const PATTERNS_MAX: usize = 10;
 /// Chance and the errors of MEMORY USAGE explain up to this factor between the mean memory of the sampled keys and that of all keys. A
 /// larger one is due to a few large keys.
-pub(crate) const CHANCE_MAX: f64 = 1.3;
+pub const CHANCE_MAX: f64 = 1.3;
 
 /// A sample of the keys of a server.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub(crate) struct Capture {
+pub struct Capture {
     #[serde(flatten)]
-    pub(crate) sample: KeySample,
+    pub sample: KeySample,
     /// What the server did while the sample was taken. Absent for an RDB file, and in the files of older versions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) activity: Option<Activity>,
+    pub activity: Option<Activity>,
     /// For each pattern of key names, what kind of keys it has.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub(crate) kinds: BTreeMap<String, KeyKind>,
+    pub kinds: BTreeMap<String, KeyKind>,
     /// The share of the hash slots of a cluster to which the keys belong. Absent unless they are only those of some of its nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) slot_share: Option<f64>,
+    pub slot_share: Option<f64>,
     /// The replicas whose reads are missing, each with the reason.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) unreached_replicas: Vec<String>,
+    pub unreached_replicas: Vec<String>,
     /// What happened on the servers during the logs of `--with-log`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) log_cost: Option<LogCost>,
+    pub log_cost: Option<LogCost>,
     /// The logs of `--with-log`. Absent for an RDB file, and in the files of older versions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) logs: Option<Vec<CapturedLog>>,
+    pub logs: Option<Vec<CapturedLog>>,
     /// Whether the server has rejected MEMORY USAGE. Each key then has the mean memory of all keys, or 0 if that is hidden too.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) lacks_sizes: bool,
+    pub lacks_sizes: bool,
     /// The bytes per second between the clients and all servers, in both directions, without those of replication and of the capture.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) network_bytes_per_s: Option<f64>,
+    pub network_bytes_per_s: Option<f64>,
     /// The keys that the logs of `--with-log` read most often. A log does not show their sizes, and a sample seldom contains them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) hot_keys: Vec<HotKey>,
+    pub hot_keys: Vec<HotKey>,
     /// Hashes of the sampled names of an RDB file, which show whether two files contain the same keys. They are never written.
     #[serde(skip)]
-    pub(crate) name_hashes: Vec<u64>,
+    pub name_hashes: Vec<u64>,
     /// The bytes that were added to the MEMORY USAGE of each sampled key, and the factor that was then applied, to agree with INFO.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) memory_correction: Option<[f64; 2]>,
+    pub memory_correction: Option<[f64; 2]>,
     /// The keys that `sampled` leaves out, because their values are small integers that share one idle time.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) shared_integers: Vec<SampledKey>,
+    pub shared_integers: Vec<SampledKey>,
     /// The keys from which `cachebench report` adds up memory; empty for other commands. They are never written.
     #[serde(skip)]
-    pub(crate) weighted: Vec<WeightedKey>,
+    pub weighted: Vec<WeightedKey>,
 }
 
 /// A log that was recorded together with a sample.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub(crate) struct CapturedLog {
+pub struct CapturedLog {
     /// The name under which the log was saved, without its folder.
-    pub(crate) file: String,
+    pub file: String,
     /// The time of its first command in microseconds since the Unix epoch, which identifies it.
-    pub(crate) started_us: u64,
+    pub started_us: u64,
 }
 
 /// A sampled key that stands for `weight` keys of the server. Its memory is counted like MEMORY USAGE.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct WeightedKey {
-    pub(crate) key: SampledKey,
-    pub(crate) weight: f64,
+pub struct WeightedKey {
+    pub key: SampledKey,
+    pub weight: f64,
     /// Only an RDB file has names.
-    pub(crate) name: Option<String>,
+    pub name: Option<String>,
 }
 
 /// A key that a log reads often.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub(crate) struct HotKey {
+pub struct HotKey {
     /// The lowest 16 bits of the XXH3 hash of its name. They find it among the most read keys of the log, but are too few to restore the name.
-    pub(crate) checksum: u16,
+    pub checksum: u16,
     /// The reply to MEMORY USAGE.
-    pub(crate) memory_bytes: u64,
+    pub memory_bytes: u64,
 }
 
 impl HotKey {
-    pub(crate) fn checksum(name: &[u8]) -> u16 {
+    pub fn checksum(name: &[u8]) -> u16 {
         xxhash_rust::xxh3::xxh3_64(name) as u16
     }
 }
 
 /// What a server, or all masters of a cluster together, did while a sample was taken.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub(crate) struct Activity {
+pub struct Activity {
     /// The time during which the rates were measured.
-    pub(crate) seconds: f64,
+    pub seconds: f64,
     /// Keys that were evicted per second.
-    pub(crate) evicted_per_s: f64,
+    pub evicted_per_s: f64,
     /// Keys that expired per second.
-    pub(crate) expired_per_s: f64,
+    pub expired_per_s: f64,
     /// By how many the keys without a TTL grew per second; absent if unknown.
-    pub(crate) new_without_ttl_per_s: Option<f64>,
+    pub new_without_ttl_per_s: Option<f64>,
     /// By how many all keys grew from the start of the sample to its end; absent if unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) new_keys: Option<i64>,
+    pub new_keys: Option<i64>,
     /// The share of their commands that the clients still sent, if the log of the capture has overloaded a server.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) slowed_to: Option<f64>,
+    pub slowed_to: Option<f64>,
     /// The reads in each second, which show bursts; empty if unknown.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) reads_by_second: Vec<u32>,
+    pub reads_by_second: Vec<u32>,
     /// Seconds since the start of the youngest node; absent if unknown.
-    pub(crate) uptime_s: Option<u64>,
+    pub uptime_s: Option<u64>,
     /// The memory of one node that counts towards `maxmemory` but belongs to no key, in bytes.
-    pub(crate) other_bytes: u64,
+    pub other_bytes: u64,
     /// By how many bytes the memory of the keys rose above that at the start of the sample, at most; absent if unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) rise_bytes: Option<u64>,
+    pub rise_bytes: Option<u64>,
     /// The connections of the node that has the most; absent if unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) clients: Option<u64>,
+    pub clients: Option<u64>,
     /// The `run_id` of each node, which changes with every start.
-    pub(crate) run_ids: Vec<String>,
+    pub run_ids: Vec<String>,
     /// The state of each master at the end; empty in the files of older versions.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) masters: Vec<MasterMemory>,
+    pub masters: Vec<MasterMemory>,
 }
 
 /// How full a master is.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub(crate) struct MasterMemory {
+pub struct MasterMemory {
     /// The memory that counts towards `maxmemory`.
-    pub(crate) used_bytes: u64,
+    pub used_bytes: u64,
     /// 0 without a limit, and if it is hidden.
-    pub(crate) maxmemory_bytes: u64,
+    pub maxmemory_bytes: u64,
     /// Absent if unknown.
-    pub(crate) keys_without_ttl: Option<f64>,
+    pub keys_without_ttl: Option<f64>,
     /// The commands that it has refused for lack of memory since its start.
-    pub(crate) refused_writes: u64,
+    pub refused_writes: u64,
 }
 
 /// What happened on one server, or on several together, while MONITOR ran.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub(crate) struct LogCost {
+pub struct LogCost {
     /// For how long it ran.
-    pub(crate) seconds: f64,
+    pub seconds: f64,
     /// An estimate of the most bytes that one server had logged and that had not arrived yet.
-    pub(crate) backlog_bytes: u64,
+    pub backlog_bytes: u64,
     /// The keys that were evicted; absent if unknown.
-    pub(crate) evicted_keys: Option<u64>,
+    pub evicted_keys: Option<u64>,
     /// The keys that would have been evicted at the rate before the log.
-    pub(crate) usually_evicted_keys: u64,
+    pub usually_evicted_keys: u64,
     /// The writes that were refused for lack of memory; absent if no server has ever counted one.
-    pub(crate) refused_writes: Option<u64>,
+    pub refused_writes: Option<u64>,
     /// The share of their usual commands that the clients sent during the log, if it was ended for slowing them down.
-    pub(crate) slowed_to: Option<f64>,
+    pub slowed_to: Option<f64>,
     /// The same share, whatever has changed it; for several servers the lowest. Absent if unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) throughput_share: Option<f64>,
+    pub throughput_share: Option<f64>,
 }
 
 impl LogCost {
     /// Adds another server.
-    pub(crate) fn with(self, other: Self) -> Self {
+    pub fn with(self, other: Self) -> Self {
         Self {
             seconds: self.seconds.max(other.seconds),
             backlog_bytes: self.backlog_bytes.max(other.backlog_bytes),
@@ -197,7 +197,7 @@ impl LogCost {
     }
 
     /// Says how much the log has slowed the clients down, if its rates are not the usual ones.
-    pub(crate) fn slowdown(&self) -> Option<String> {
+    pub fn slowdown(&self) -> Option<String> {
         let share = self
             .slowed_to
             .filter(|share| *share < 1.0 - FIGURE_ERROR_MAX)?;
@@ -209,7 +209,7 @@ impl LogCost {
 }
 
 /// Returns the warning that precedes every answer from a capture that lacks these replicas.
-pub(crate) fn unreached_replicas(replicas: &[String]) -> Option<String> {
+pub fn unreached_replicas(replicas: &[String]) -> Option<String> {
     let more = match replicas.len().checked_sub(1)? {
         0 => String::new(),
         others => format!(", and {others} more"),
@@ -223,18 +223,18 @@ pub(crate) fn unreached_replicas(replicas: &[String]) -> Option<String> {
 
 /// The keys with the same pattern.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub(crate) struct KeyKind {
+pub struct KeyKind {
     /// The most frequent reply to TYPE; empty if unknown.
     #[serde(rename = "type")]
-    pub(crate) value_type: String,
+    pub value_type: String,
     /// Mean length of the names in bytes.
-    pub(crate) name_bytes: u32,
+    pub name_bytes: u32,
     /// The most frequent reply to OBJECT ENCODING for a collection; empty if unknown.
     #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub(crate) encoding: String,
+    pub encoding: String,
     /// Mean number of elements of a collection; 0 if unknown. Asking a running server for it would change idle times.
     #[serde(default)]
-    pub(crate) elements: u32,
+    pub elements: u32,
 }
 
 impl From<KeySample> for Capture {
@@ -260,7 +260,7 @@ impl From<KeySample> for Capture {
 
 impl Capture {
     /// Whether the keys are those of an RDB file, which contains neither a limit nor a rate.
-    pub(crate) fn is_dump(&self) -> bool {
+    pub fn is_dump(&self) -> bool {
         self.sample.maxmemory_bytes.is_none()
             && self.sample.reads_per_s.is_none()
             && !self.lacks_sizes
@@ -274,7 +274,7 @@ impl Capture {
     }
 
     /// The server whose memory per key is most similar to that of the sampled one; absent if that is unknown.
-    pub(crate) fn server(&self) -> Option<ServerVersion> {
+    pub fn server(&self) -> Option<ServerVersion> {
         match self.sample.server.split_once(' ')? {
             ("cachebench", _) => Some(ServerMemory::Embedded.into()),
             (name, version) => Some(ServerVersion::closest(name, version)),
@@ -282,7 +282,7 @@ impl Capture {
     }
 
     /// Returns the share of each pattern, which is the mean of its shares of the keys and of the memory.
-    pub(crate) fn shares(&self) -> BTreeMap<String, f64> {
+    pub fn shares(&self) -> BTreeMap<String, f64> {
         let keys = &self.sample.sampled;
         let bytes: f64 = keys.iter().map(|key| key.memory_bytes as f64).sum();
         let mut shares = BTreeMap::<&str, f64>::new();
@@ -300,7 +300,7 @@ impl Capture {
     }
 
     /// Gives the keys other patterns, to join small ones.
-    pub(crate) fn rename(&mut self, name: impl Fn(&str) -> String) {
+    pub fn rename(&mut self, name: impl Fn(&str) -> String) {
         let names: BTreeMap<String, String> = self
             .shares()
             .into_keys()
@@ -314,7 +314,7 @@ impl Capture {
     }
 
     /// Joins the samples of several nodes to that of their cluster.
-    pub(crate) fn joined(mut parts: Vec<Self>) -> Option<Self> {
+    pub fn joined(mut parts: Vec<Self>) -> Option<Self> {
         // Each key of the cluster must have the same chance to be in the sample.
         let share = |part: &Self| part.sample.sampled.len() as f64 / part.sample.keys.max(1) as f64;
         let least = parts.iter().map(share).fold(f64::INFINITY, f64::min);
@@ -378,7 +378,7 @@ impl Capture {
 
 impl Activity {
     /// Adds another node.
-    pub(crate) fn with(mut self, other: Self) -> Self {
+    pub fn with(mut self, other: Self) -> Self {
         self.run_ids.extend(other.run_ids);
         self.masters.extend(other.masters);
         let new_keys = self.new_without_ttl_per_s.zip(other.new_without_ttl_per_s);
@@ -410,7 +410,7 @@ impl Activity {
 }
 
 /// Returns the [`PATTERNS_MAX`] patterns with the largest shares.
-pub(crate) fn largest(shares: &BTreeMap<String, f64>) -> Vec<String> {
+pub fn largest(shares: &BTreeMap<String, f64>) -> Vec<String> {
     let mut patterns: Vec<(&String, &f64)> = shares.iter().collect();
     patterns.sort_by(|a, b| b.1.total_cmp(a.1));
     let largest = patterns.into_iter().take(PATTERNS_MAX);

@@ -8,7 +8,7 @@ use super::key_growth::KeyGrowth;
 use super::pattern_names::with_pattern;
 use super::policy::Policy;
 use super::situation::{Outcome, Situation};
-use crate::model::stats::format;
+use cachebench_model::stats::format;
 
 /// The factors by which a longer TTL is proposed. The model knows too little of the keys that still longer ones would keep.
 const LONGER: [f64; 2] = [2.0, 5.0];

@@ -8,7 +8,7 @@ use super::key_growth::KeyGrowth;
 use super::model::members::Members;
 use super::reading::Reader;
 use super::window_counts::log_growth_over_time;
-use crate::model::key_contents::{Contents, Rising};
+use cachebench_model::key_contents::{Contents, Rising};
 
 /// What an executed log shows of a pattern.
 #[derive(Debug, Clone)]

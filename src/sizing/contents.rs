@@ -26,110 +26,110 @@ const Z_95: f64 = 1.96;
 
 /// What a cache holds. In a cluster, the figures are those of all given masters together.
 #[derive(Debug, Default, Serialize, JsonSchema)]
-pub(crate) struct Contents {
+pub struct Contents {
     /// The number of keys; absent if unknown.
-    pub(crate) keys: Option<u64>,
+    pub keys: Option<u64>,
     /// Those that never expire; absent if unknown.
-    pub(crate) keys_without_ttl: Option<u64>,
+    pub keys_without_ttl: Option<u64>,
     /// The keys from which the patterns are estimated; 0 for INFO alone.
-    pub(crate) sampled_keys: u64,
+    pub sampled_keys: u64,
     /// The memory that counts towards `maxmemory`; for a dump alone, that of the keys and their hash tables. 0 if unknown.
-    pub(crate) used_bytes: u64,
+    pub used_bytes: u64,
     /// 0 without a limit; absent if unknown.
-    pub(crate) maxmemory_bytes: Option<u64>,
+    pub maxmemory_bytes: Option<u64>,
     /// Empty if unknown.
-    pub(crate) maxmemory_policy: String,
+    pub maxmemory_policy: String,
     /// The memory of each master; empty if unknown.
-    pub(crate) masters: Vec<MasterMemory>,
+    pub masters: Vec<MasterMemory>,
     /// The patterns, those with the most memory first.
-    pub(crate) patterns: Vec<PatternContents>,
+    pub patterns: Vec<PatternContents>,
     /// The largest keys of a dump, or the largest sampled keys of a server.
-    pub(crate) largest_keys: Vec<LargeKey>,
+    pub largest_keys: Vec<LargeKey>,
     /// Whether the idle times can show growth. They cannot if they are missing, shorter than an hour, or cut off by evictions.
-    pub(crate) ages_show_growth: bool,
+    pub ages_show_growth: bool,
     /// By how many the server's count of keys without a TTL rose per second; absent if it hardly rose or is unknown.
-    pub(crate) new_without_ttl_per_s: Option<f64>,
+    pub new_without_ttl_per_s: Option<f64>,
     /// The seconds from the sample until the growing patterns have filled the first master; absent without growth or a limit.
-    pub(crate) full_in_s: Option<f64>,
+    pub full_in_s: Option<f64>,
     /// The date of that time in UTC.
-    pub(crate) full_on: Option<String>,
+    pub full_on: Option<String>,
     /// What the server has counted; absent for a dump alone.
-    pub(crate) counters: Option<Counters>,
+    pub counters: Option<Counters>,
     /// What limits these figures, as complete sentences.
-    pub(crate) notes: Vec<String>,
+    pub notes: Vec<String>,
 }
 
 /// The keys with the same pattern.
 #[derive(Debug, Serialize, JsonSchema)]
-pub(crate) struct PatternContents {
+pub struct PatternContents {
     /// Such as `session:*`. The pattern `*` has the keys that fit no other.
-    pub(crate) pattern: String,
+    pub pattern: String,
     /// The most frequent reply to TYPE; empty if unknown.
     #[serde(rename = "type")]
-    pub(crate) value_type: String,
+    pub value_type: String,
     /// The estimated number of keys.
-    pub(crate) keys: u64,
+    pub keys: u64,
     /// The estimated sum of their MEMORY USAGE.
-    pub(crate) memory_bytes: u64,
+    pub memory_bytes: u64,
     /// Half the width of its 95% confidence interval.
-    pub(crate) margin_bytes: u64,
+    pub margin_bytes: u64,
     /// The keys that never expire.
-    pub(crate) keys_without_ttl: u64,
+    pub keys_without_ttl: u64,
     /// The shortest, the median and the longest remaining TTL in seconds; absent if no key has one.
-    pub(crate) remaining_ttl_s: Option<[f64; 3]>,
+    pub remaining_ttl_s: Option<[f64; 3]>,
     /// The memory of the keys that have been idle for at least an hour; absent without idle times.
-    pub(crate) idle_hour_bytes: Option<u64>,
+    pub idle_hour_bytes: Option<u64>,
     /// The same for a day.
-    pub(crate) idle_day_bytes: Option<u64>,
+    pub idle_day_bytes: Option<u64>,
     /// Present if the idle times show that keys without a TTL pile up.
-    pub(crate) growth: Option<Growth>,
+    pub growth: Option<Growth>,
 }
 
 /// How the keys without a TTL of a pattern grow.
 #[derive(Debug, Serialize, JsonSchema)]
-pub(crate) struct Growth {
+pub struct Growth {
     /// The new keys in a day.
-    pub(crate) keys_per_day: f64,
+    pub keys_per_day: f64,
     /// Their memory, with their part of the hash tables.
-    pub(crate) bytes_per_day: f64,
+    pub bytes_per_day: f64,
     /// For how many seconds this has been going on.
-    pub(crate) since_s: f64,
+    pub since_s: f64,
     /// Whether the server counted no new keys while it was watched, although it should have.
-    pub(crate) is_doubtful: bool,
+    pub is_doubtful: bool,
 }
 
 /// One of the largest keys.
 #[derive(Debug, Serialize, JsonSchema)]
-pub(crate) struct LargeKey {
+pub struct LargeKey {
     /// Only a dump has names. Their ids are shortened, unless `--show-names` was given.
-    pub(crate) name: Option<String>,
+    pub name: Option<String>,
     /// The pattern to which it belongs.
-    pub(crate) pattern: String,
+    pub pattern: String,
     /// Its memory in bytes.
-    pub(crate) memory_bytes: u64,
+    pub memory_bytes: u64,
     /// Its remaining TTL in seconds; absent without one.
-    pub(crate) ttl_s: Option<f64>,
+    pub ttl_s: Option<f64>,
 }
 
 /// The mean rates of the server's counters.
 #[derive(Debug, Clone, Copy, Serialize, JsonSchema)]
-pub(crate) struct Counters {
+pub struct Counters {
     /// The time in which they were measured; absent if they are means since the start of the server.
-    pub(crate) seconds: Option<f64>,
+    pub seconds: Option<f64>,
     /// Hits and misses.
-    pub(crate) lookups_per_s: f64,
+    pub lookups_per_s: f64,
     /// From `keyspace_misses`.
-    pub(crate) misses_per_s: f64,
+    pub misses_per_s: f64,
     /// Keys evicted per second, from `evicted_keys` in INFO; absent if unknown.
-    pub(crate) evicted_per_s: Option<f64>,
+    pub evicted_per_s: Option<f64>,
     /// Keys expired per second, from `expired_keys` in INFO; absent if unknown.
-    pub(crate) expired_per_s: Option<f64>,
+    pub expired_per_s: Option<f64>,
 }
 
 impl Counters {
     /// The largest shares of the misses that evicted and expired keys explain, and the smallest share of all other keys. A removed
     /// key misses once if it is then stored again, and not at all if nobody asks for it.
-    pub(crate) fn causes(&self) -> Option<[f64; 3]> {
+    pub fn causes(&self) -> Option<[f64; 3]> {
         let [evicted, expired] = [self.evicted_per_s?, self.expired_per_s?]
             .map(|removed| (removed / self.misses_per_s).min(1.0));
         (self.misses_per_s > 0.0).then_some([evicted, expired, (1.0 - evicted - expired).max(0.0)])
@@ -150,7 +150,7 @@ impl Counters {
 
 impl Contents {
     /// Adds a sample to what INFO has shown, if anything.
-    pub(crate) fn add_sample(&mut self, capture: &Capture) {
+    pub fn add_sample(&mut self, capture: &Capture) {
         let (sample, activity) = (&capture.sample, capture.activity.as_ref());
         self.keys = Some(sample.keys);
         self.sampled_keys = capture.weighted.len() as u64;
@@ -221,7 +221,7 @@ impl Contents {
         }
     }
 
-    pub(crate) fn add_activity(&mut self, activity: Option<&Activity>) {
+    pub fn add_activity(&mut self, activity: Option<&Activity>) {
         if let Some(activity) = activity {
             if self.masters.is_empty() {
                 self.masters.clone_from(&activity.masters);
@@ -402,7 +402,7 @@ fn largest(capture: &Capture) -> Vec<LargeKey> {
 }
 
 /// Returns the keys of a uniform sample, with the memory that MEMORY USAGE has reported.
-pub(crate) fn equally_weighted(capture: &Capture) -> Vec<WeightedKey> {
+pub fn equally_weighted(capture: &Capture) -> Vec<WeightedKey> {
     let mut reported = Capture::from(capture.sample.clone());
     let sample = &mut reported.sample;
     sample.sampled.extend_from_slice(&capture.shared_integers);

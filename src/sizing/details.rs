@@ -9,50 +9,50 @@ use super::key_growth::KeyGrowth;
 
 /// The answer to the question how much cache is needed for more traffic.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
-pub(crate) struct DetailedAnswer {
+pub struct DetailedAnswer {
     #[serde(flatten)]
-    pub(crate) answer: Answer,
+    pub answer: Answer,
     #[serde(flatten)]
-    pub(crate) details: Details,
+    pub details: Details,
 }
 
 #[derive(Debug, Clone, Default, Serialize, JsonSchema)]
-pub(crate) struct Details {
+pub struct Details {
     /// What the sources lack that can make the whole answer wrong, as complete sentences.
-    pub(crate) caveat: Option<String>,
+    pub caveat: Option<String>,
     /// Whether any available node size and count meets the goal.
-    pub(crate) verdict: Option<Verdict>,
+    pub verdict: Option<Verdict>,
     /// Today's server next to the model of it.
-    pub(crate) today_check: TodayCheck,
+    pub today_check: TodayCheck,
     /// The server that will be used, as `--memory-like` names it. In `question`, Redis 8.2 and 8.8 are both `redis-8.2`.
-    pub(crate) server_name: Option<&'static str>,
+    pub server_name: Option<&'static str>,
     /// The key spaces of sale.yaml with the patterns for which they stand.
-    pub(crate) key_spaces: Vec<KeySpaceName>,
+    pub key_spaces: Vec<KeySpaceName>,
     /// Today's `maxmemory-policy`; absent if no source shows it.
-    pub(crate) policy_today: Option<String>,
+    pub policy_today: Option<String>,
     /// The traffic in bursts divided by the usual one; 1 without bursts. The loads of the database and of the nodes include it.
-    pub(crate) burst_factor: f64,
+    pub burst_factor: f64,
     /// For how many seconds the sale is taken to last.
-    pub(crate) sale_lasts_s: f64,
+    pub sale_lasts_s: f64,
     /// The memory in bytes for keys on all masters below which the server would reject writes, or evict keys that must stay.
-    pub(crate) least_cache_bytes: f64,
+    pub least_cache_bytes: f64,
     /// The patterns of key names, the one with the most memory at the sale first.
-    pub(crate) patterns: Vec<PatternResult>,
+    pub patterns: Vec<PatternResult>,
     /// What no source shows and changes the answer.
-    pub(crate) open_questions: Vec<OpenQuestion>,
+    pub open_questions: Vec<OpenQuestion>,
     /// The orders with other TTLs or another policy. The first one is that without any change. Empty if nothing was tried.
-    pub(crate) changes: Vec<Change>,
+    pub changes: Vec<Change>,
     /// The place in `changes` of the cheapest one that satisfies the goal; absent if none does.
-    pub(crate) cheapest_change: Option<usize>,
+    pub cheapest_change: Option<usize>,
     /// What happens if the sale begins with empty nodes.
-    pub(crate) warming: Option<Warming>,
+    pub warming: Option<Warming>,
     /// What happens if it begins with today's keys. All other figures describe the steady state that follows.
-    pub(crate) start: Option<Start>,
+    pub start: Option<Start>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Verdict {
+pub enum Verdict {
     /// The recommended nodes meet the goal in the prediction.
     Enough,
     /// None do in the prediction, but the goal lies within its error.
@@ -63,33 +63,33 @@ pub(crate) enum Verdict {
 
 /// Today's server next to the model of it. A figure is absent if no source has the server's.
 #[derive(Debug, Clone, Default, Serialize, JsonSchema)]
-pub(crate) struct TodayCheck {
+pub struct TodayCheck {
     /// The position of today's server on the curve `today`: the memory of its keys on the server that will be used.
-    pub(crate) memory_bytes: Option<f64>,
+    pub memory_bytes: Option<f64>,
     /// Share of the reads that find their key.
-    pub(crate) hit_ratio: Option<Compared>,
+    pub hit_ratio: Option<Compared>,
     /// Number of keys.
-    pub(crate) keys: Option<Compared>,
+    pub keys: Option<Compared>,
     /// Keys that are evicted or expire per second.
-    pub(crate) removed_per_s: Option<Compared>,
+    pub removed_per_s: Option<Compared>,
     /// The traffic between the clients and all servers in Mbit/s. `model` is what the sizes of the keys explain; the plan uses `server`.
-    pub(crate) network_mbit_per_s: Option<Compared>,
+    pub network_mbit_per_s: Option<Compared>,
     /// The mean deviance of the counts of the pattern that the model describes worst. It is about 1 if only chance causes it.
-    pub(crate) misfit: f64,
+    pub misfit: f64,
 }
 
 /// A key space of a workload that was written from a model.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
-pub(crate) struct KeySpaceName {
+pub struct KeySpaceName {
     /// Its name in the workload, such as `keys1`.
-    pub(crate) name: String,
+    pub name: String,
     /// The pattern of the source for which it stands, such as `session:*`.
-    pub(crate) pattern: String,
+    pub pattern: String,
 }
 
 impl KeySpaceName {
     /// Says for which patterns key spaces stand, as in "`keys1` is `cart:*`, `keys2` is `page:*`".
-    pub(crate) fn list(all: &[Self]) -> String {
+    pub fn list(all: &[Self]) -> String {
         let names = all
             .iter()
             .map(|one| format!("`{}` is `{}`", one.name, one.pattern));
@@ -99,208 +99,208 @@ impl KeySpaceName {
 
 /// Today's server next to a model that does not reproduce it.
 #[derive(Debug, Clone)]
-pub(crate) struct Mismatch {
+pub struct Mismatch {
     /// What disagrees and what to do, as an error message.
-    pub(crate) reason: String,
+    pub reason: String,
     /// The figure that disagrees with its name, unless `check` has it.
-    pub(crate) cause: Option<(&'static str, Quantity, Compared)>,
-    pub(crate) check: TodayCheck,
+    pub cause: Option<(&'static str, Quantity, Compared)>,
+    pub check: TodayCheck,
     /// The model's hit ratio against memory with today's traffic.
-    pub(crate) curve: Curve,
+    pub curve: Curve,
 }
 
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Quantity {
+pub enum Quantity {
     Bytes,
     PerSecond,
 }
 
 /// A figure of today.
 #[derive(Debug, Clone, Copy, Serialize, JsonSchema)]
-pub(crate) struct Compared {
+pub struct Compared {
     /// The value that the server has counted.
-    pub(crate) server: f64,
+    pub server: f64,
     /// The value of the fitted model.
-    pub(crate) model: f64,
+    pub model: f64,
 }
 
 /// The keys whose names have the same pattern.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
-pub(crate) struct PatternResult {
+pub struct PatternResult {
     /// Such as `session:*`.
-    pub(crate) pattern: String,
+    pub pattern: String,
     /// How the keys are taken to grow with traffic.
-    pub(crate) growth: KeyGrowth,
+    pub growth: KeyGrowth,
     /// Why, in words.
-    pub(crate) growth_reason: &'static str,
+    pub growth_reason: &'static str,
     /// Their longest TTL in the sale; absent without one.
-    pub(crate) ttl_s: Option<f64>,
+    pub ttl_s: Option<f64>,
     /// Whether the policy or the size of the order prevents their eviction.
-    pub(crate) is_never_evicted: bool,
+    pub is_never_evicted: bool,
     /// Whether their misses are taken to reach the database.
-    pub(crate) reaches_database: bool,
+    pub reaches_database: bool,
     /// The figures at today's busiest time.
-    pub(crate) today: PatternFigures,
+    pub today: PatternFigures,
     /// The figures at the sale, with the recommended order.
-    pub(crate) sale: PatternFigures,
+    pub sale: PatternFigures,
 }
 
 impl PatternResult {
-    pub(crate) const GIVEN: &str = "given with --growth";
+    pub const GIVEN: &str = "given with --growth";
 }
 
 /// What the keys of a pattern need and cause. A figure is absent if the sources do not show it.
 #[derive(Debug, Clone, Copy, Default, Serialize, JsonSchema)]
-pub(crate) struct PatternFigures {
+pub struct PatternFigures {
     /// Number of keys in the cache.
-    pub(crate) keys: Option<f64>,
+    pub keys: Option<f64>,
     /// Their memory with the hash tables.
-    pub(crate) memory_bytes: Option<f64>,
+    pub memory_bytes: Option<f64>,
     /// Share of their reads that find the key.
-    pub(crate) hit_ratio: Option<f64>,
+    pub hit_ratio: Option<f64>,
     /// Their reads that do not find the key.
-    pub(crate) misses_per_s: Option<f64>,
+    pub misses_per_s: Option<f64>,
     /// The queries that they cause: the refills after misses and after stale hits.
-    pub(crate) database_per_s: Option<f64>,
+    pub database_per_s: Option<f64>,
     /// Keys that are evicted.
-    pub(crate) evicted_per_s: Option<f64>,
+    pub evicted_per_s: Option<f64>,
     /// Keys that are evicted although they are used again before their TTL ends. For sessions and carts, these are lost.
-    pub(crate) lost_per_s: Option<f64>,
+    pub lost_per_s: Option<f64>,
 }
 
 /// Something that no source shows.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
-pub(crate) struct OpenQuestion {
+pub struct OpenQuestion {
     /// The option that answers it, such as `--growth`.
-    pub(crate) option: &'static str,
+    pub option: &'static str,
     /// The question as a sentence.
-    pub(crate) question: String,
+    pub question: String,
     /// The answer for which the recommended order is, and then the other one. The first is the worse one, unless no order is
     /// enough for that.
-    pub(crate) answers: [PossibleAnswer; 2],
+    pub answers: [PossibleAnswer; 2],
 }
 
 /// One answer to an open question, and what follows from it.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
-pub(crate) struct PossibleAnswer {
+pub struct PossibleAnswer {
     /// The answer in words.
-    pub(crate) answer: String,
+    pub answer: String,
     /// The options that give this answer.
-    pub(crate) options: String,
+    pub options: String,
     /// The cheapest order that satisfies the goal, or the best one if none does.
-    pub(crate) order: Order,
+    pub order: Order,
     /// The memory for keys that satisfies the goal; absent if none does.
-    pub(crate) needed_cache_bytes: Option<f64>,
+    pub needed_cache_bytes: Option<f64>,
     /// Hit ratio against memory with the traffic of the sale.
-    pub(crate) sale: Curve,
+    pub sale: Curve,
 }
 
 /// Other TTLs or another policy, and what follows from them.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
-pub(crate) struct Change {
+pub struct Change {
     /// The options that plan with this change; empty for no change.
-    pub(crate) options: String,
+    pub options: String,
     /// Whether the recommended order is for this change.
-    pub(crate) is_planned: bool,
+    pub is_planned: bool,
     /// The cheapest order that satisfies the goal, or the best one if none does.
-    pub(crate) order: Order,
+    pub order: Order,
     /// The memory for keys that satisfies the goal; absent if none does.
-    pub(crate) needed_cache_bytes: Option<f64>,
+    pub needed_cache_bytes: Option<f64>,
     /// What the change does besides, such as which keys it deletes, as sentences.
-    pub(crate) consequences: Vec<String>,
+    pub consequences: Vec<String>,
 }
 
 /// The load of the database when the sale begins with empty nodes. Keys that are never evicted are taken to be copied there.
 #[derive(Debug, Clone, Copy, Serialize, JsonSchema)]
-pub(crate) struct Warming {
+pub struct Warming {
     /// Seconds until the load is at most 10 % higher than that of warm nodes.
-    pub(crate) seconds: f64,
+    pub seconds: f64,
     /// The load in the first moment.
-    pub(crate) peak_per_s: f64,
+    pub peak_per_s: f64,
     /// The requests to the database until then, beyond those of warm nodes.
-    pub(crate) extra_requests: f64,
+    pub extra_requests: f64,
     /// Seconds for which the load exceeds the limit of the database; absent without a limit, or if it always does.
-    pub(crate) over_limit_s: Option<f64>,
+    pub over_limit_s: Option<f64>,
     /// Seconds that the database needs at its limit for the `extra_requests`; absent without a limit.
-    pub(crate) preload_s: Option<f64>,
+    pub preload_s: Option<f64>,
 }
 
 /// The load of the database when the sale begins at the time of day of the capture, with today's keys in the ordered nodes, and then
 /// follows the usual day.
 #[derive(Debug, Clone, Default, Serialize, JsonSchema)]
-pub(crate) struct Start {
+pub struct Start {
     /// Seconds in which the traffic rises evenly from today's to that of the sale; 0 for a jump.
-    pub(crate) rise_s: f64,
+    pub rise_s: f64,
     /// Whether a source shows how large today's cache is. If not, it is taken to be as large as the ordered one.
-    pub(crate) knows_todays_memory: bool,
+    pub knows_todays_memory: bool,
     /// The highest load.
-    pub(crate) peak_per_s: f64,
+    pub peak_per_s: f64,
     /// The times in which the load exceeds the limit of the database, the earliest first.
-    pub(crate) overloads: Vec<Overload>,
+    pub overloads: Vec<Overload>,
     /// The keys to load before the sale; absent without an overload, if no order satisfies the goal, or if no number clearly helps.
-    pub(crate) preload: Option<Preload>,
+    pub preload: Option<Preload>,
     /// The shortest rise that helps without loaded keys; absent in the same cases.
-    pub(crate) slow_rise: Option<SlowRise>,
+    pub slow_rise: Option<SlowRise>,
     /// Today's load, and then that until the end of the sale, but for at most five days.
-    pub(crate) series: Vec<StartPoint>,
+    pub series: Vec<StartPoint>,
 }
 
 /// The load of the database at one time.
 #[derive(Debug, Clone, Copy, Serialize, JsonSchema)]
-pub(crate) struct StartPoint {
+pub struct StartPoint {
     /// Seconds since the traffic began to rise.
-    pub(crate) at_s: f64,
+    pub at_s: f64,
     /// Requests per second that reach the database.
-    pub(crate) database_per_s: f64,
+    pub database_per_s: f64,
 }
 
 /// A time in which the database gets more than its limit.
 #[derive(Debug, Clone, Copy, Serialize, JsonSchema)]
-pub(crate) struct Overload {
+pub struct Overload {
     /// Its start in seconds since the traffic began to rise.
-    pub(crate) from_s: f64,
+    pub from_s: f64,
     /// Its length, at most until the end of the series.
-    pub(crate) seconds: f64,
+    pub seconds: f64,
     /// Its highest load.
-    pub(crate) peak_per_s: f64,
+    pub peak_per_s: f64,
 }
 
 /// What a measure against an overload achieves.
 #[derive(Debug, Clone, Copy, Serialize, JsonSchema)]
-pub(crate) struct Relief {
+pub struct Relief {
     /// The highest load in the first `holds_s` seconds. It exceeds the limit only if more of this measure does not keep it either.
-    pub(crate) peak_per_s: f64,
+    pub peak_per_s: f64,
     /// The time for which the measure was chosen: until the next night, or under even traffic the whole series.
-    pub(crate) holds_s: f64,
+    pub holds_s: f64,
     /// The highest load after that time; 0 if the series ends there.
-    pub(crate) later_peak_per_s: f64,
+    pub later_peak_per_s: f64,
 }
 
 /// The most popular keys are written just before the sale, each with a random part of its TTL.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
-pub(crate) struct Preload {
+pub struct Preload {
     /// Their number, including those that the cache has anyway.
-    pub(crate) keys: f64,
+    pub keys: f64,
     /// Their patterns, the one with the most keys first.
-    pub(crate) patterns: Vec<LoadedKeys>,
+    pub patterns: Vec<LoadedKeys>,
     #[serde(flatten)]
-    pub(crate) relief: Relief,
+    pub relief: Relief,
 }
 
 /// The keys of one pattern that are loaded before the sale.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
-pub(crate) struct LoadedKeys {
+pub struct LoadedKeys {
     /// Such as `product:*`.
-    pub(crate) pattern: String,
+    pub pattern: String,
     /// The number of its most popular keys.
-    pub(crate) keys: f64,
+    pub keys: f64,
 }
 
 /// The traffic rises evenly from today's to that of the sale.
 #[derive(Debug, Clone, Copy, Serialize, JsonSchema)]
-pub(crate) struct SlowRise {
+pub struct SlowRise {
     /// The length of the rise.
-    pub(crate) seconds: f64,
+    pub seconds: f64,
     #[serde(flatten)]
-    pub(crate) relief: Relief,
+    pub relief: Relief,
 }

@@ -2,8 +2,8 @@
 
 use thiserror::Error;
 
-use crate::model::stats::format;
-use crate::support::words::monitor_risk;
+use cachebench_model::stats::format;
+use cachebench_support::words::monitor_risk;
 
 /// The data do not allow an answer.
 #[derive(Debug, Clone, PartialEq, Error)]
@@ -144,9 +144,10 @@ fn with_policy(policy: &str) -> String {
 /// The highest traffic factor for which an answer is computed.
 const TRAFFIC_FACTOR_MAX: f64 = 100.0;
 
-impl SizingError {
+#[easy_ext::ext(SizingErrorExt)]
+pub impl SizingError {
     /// Returns an error if the traffic factor is out of range.
-    pub(crate) fn check_traffic_factor(factor: f64) -> Result<(), Self> {
+    fn check_traffic_factor(factor: f64) -> Result<(), SizingError> {
         let is_valid = (1.0..=TRAFFIC_FACTOR_MAX).contains(&factor);
         if is_valid {
             Ok(())

@@ -16,10 +16,10 @@ use super::policy::Policy;
 use super::sampled_ttls::{Aged, SampledTtls};
 use super::scaled_traffic::Replay;
 use super::sizes_by_use::SizesByUse;
-use crate::model::server_memory::ServerVersion;
+use cachebench_model::server_memory::ServerVersion;
 
 /// The largest share of keys whose size may be unknown. They count with the mean size of the others, which may be far off.
-pub(crate) const UNSIZED_MAX: f64 = 0.02;
+pub const UNSIZED_MAX: f64 = 0.02;
 /// The keys of a pattern with a TTL and those without one are two patterns if the sample has this number of each.
 const SPLIT_MIN: usize = 10;
 /// What follows the name of the second one.
@@ -31,38 +31,38 @@ const IDENTIFIER_BYTES: u32 = 7;
 
 /// What the user says about the keys of a pattern.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
-pub(crate) struct PatternOptions {
-    pub(crate) growth: KeyGrowth,
+pub struct PatternOptions {
+    pub growth: KeyGrowth,
     /// What shows that growth, if the user has not said it.
-    pub(crate) growth_reason: Option<&'static str>,
+    pub growth_reason: Option<&'static str>,
     /// The share of their traffic that does not grow.
-    pub(crate) constant_share: f64,
+    pub constant_share: f64,
     /// Whether none of them may be evicted.
-    pub(crate) is_kept: bool,
+    pub is_kept: bool,
     /// Whether their misses reach the database; absent if the user has not said it.
-    pub(crate) reaches_database: Option<bool>,
+    pub reaches_database: Option<bool>,
     /// The TTL in seconds that they will have in the sale, if that is not today's. Infinite for none.
-    pub(crate) new_ttl_s: Option<f64>,
+    pub new_ttl_s: Option<f64>,
 }
 
 /// Figures of today that the user has given. They take the place of those in the files.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Given {
-    pub(crate) requests_per_s: Option<f64>,
-    pub(crate) hit_ratio: Option<f64>,
-    pub(crate) maxmemory_bytes: Option<u64>,
-    pub(crate) policy: Option<String>,
+pub struct Given {
+    pub requests_per_s: Option<f64>,
+    pub hit_ratio: Option<f64>,
+    pub maxmemory_bytes: Option<u64>,
+    pub policy: Option<String>,
     /// The network traffic of all requests in bytes, divided by the reads.
-    pub(crate) network_bytes_per_read: Option<f64>,
-    pub(crate) unshown: Unshown,
+    pub network_bytes_per_read: Option<f64>,
+    pub unshown: Unshown,
 }
 
 /// What a workload says about the keys that its log does not write.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Unshown {
+pub struct Unshown {
     /// Equally likely lengths of their values; empty if it gives none.
-    pub(crate) value_bytes: Vec<u64>,
-    pub(crate) ttl_s: Option<f64>,
+    pub value_bytes: Vec<u64>,
+    pub ttl_s: Option<f64>,
 }
 
 /// Where the sizes of a pattern come from.
@@ -76,20 +76,20 @@ pub(super) enum SizesFrom {
 
 /// Everything that is known about today's traffic. It has a log, a sample or both.
 #[derive(Clone)]
-pub(crate) struct Sources<'a> {
-    pub(crate) log: Option<&'a Log>,
-    pub(crate) capture: Option<&'a Capture>,
+pub struct Sources<'a> {
+    pub log: Option<&'a Log>,
+    pub capture: Option<&'a Capture>,
     /// Whether the sample is that of an RDB file.
-    pub(crate) is_dump: bool,
+    pub is_dump: bool,
     /// A sample of which only the sizes count, because it may be from another time or server.
-    pub(crate) sizes: Option<&'a Capture>,
-    pub(crate) given: Given,
+    pub sizes: Option<&'a Capture>,
+    pub given: Given,
     /// The server that will run on the nodes. The sizes in the log are those on this server.
-    pub(crate) server: ServerVersion,
+    pub server: ServerVersion,
     /// Returns the memory on the second server of a collection that needs so many bytes on the first. The flag says if it has a TTL.
-    pub(crate) convert: fn(&KeyKind, bool, f64, [ServerVersion; 2]) -> Option<f64>,
-    pub(crate) replay: Replay,
-    pub(crate) options: &'a dyn Fn(&str) -> PatternOptions,
+    pub convert: fn(&KeyKind, bool, f64, [ServerVersion; 2]) -> Option<f64>,
+    pub replay: Replay,
+    pub options: &'a dyn Fn(&str) -> PatternOptions,
 }
 
 impl Sources<'_> {

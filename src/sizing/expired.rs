@@ -3,7 +3,7 @@
 use super::fitted::Fitted;
 use super::model::formulas::{Rates, ramp};
 use super::model::grid::Grid;
-use crate::model::expired_keys::round_s;
+use cachebench_model::expired_keys::round_s;
 
 /// The number of times after the expiry for which keys are counted.
 const WAITS: usize = 24;

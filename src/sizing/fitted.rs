@@ -34,8 +34,9 @@ use super::sizes_by_use::SizesByUse;
 use super::source_notes::{caveat, peak_notes, source_notes};
 use super::today::{Disagreement, Today};
 use super::uncertainty::Uncertainty;
-use crate::model::server_memory::ServerVersion;
-use crate::model::stats::format;
+use crate::SizingErrorExt as _;
+use cachebench_model::server_memory::ServerVersion;
+use cachebench_model::stats::format;
 
 /// If more than this share of a catalogue's touches goes to keys that are popular only for a while, it matters who repeats requests.
 const PASSING_MAX: f64 = 0.25;
@@ -95,7 +96,7 @@ pub(super) struct FixedKeys {
 
 /// The model of today's traffic.
 #[derive(Debug, Clone)]
-pub(crate) struct Fitted {
+pub struct Fitted {
     pub(super) patterns: Vec<FittedPattern>,
     pub(super) other_misses: Members,
     /// The share of all reads that does not grow.
@@ -127,15 +128,15 @@ pub(crate) struct Fitted {
     pub(super) footprints: Option<Footprints>,
     pub(super) check: TodayCheck,
     /// What the user should know about the sources, as complete sentences.
-    pub(crate) notes: Vec<String>,
+    pub notes: Vec<String>,
     /// Warnings about bursts and peak hours that exceed the modelled request rate.
-    pub(crate) peak_notes: Vec<String>,
+    pub peak_notes: Vec<String>,
     /// Further notes, which only concern an order for more traffic.
     pub(super) order_notes: Vec<String>,
     /// What must be said before any answer, because it can make that wrong.
-    pub(crate) caveat: Option<String>,
+    pub caveat: Option<String>,
     /// Present if the model must not be used.
-    pub(crate) disagreement: Option<Disagreement>,
+    pub disagreement: Option<Disagreement>,
     pub(super) tables: RefCell<Tables>,
     pub(super) masters: f64,
     pub(super) anchor: Option<Anchor>,
@@ -150,7 +151,7 @@ impl Fitted {
     /// # Errors
     ///
     /// When the sources lack something that is needed.
-    pub(crate) fn new(sources: &Sources<'_>, traffic_factor: f64) -> Result<Self, SizingError> {
+    pub fn new(sources: &Sources<'_>, traffic_factor: f64) -> Result<Self, SizingError> {
         SizingError::check_traffic_factor(traffic_factor)?;
         let Some(flaw) = flaw_of_log(sources, traffic_factor) else {
             return Self::of_all(sources, traffic_factor);

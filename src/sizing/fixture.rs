@@ -1,7 +1,7 @@
 //! A made-up answer for tests of text, page and plots. Its structure is realistic; its numbers are not.
 
 use super::answer::*;
-use crate::model::server_memory::ServerMemory;
+use cachebench_model::server_memory::ServerMemory;
 
 const GIGABYTE: f64 = 1024.0 * 1024.0 * 1024.0;
 const REQUESTS_PER_S: f64 = 42_000.0;
@@ -212,7 +212,7 @@ fn assumptions() -> Vec<Assumption> {
 
 /// Returns the answer to the example in the documentation: six times the traffic, and at most 3,000 requests per second
 /// for the database.
-pub(crate) fn answer() -> Answer {
+pub fn answer() -> Answer {
     let candidates = vec![
         order(6, 3.0, 700.0),
         order(13, 3.0, 1480.0),
@@ -249,7 +249,7 @@ pub(crate) fn answer() -> Answer {
 }
 
 /// Returns an answer without a price list, a database limit, a trace and replicas, for a goal that no order reaches.
-pub(crate) fn without_optional_parts() -> Answer {
+pub fn without_optional_parts() -> Answer {
     let mut answer = answer();
     answer.question.goal = Goal::NearBestHitRatio(0.01);
     answer.question.has_price_list = false;

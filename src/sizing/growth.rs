@@ -15,12 +15,12 @@ const REQUEST_S: f64 = 0.1;
 const VISIT_S: f64 = 1800.0;
 
 /// How a pattern grows, and what shows that.
-pub(crate) type Shown = (KeyGrowth, &'static str);
+pub type Shown = (KeyGrowth, &'static str);
 
 /// The number and the time of each touch of one key.
 type Touched = [(u32, f64)];
 
-pub(crate) fn shown(pattern: &str, log: Option<&Log>, capture: Option<&Capture>) -> Option<Shown> {
+pub fn shown(pattern: &str, log: Option<&Log>, capture: Option<&Capture>) -> Option<Shown> {
     let logged =
         log.and_then(|log| Some((log, log.patterns.iter().find(|one| one.name == pattern)?)));
     let of_log =

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::chance::{ENOUGH, is_more};
 use super::costs::Costs;
 use super::model::Usage;
-use crate::model::reactions::{Found, Touch};
+use cachebench_model::reactions::{Found, Touch};
 
 /// A log without replies shows up to this share of the misses as hits, whose refills then seem to restart a TTL.
 const MISTAKEN: f64 = 0.03;

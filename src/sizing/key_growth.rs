@@ -22,9 +22,12 @@ pub enum KeyGrowth {
 impl KeyGrowth {
     /// All ways to grow, in the order of their numbers.
     pub const ALL: [Self; 4] = [Self::Unknown, Self::Same, Self::PerVisitor, Self::Flash];
+}
 
+#[easy_ext::ext(KeyGrowthExt)]
+pub impl KeyGrowth {
     /// Its name in `--growth`.
-    pub(crate) fn name(self) -> &'static str {
+    fn name(self) -> &'static str {
         match self {
             Self::Unknown => "unknown",
             Self::Same => "same",

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
 use super::capture::Capture;
-use crate::support::input::decode;
+use cachebench_support::input::decode;
 
 /// The version of the data model that this program writes into the field `schema` of a sample.
 pub const SCHEMA: &str = "cachebench.capture/1";
@@ -19,7 +19,7 @@ const BYTES_MAX: u64 = 512 << 20;
 
 /// Why a file is no sample of keys.
 #[derive(Debug, Error)]
-pub(crate) enum SampleError {
+pub enum SampleError {
     #[error("{0}; check that the file is complete")]
     Io(#[from] io::Error),
     #[error(
@@ -44,7 +44,7 @@ pub(crate) enum SampleError {
 }
 
 /// Reads the file of `cachebench capture`.
-pub(crate) fn read(file: impl Read) -> Result<Capture, SampleError> {
+pub fn read(file: impl Read) -> Result<Capture, SampleError> {
     #[derive(Deserialize)]
     struct Head {
         #[serde(default)]

@@ -2,7 +2,7 @@
 
 use super::model::Shape;
 use super::model::members::quantile;
-use crate::model::server_memory::ServerMemory;
+use cachebench_model::server_memory::ServerMemory;
 
 /// Number of equally likely sizes that describe a pattern.
 const SIZES: u32 = 32;

@@ -5,74 +5,85 @@
 //! [`answer`]. Nothing here uses files, sockets or clocks.
 
 mod anchor;
-pub(crate) mod answer;
+pub mod answer;
 mod assumptions;
 mod bursts;
 mod by_pattern;
 mod calibration;
-pub(crate) mod capture;
+pub mod capture;
 mod chance;
 mod changes;
 mod collections;
 mod constant_traffic;
-pub(crate) mod contents;
+pub mod contents;
 mod costs;
 mod counted_keys;
-pub(crate) mod details;
-pub(crate) mod error;
-pub(crate) mod evidence;
+pub mod details;
+pub mod error;
+pub mod evidence;
 mod expired;
 mod falling_fit;
-pub(crate) mod fitted;
-#[cfg(test)]
-pub(crate) mod fixture;
+pub mod fitted;
+#[cfg(any(test, feature = "fixtures"))]
+#[allow(
+    clippy::unwrap_used,
+    clippy::expect_used,
+    clippy::panic,
+    reason = "only tests use it"
+)]
+pub mod fixture;
 mod footprint;
 mod footprint_curve;
 mod forecast;
-pub(crate) mod growth;
+pub mod growth;
 mod habits;
-pub(crate) mod key_growth;
-pub(crate) mod key_sample;
+pub mod key_growth;
+pub mod key_sample;
 mod key_shape;
 mod leak;
-pub(crate) mod log;
+pub mod log;
 mod margin;
 mod mismatch;
 mod miss_curve;
-pub(crate) mod model;
+pub mod model;
 mod network;
 mod node_loss;
 mod node_memory;
 mod notes;
 mod orders;
 mod other_policy;
-pub(crate) mod outlook;
+pub mod outlook;
 mod pattern_names;
 mod pauses;
 mod peak;
 mod periodic;
-pub(crate) mod plan;
-pub(crate) mod policy;
+pub mod plan;
+pub mod policy;
 mod policy_rows;
 mod popularity;
-pub(crate) mod price_list;
+pub mod price_list;
 mod price_units;
 mod queries;
 mod questions;
 mod reading;
 mod sale;
-pub(crate) mod sampled_keys;
+pub mod sampled_keys;
 mod sampled_ttls;
-pub(crate) mod scaled_traffic;
+pub mod scaled_traffic;
 mod self_test;
 mod situation;
 mod sizes_by_use;
 mod source_notes;
-pub(crate) mod start;
+pub mod start;
 mod steady_state;
-pub(crate) mod today;
-pub(crate) mod touches;
+pub mod today;
+pub mod touches;
 mod traffic_model;
 mod uncertainty;
 mod warming;
 mod window_counts;
+pub mod words;
+
+pub use error::SizingErrorExt;
+pub use key_growth::KeyGrowthExt;
+pub use outlook::CurveExt;

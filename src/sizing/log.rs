@@ -9,7 +9,7 @@ use super::habits::Habits;
 use super::model::members::quantile;
 use super::sampled_ttls::TTLS_MAX;
 use super::touches::{Key, TouchCollector};
-use crate::model::key_contents::Contents;
+use cachebench_model::key_contents::Contents;
 
 /// A log needs this number of requests for each multiple of today's traffic that is predicted.
 const REQUESTS_MIN: f64 = 500.0;
@@ -27,8 +27,8 @@ pub(super) struct Touch {
 
 /// A finished log.
 #[derive(Debug, Clone)]
-pub(crate) struct Log {
-    pub(crate) patterns: Vec<Logged>,
+pub struct Log {
+    pub patterns: Vec<Logged>,
     pub(super) keys: Vec<Key>,
     /// The touches of a random part of the keys, in the order of time, and the time that they cover.
     pub(super) touches: Vec<Touch>,
@@ -37,33 +37,33 @@ pub(crate) struct Log {
     pub(super) requests: u64,
     pub(super) peaks: Peaks,
     /// Whether the times were recorded. Otherwise only the order of the requests has a meaning.
-    pub(crate) has_times: bool,
+    pub has_times: bool,
     /// Whether the same keys stay popular for ever, as in a generated workload.
-    pub(crate) is_steady: bool,
+    pub is_steady: bool,
     /// Whether these are the commands that a server has got, with the writes after its misses.
-    pub(crate) is_of_server: bool,
+    pub is_of_server: bool,
     /// The share of the keys of a cluster that the log covers.
-    pub(crate) coverage: f64,
+    pub coverage: f64,
     /// Whether any time has passed between the requests.
     pub(super) has_rate: bool,
 }
 
 /// The keys of one pattern in a log.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Logged {
-    pub(crate) name: String,
+pub struct Logged {
+    pub name: String,
     /// Mean length of the names; 0 if unknown.
-    pub(crate) name_bytes: u32,
+    pub name_bytes: u32,
     /// The reply to TYPE; empty if unknown.
-    pub(crate) value_type: String,
-    pub(crate) place: u8,
-    pub(crate) contents: Contents,
+    pub value_type: String,
+    pub place: u8,
+    pub contents: Contents,
     pub(super) habits: Habits,
-    pub(crate) keys: f64,
+    pub keys: f64,
     /// Number of keys whose touches [`Log::touches`] contains.
     pub(super) sampled_keys: f64,
     /// The memory of the keys for which it is known, in ascending order.
-    pub(crate) bytes: Vec<f64>,
+    pub bytes: Vec<f64>,
     /// The known TTLs in ascending order, each with the number of keys for which it stands.
     ttls_s: Vec<(f64, f64)>,
 }
@@ -133,7 +133,7 @@ impl Log {
     }
 
     /// Returns an error if the log is too short to predict `traffic_factor` times its traffic.
-    pub(crate) fn check_length(&self, traffic_factor: f64) -> Result<(), SizingError> {
+    pub fn check_length(&self, traffic_factor: f64) -> Result<(), SizingError> {
         let needed = (REQUESTS_MIN * traffic_factor).ceil() as u64;
         if self.requests < needed {
             return Err(SizingError::TooFewRequests {
@@ -156,7 +156,7 @@ impl Log {
     }
 
     /// Gives each of the `hot_keys` its size. `checksums` has that of each key, and of several keys with one checksum the most read is meant.
-    pub(crate) fn add_sizes(&mut self, hot_keys: &[HotKey], checksums: &[u16]) {
+    pub fn add_sizes(&mut self, hot_keys: &[HotKey], checksums: &[u16]) {
         let mut most_read =
             Vec::from_iter(std::iter::repeat_with(|| None::<&mut Key>).take(1 << u16::BITS));
         for (key, checksum) in self.keys.iter_mut().zip(checksums) {

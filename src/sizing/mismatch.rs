@@ -7,7 +7,7 @@ use super::today::Disagreement;
 
 impl Fitted {
     /// Puts the model next to the server, without the assumptions by which the fit has tried to reconcile them.
-    pub(crate) fn mismatch(&self) -> Option<Mismatch> {
+    pub fn mismatch(&self) -> Option<Mismatch> {
         let (disagreement, mut plain) = (self.disagreement.clone()?, self.clone());
         let figure =
             |name, quantity, server, model| Some((name, quantity, Compared { server, model }));

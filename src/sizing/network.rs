@@ -6,7 +6,7 @@ use super::popularity::Popularity;
 use super::reading::Reader;
 use super::sampled_keys::bytes_per_request;
 use super::today::RECORD;
-use crate::model::stats::format;
+use cachebench_model::stats::format;
 
 #[derive(Debug, Clone)]
 pub(super) struct Network {

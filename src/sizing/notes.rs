@@ -8,7 +8,7 @@ use super::margin::lowest;
 use super::orders::{too_slow, unknown_network};
 use super::pattern_names::names;
 use super::situation::{Outcome, Situation};
-use crate::model::stats::format;
+use cachebench_model::stats::format;
 
 /// A note says that the log is too short if the ordered cache keeps keys for this number of times its length.
 const UNSEEN: f64 = 3.0;

@@ -8,7 +8,7 @@ use super::network::mbit;
 use super::popularity::Popularity;
 use super::price_list::NodeType;
 use super::sale::Sale;
-use crate::model::stats::format;
+use cachebench_model::stats::format;
 
 /// The numbers of masters that are tried. A cluster has at least three; a single master needs no cluster.
 const MASTERS: [u32; 16] = [1, 3, 4, 5, 6, 8, 10, 12, 16, 20, 24, 32, 40, 48, 64, 96];
@@ -268,13 +268,13 @@ mod tests {
 
     #[test]
     fn a_high_load_on_a_network_of_unknown_speed_is_told() {
-        let mut order = crate::prediction::sizing::fixture::answer().order;
+        let mut order = crate::fixture::answer().order;
         let nodes = |network: &str| {
             let prices = format!(
                 "name,memory,price,network\n{},26 GB,10,{network}\n",
                 order.node_type
             );
-            let node = crate::prediction::sizing::price_list::read_price_list(prices)
+            let node = crate::price_list::read_price_list(prices)
                 .unwrap()
                 .remove(0);
             [Offer {

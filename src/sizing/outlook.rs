@@ -5,51 +5,51 @@
 use super::answer::{Curve, CurvePoint, Estimate};
 
 #[derive(Debug, Clone)]
-pub(crate) struct Outlook {
+pub struct Outlook {
     /// Today's policy; absent if no source shows it.
-    pub(crate) policy: Option<String>,
+    pub policy: Option<String>,
     /// Today's limit; absent without one, or if no source shows it.
-    pub(crate) maxmemory_bytes: Option<u64>,
+    pub maxmemory_bytes: Option<u64>,
     /// The memory that today's server uses.
-    pub(crate) used_bytes: Option<f64>,
+    pub used_bytes: Option<f64>,
     /// The hit ratio that it has measured, and the reads in that time.
-    pub(crate) hit_ratio: Option<f64>,
-    pub(crate) reads: u64,
-    pub(crate) masters: u64,
+    pub hit_ratio: Option<f64>,
+    pub reads: u64,
+    pub masters: u64,
     /// Whether it evicts, so that nothing shows what more memory would hold.
-    pub(crate) evicts: bool,
-    pub(crate) curves: Vec<PolicyCurve>,
+    pub evicts: bool,
+    pub curves: Vec<PolicyCurve>,
     /// What must be said first, and what else the user should know.
-    pub(crate) caveat: Option<String>,
-    pub(crate) notes: Vec<String>,
+    pub caveat: Option<String>,
+    pub notes: Vec<String>,
 }
 
 impl Outlook {
     /// Today's limit, or else the memory in use.
-    pub(crate) fn today_bytes(&self) -> Option<u64> {
+    pub fn today_bytes(&self) -> Option<u64> {
         self.maxmemory_bytes
             .or(self.used_bytes.map(|bytes| bytes as u64))
     }
 }
 
 #[derive(Debug, Clone)]
-pub(crate) struct PolicyCurve {
-    pub(crate) policy: String,
-    pub(crate) curve: Curve,
+pub struct PolicyCurve {
+    pub policy: String,
+    pub curve: Curve,
     /// With less memory, the server refuses writes.
-    pub(crate) least_bytes: f64,
+    pub least_bytes: f64,
 }
 
 impl PolicyCurve {
     /// Returns `None` if a server of this size refuses writes.
-    pub(crate) fn hit_ratio(&self, bytes: f64) -> Option<Estimate> {
+    pub fn hit_ratio(&self, bytes: f64) -> Option<Estimate> {
         self.curve
             .hit_ratio(bytes)
             .filter(|_| bytes >= self.least_bytes)
     }
 
     /// Returns the least memory at which a rising `figure` reaches `goal`.
-    pub(crate) fn bytes_for(&self, figure: fn(&CurvePoint) -> f64, goal: f64) -> Option<f64> {
+    pub fn bytes_for(&self, figure: fn(&CurvePoint) -> f64, goal: f64) -> Option<f64> {
         let points = &self.curve.points;
         let next = points.iter().position(|point| figure(point) >= goal)?;
         let (from, to) = (&points[next.saturating_sub(1)], &points[next]);
@@ -59,7 +59,7 @@ impl PolicyCurve {
 
     /// Returns the smallest size that has a hit ratio of `goal` by one end of the estimate and refuses no write. It is rounded up to
     /// the three digits with which it is shown.
-    pub(crate) fn size_for(&self, end: fn(&CurvePoint) -> f64, goal: f64) -> Option<u64> {
+    pub fn size_for(&self, end: fn(&CurvePoint) -> f64, goal: f64) -> Option<u64> {
         let bytes = self.bytes_for(end, goal)?.max(self.least_bytes) + 1.0;
         let unit = 1024_f64.powf(bytes.log(1024.0).floor());
         let step = unit * 10_f64.powf((bytes / unit).log10().floor() - 2.0);
@@ -67,10 +67,11 @@ impl PolicyCurve {
     }
 }
 
-impl Curve {
+#[easy_ext::ext(CurveExt)]
+pub impl Curve {
     /// Returns the hit ratio at a size of memory in bytes. Sizes above the curve's last point have the hit ratio of this
     /// point, since all keys fit; sizes below the first point have none.
-    pub(crate) fn hit_ratio(&self, memory_bytes: f64) -> Option<Estimate> {
+    fn hit_ratio(&self, memory_bytes: f64) -> Option<Estimate> {
         let next = self
             .points
             .partition_point(|point| point.memory_bytes < memory_bytes);

@@ -1,7 +1,7 @@
 //! Patterns in sentences and in options.
 
 use super::fitted::{Fitted, FittedPattern};
-use crate::model::stats::format;
+use cachebench_model::stats::format;
 
 /// Maximum number of patterns that a sentence names.
 pub(super) const NAMES_MAX: usize = 4;

@@ -4,6 +4,7 @@ use super::chance::SIGMAS;
 use super::fitted::{Fitted, FittedPattern};
 use super::forecast::{Forecast, Scenario};
 use super::log::{Log, Logged};
+use cachebench_model::ServerMemoryExt as _;
 
 /// The share by which the bursts of a log raise the touches within a TTL, beyond chance. The keys rise by no more.
 pub(super) fn burst_share(log: &Log, logged: &Logged, ttl_s: f64) -> f64 {

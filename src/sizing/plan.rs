@@ -21,7 +21,8 @@ use super::self_test::self_test;
 use super::situation::{Outcome, Situation};
 use super::start::{Beginning, start};
 use super::warming::warming;
-use crate::model::server_memory::ServerMemory;
+use crate::SizingErrorExt as _;
+use cachebench_model::server_memory::ServerMemory;
 
 /// Without a database limit, the hit ratio may be lower than the best possible one by this difference.
 const NEAR_BEST: f64 = 0.01;
@@ -45,31 +46,31 @@ pub struct PlanRequest {
 
 /// What the user says about the sale besides a [`PlanRequest`]. What is absent is an open question, or stays as it is today.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Wishes {
-    pub(crate) policy: Option<Policy>,
-    pub(crate) lasts_s: Option<f64>,
+pub struct Wishes {
+    pub policy: Option<Policy>,
+    pub lasts_s: Option<f64>,
     /// The time in which the traffic rises to that of the sale.
-    pub(crate) rise_s: f64,
-    pub(crate) visitors_repeat: Option<bool>,
-    pub(crate) absent_is_query: Option<bool>,
+    pub rise_s: f64,
+    pub visitors_repeat: Option<bool>,
+    pub absent_is_query: Option<bool>,
     /// For each node type, the `maxmemory` that its provider allows.
-    pub(crate) usable_bytes: Vec<Option<u64>>,
+    pub usable_bytes: Vec<Option<u64>>,
     /// The rate that nodes serve whose type does not say it.
-    pub(crate) node_requests_per_s: Option<f64>,
+    pub node_requests_per_s: Option<f64>,
 }
 
 /// The whole result of a plan.
 #[derive(Debug, Clone)]
-pub(crate) struct Planned {
-    pub(crate) answer: Answer,
-    pub(crate) details: Details,
+pub struct Planned {
+    pub answer: Answer,
+    pub details: Details,
     /// The traffic of the sale for which the order is.
-    pub(crate) sale: Model,
-    pub(crate) beginning: Beginning,
+    pub sale: Model,
+    pub beginning: Beginning,
 }
 
 /// Computes the order from the model that was fitted to `sources`.
-pub(crate) fn plan_with(
+pub fn plan_with(
     sources: &Sources<'_>,
     fitted: &Fitted,
     request: &PlanRequest,
@@ -193,7 +194,7 @@ fn answer(
     }
 }
 
-pub(crate) fn check(request: &PlanRequest) -> Result<(), SizingError> {
+pub fn check(request: &PlanRequest) -> Result<(), SizingError> {
     SizingError::check_traffic_factor(request.traffic_factor)?;
     match request.database_limit_per_s {
         Some(limit) if !(limit.is_finite() && limit > 0.0) => {

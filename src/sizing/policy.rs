@@ -2,7 +2,7 @@
 
 /// The name of a `maxmemory-policy`.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Policy(pub(crate) String);
+pub struct Policy(pub String);
 
 impl Policy {
     pub(super) fn all_keys() -> Self {
@@ -14,16 +14,16 @@ impl Policy {
     }
 
     /// Whether a full server rejects writes instead.
-    pub(crate) fn evicts_nothing(&self) -> bool {
+    pub fn evicts_nothing(&self) -> bool {
         self.0 == "noeviction"
     }
 
-    pub(crate) fn evicts_only_with_ttl(&self) -> bool {
+    pub fn evicts_only_with_ttl(&self) -> bool {
         self.0.starts_with("volatile-")
     }
 
     /// Whether keys without a TTL are evicted too.
-    pub(crate) fn evicts_all(&self) -> bool {
+    pub fn evicts_all(&self) -> bool {
         !self.evicts_nothing() && !self.evicts_only_with_ttl()
     }
 
@@ -33,7 +33,7 @@ impl Policy {
     }
 
     /// Whether the idle time of a key is the time since its last write.
-    pub(crate) fn ignores_reads(&self) -> bool {
+    pub fn ignores_reads(&self) -> bool {
         self.0.ends_with("-lrm")
     }
 }

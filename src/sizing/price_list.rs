@@ -3,10 +3,10 @@
 use thiserror::Error;
 
 use super::price_units;
-use crate::support::input::cell::{Number, NumberError};
-use crate::support::input::number::DecimalMark;
-use crate::support::input::table::{Row, Table, from_markdown, is_blank};
-use crate::support::input::{decode, heading};
+use cachebench_support::input::cell::{Number, NumberError};
+use cachebench_support::input::number::DecimalMark;
+use cachebench_support::input::table::{Row, Table, from_markdown, is_blank};
+use cachebench_support::input::{decode, heading};
 
 /// A type of node that can be ordered.
 #[derive(Debug, Clone, PartialEq)]
@@ -90,16 +90,16 @@ pub fn read_price_list(file: impl AsRef<[u8]>) -> Result<Vec<NodeType>, PriceLis
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct PriceList {
-    pub(crate) nodes: Vec<NodeType>,
+pub struct PriceList {
+    pub nodes: Vec<NodeType>,
     /// For each node type, the `maxmemory` that the provider allows.
-    pub(crate) usable_bytes: Vec<Option<u64>>,
+    pub usable_bytes: Vec<Option<u64>>,
     /// The headings of the columns that were not read.
-    pub(crate) unused: Vec<String>,
+    pub unused: Vec<String>,
 }
 
 impl PriceList {
-    pub(crate) fn read(text: &str) -> Result<Self, PriceListError> {
+    pub fn read(text: &str) -> Result<Self, PriceListError> {
         let markdown = from_markdown(text);
         let text = markdown.as_deref().unwrap_or(text);
         let table = Table::with_headings(text, |headings| Columns::find(headings).is_ok())

@@ -1,7 +1,7 @@
-//! The units in price lists. Each function gets the [words](crate::support::input::heading::words) of a unit, and returns its factor.
+//! The units in price lists. Each function gets the [words](cachebench_support::input::heading::words) of a unit, and returns its factor.
 
-use crate::requests::workload::{bytes as size, duration, number};
-use crate::support::input::heading::{self, symbol};
+use cachebench_support::input::heading::{self, symbol};
+use cachebench_workload::{bytes as size, duration, number};
 
 /// Providers count a month as a twelfth of 365 days.
 const HOURS_PER_MONTH: f64 = 730.0;

@@ -10,7 +10,7 @@ use super::pattern_names::{NAMES_MAX, names, with_pattern};
 use super::plan::Wishes;
 use super::policy::Policy;
 use super::situation::{Outcome, Situation};
-use crate::model::stats::format;
+use cachebench_model::stats::format;
 
 pub(super) const ALL_PER_VISITOR: &str = "--growth '*=per_visitor'";
 

@@ -11,7 +11,7 @@ use super::model::grid::{Grid, Lifetimes, Span};
 use super::model::members::{Members, quantile};
 use super::model::rows::{IdleTimes, Row, Touches};
 use super::today::Today;
-use crate::model::expired_keys;
+use cachebench_model::expired_keys;
 
 /// Steps of a fit to a log, and of those that only compare readings. A sample alone gets the fewer ones too: more would fit its noise.
 const STEPS: usize = 250;

@@ -15,7 +15,7 @@ const RECENT_KEYS: usize = 100;
 const WRITES_MAX: f64 = 5.0;
 
 /// Returns an error if a sample with the `given` figures is not enough for a plan without a log.
-pub(crate) fn check_sample(capture: &Capture, given: &Given) -> Result<(), SizingError> {
+pub fn check_sample(capture: &Capture, given: &Given) -> Result<(), SizingError> {
     let sample = &capture.sample;
     let policy = Policy(
         given

@@ -23,28 +23,28 @@ const HOT_TOUCHES: [f64; 2] = [30.0, 4.0];
 
 /// A lookup with its reaction, or a write alone.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Touch {
-    pub(crate) at_ms: u64,
-    pub(crate) key: u32,
-    pub(crate) bytes: u32,
+pub struct Touch {
+    pub at_ms: u64,
+    pub key: u32,
+    pub bytes: u32,
     /// 0 for none.
-    pub(crate) ttl_ms: u64,
+    pub ttl_ms: u64,
     /// The index of its pattern, if it is a lookup after the warm-up.
-    pub(crate) counts_for: Option<u16>,
-    pub(crate) deletes: bool,
+    pub counts_for: Option<u16>,
+    pub deletes: bool,
     /// Whether it stores a missing key, and whether it rewrites one that is there and restarts its TTL.
-    pub(crate) stores: bool,
-    pub(crate) renews: bool,
+    pub stores: bool,
+    pub renews: bool,
 }
 
-pub(crate) struct ScaledTraffic {
-    pub(crate) touches: Vec<Touch>,
-    pub(crate) patterns: usize,
-    pub(crate) cache_bytes: u64,
+pub struct ScaledTraffic {
+    pub touches: Vec<Touch>,
+    pub patterns: usize,
+    pub cache_bytes: u64,
 }
 
 /// Returns the misses of each pattern under the eviction policy with this name, or `None` if that cannot be simulated.
-pub(crate) type Replay = fn(&ScaledTraffic, &str) -> Option<Vec<u32>>;
+pub type Replay = fn(&ScaledTraffic, &str) -> Option<Vec<u32>>;
 
 /// A class with the index of its pattern.
 type Indexed = (usize, Class);

@@ -8,9 +8,9 @@ use super::pattern_names::names;
 use super::popularity::ASSUMED_HOTTEST;
 use super::reading::{Attempt, FIGURE_ERROR_MAX, Reader};
 use super::today::RECORD;
-use crate::model::server_memory::unmeasured;
-use crate::model::stats::format;
-use crate::support::words::monitor_risk;
+use cachebench_model::server_memory::unmeasured;
+use cachebench_model::stats::format;
+use cachebench_support::words::monitor_risk;
 
 /// Returns what must be said before any answer.
 pub(super) fn caveat(sources: &Sources<'_>) -> Option<String> {

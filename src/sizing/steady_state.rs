@@ -58,7 +58,7 @@ impl Fitted {
     }
 
     /// Today's policy, and LRU and LFU among the keys that it may evict.
-    pub(crate) fn usual_policies(&self) -> Vec<String> {
+    pub fn usual_policies(&self) -> Vec<String> {
         let today = self.scenario(1.0).policy;
         let scope = if today.evicts_only_with_ttl() {
             "volatile"
@@ -116,7 +116,7 @@ impl Fitted {
     }
 
     /// `on_progress` gets the share of the `policies` that is done.
-    pub(crate) fn outlook(&self, policies: &[String], on_progress: &dyn Fn(f64)) -> Outlook {
+    pub fn outlook(&self, policies: &[String], on_progress: &dyn Fn(f64)) -> Outlook {
         let doubt = self.doubt();
         let limit = self.maxmemory_bytes.filter(|bytes| *bytes > 0);
         let of_node = self.other_bytes.unwrap_or_else(|| {

@@ -8,8 +8,8 @@ use super::error::SizingError;
 use super::evidence::{Known, Sources};
 use super::log::Log;
 use super::sampled_keys::check_rate;
-use crate::model::stats::format;
-use crate::support::words::monitor_risk;
+use cachebench_model::stats::format;
+use cachebench_support::words::monitor_risk;
 
 /// The time over which figures count as measured if no source says it.
 const MEASURED_S: f64 = 60.0;
@@ -31,7 +31,7 @@ pub(super) const RECORD: &str = concat!(
 
 /// Why there is no order: the sources contradict each other.
 #[derive(Debug, Clone, PartialEq, Error)]
-pub(crate) enum Disagreement {
+pub enum Disagreement {
     #[error(
         "the keys need {}, but `maxmemory` is given as {}; give the sum of `maxmemory` on all masters, as `INFO memory` shows it",
         format::redis_memory(*keys_bytes),

@@ -6,7 +6,7 @@
 use super::habits::Habits;
 use super::log::{Log, Touch};
 use super::popularity::scattered;
-use crate::model::reactions::{self, Found};
+use cachebench_model::reactions::{self, Found};
 
 /// Of a log with more touches, only those of a random part of the keys are kept.
 const TOUCHES_MAX: usize = 1 << 21;
@@ -17,7 +17,7 @@ const AGES_MAX: usize = 1000;
 
 /// What a command does with a key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Action {
+pub enum Action {
     Read,
     Write,
     /// Writes the key only if it is missing.
@@ -31,39 +31,39 @@ pub(crate) enum Action {
 
 /// What a command of a log does with one of its keys.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct KeyUse {
-    pub(crate) at_ms: u64,
+pub struct KeyUse {
+    pub at_ms: u64,
     /// Keys are numbered from 0 without gaps.
-    pub(crate) key: u32,
+    pub key: u32,
     /// The place of the key's pattern. Only that of its first use counts.
-    pub(crate) pattern: u8,
-    pub(crate) action: Action,
+    pub pattern: u8,
+    pub action: Action,
     /// The TTL in seconds that the command sets, which is infinite if it takes the TTL away. For a read, the TTL that the key gets
     /// after a miss.
-    pub(crate) ttl_s: Option<f64>,
+    pub ttl_s: Option<f64>,
     /// Memory of the key with its value, without the hash tables; 0 if unknown.
-    pub(crate) bytes: u32,
+    pub bytes: u32,
     /// Absent for a source without commands.
-    pub(crate) context: Option<Context>,
+    pub context: Option<Context>,
 }
 
 /// What the reactions in a log of commands show about the use of a key.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Context {
+pub struct Context {
     /// The touch that it begins.
-    pub(crate) touch: Option<reactions::Touch>,
+    pub touch: Option<reactions::Touch>,
     /// For a deletion, whether the key has to be refilled afterwards.
-    pub(crate) invalidates: bool,
+    pub invalidates: bool,
     /// The pattern of another key on whose lookup it depends.
-    pub(crate) cause: Option<u8>,
+    pub cause: Option<u8>,
     /// Its part of the command and of the reply, and whether that also has a value whose size the log does not show.
-    pub(crate) network_bytes: u32,
-    pub(crate) returns_value: bool,
+    pub network_bytes: u32,
+    pub returns_value: bool,
 }
 
 impl KeyUse {
     /// Converts a TTL in milliseconds, in which 0 stands for none.
-    pub(crate) fn ttl_s(ttl_ms: u64) -> f64 {
+    pub fn ttl_s(ttl_ms: u64) -> f64 {
         match ttl_ms {
             0 => f64::INFINITY,
             ttl_ms => ttl_ms as f64 / 1000.0,
@@ -73,14 +73,14 @@ impl KeyUse {
 
 /// What is remembered of a key.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Key {
+pub struct Key {
     pub(super) pattern: u8,
     pub(super) requests: u32,
     pub(super) touches: u32,
     /// Its traffic on the network: a number of bytes, and so many times its value.
     pub(super) network_bytes: u64,
     pub(super) values_moved: u32,
-    pub(crate) bytes: u32,
+    pub bytes: u32,
     /// The last TTL that the key has got; 0 if the log shows none.
     pub(super) ttl_s: f32,
     pub(super) first_ms: u64,
@@ -95,10 +95,10 @@ pub(crate) struct Key {
 
 /// Collects the uses of keys in a log, in the order of time. Takes about 96 bytes for each key.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct TouchCollector {
+pub struct TouchCollector {
     /// See [`Log::is_of_server`].
     pub(super) is_of_server: bool,
-    pub(crate) keys: Vec<Key>,
+    pub keys: Vec<Key>,
     pub(super) patterns: Vec<Habits>,
     /// The touches of the keys for which [`Self::is_sampled`] is true, with times in milliseconds.
     pub(super) touches: Vec<Touch>,
@@ -113,14 +113,14 @@ pub(crate) struct TouchCollector {
 }
 
 impl TouchCollector {
-    pub(crate) fn new(is_of_server: bool) -> Self {
+    pub fn new(is_of_server: bool) -> Self {
         Self {
             is_of_server,
             ..Self::default()
         }
     }
 
-    pub(crate) fn add(&mut self, one: KeyUse) {
+    pub fn add(&mut self, one: KeyUse) {
         let first_ms = *self.first_ms.get_or_insert(one.at_ms);
         let at_ms = one.at_ms.saturating_sub(first_ms).max(self.last_ms);
         let number = one.key as usize;
@@ -166,7 +166,7 @@ impl TouchCollector {
     }
 
     /// Notes that a key is gone, at the time of the last request.
-    pub(crate) fn remove(&mut self, key: u32) {
+    pub fn remove(&mut self, key: u32) {
         if let Some(key) = self.keys.get_mut(key as usize).filter(|key| key.is_stored)
             && let Some(habits) = self.patterns.get_mut(usize::from(key.pattern))
         {
@@ -196,7 +196,7 @@ impl TouchCollector {
     }
 
     /// Ends the log. `names` are those of the patterns.
-    pub(crate) fn finish(mut self, names: &[String]) -> Log {
+    pub fn finish(mut self, names: &[String]) -> Log {
         for key in &mut self.keys {
             if let Some(habits) = self.patterns.get_mut(usize::from(key.pattern)) {
                 key.close(habits);

@@ -9,7 +9,7 @@ use super::model::members::{MEMBERS, Members};
 use super::model::rows::PRECISION;
 use super::model::{Class, Model, Pattern, Usage};
 use super::policy::Policy;
-use crate::model::server_memory::ServerVersion;
+use cachebench_model::server_memory::ServerVersion;
 
 /// A class is left out if it has less than this share of the touches of its pattern, unless its keys are a fixed set.
 const TOUCHES_MIN: f64 = 2e-5;
@@ -19,17 +19,17 @@ const HOT: f64 = 1.0;
 const STORED_TOUCHES: f64 = 10.0;
 
 /// Today's cache, as far as the sources show it.
-pub(crate) struct TodayCache {
-    pub(crate) server: ServerVersion,
-    pub(crate) policy: Policy,
+pub struct TodayCache {
+    pub server: ServerVersion,
+    pub policy: Policy,
     /// The room for keys; absent without a limit.
-    pub(crate) bytes: Option<u64>,
+    pub bytes: Option<u64>,
     /// For how many seconds it keeps a key that is not used.
-    pub(crate) age_s: f64,
+    pub age_s: f64,
 }
 
 impl Fitted {
-    pub(crate) fn cache(&self) -> TodayCache {
+    pub fn cache(&self) -> TodayCache {
         let limit = self.maxmemory_bytes.filter(|bytes| *bytes > 0);
         let room = limit.map(|bytes| bytes.saturating_sub(self.other_bytes.unwrap_or(0)));
         let stored = self.check.memory_bytes.unwrap_or(0.0) as u64;
@@ -42,7 +42,7 @@ impl Fitted {
     }
 
     /// Returns today's traffic at its busiest time.
-    pub(crate) fn model(&self) -> Model {
+    pub fn model(&self) -> Model {
         let bytes = self.check.memory_bytes.unwrap_or(f64::INFINITY);
         self.model_of(&self.forecast(&self.scenario(1.0)), bytes)
     }

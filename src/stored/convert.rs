@@ -1,17 +1,17 @@
 //! Converts arguments and results between released types and those that the code works with.
 
-pub(crate) fn converted<'a, A, B: From<&'a A>>(all: &'a [A]) -> Vec<B> {
+pub fn converted<'a, A, B: From<&'a A>>(all: &'a [A]) -> Vec<B> {
     all.iter().map(B::from).collect()
 }
 
-pub(crate) fn named<'a, A, B: From<&'a A>>(all: &'a [(String, A)]) -> Vec<(String, B)> {
+pub fn named<'a, A, B: From<&'a A>>(all: &'a [(String, A)]) -> Vec<(String, B)> {
     all.iter()
         .map(|(name, one)| (name.clone(), one.into()))
         .collect()
 }
 
 /// Lets `change` work on the converted `value`, and converts the outcome back.
-pub(crate) fn changed<Old, Own, T>(value: &mut Old, change: impl FnOnce(&mut Own) -> T) -> T
+pub fn changed<Old, Own, T>(value: &mut Old, change: impl FnOnce(&mut Own) -> T) -> T
 where
     Own: for<'a> From<&'a Old>,
     Old: for<'a> From<&'a Own>,

@@ -3,15 +3,15 @@
 
 use std::time::Duration;
 
-use crate::model::recording::counts::{Lag, Portion};
-use crate::model::recording::records::{PhaseRecord, Reads};
+use cachebench_model::recording::counts::{Lag, Portion};
+use cachebench_model::recording::records::{PhaseRecord, Reads};
 
 const FIELDS: &str = "(fields)";
 const LOG: &str = "(log)";
 const MOVED: &str = "(moved keys)";
 const LAG: &str = "(replica lag in microseconds)";
 
-pub(super) fn has_any(phase: &PhaseRecord) -> bool {
+pub(crate) fn has_any(phase: &PhaseRecord) -> bool {
     phase.missing_fields > 0
         || phase.left_out.is_some()
         || phase.moved_keys.is_some()

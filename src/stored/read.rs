@@ -7,10 +7,10 @@ use serde::Deserialize;
 use serde_json::Value;
 use serde_json::error::Category;
 
-use crate::model::recording::provenance::Provenance;
-use crate::model::recording::records::{Recording, SCHEMA};
-use crate::stored::recording::StoredRecording;
-use crate::support::input::{self, decode, is_stdin};
+use crate::recording::StoredRecording;
+use cachebench_model::recording::provenance::Provenance;
+use cachebench_model::recording::records::{Recording, SCHEMA};
+use cachebench_support::input::{self, decode, is_stdin};
 
 /// The file name of a recording. All other result files can be created again from this file.
 pub const RECORDING_FILE: &str = "recording.json";
@@ -134,12 +134,12 @@ fn cure(error: &std::io::Error) -> &'static str {
 ///
 /// # Errors
 /// When the file cannot be read, is too large, truncated, not a recording, or of a newer schema.
-pub(crate) fn read(path: &Path) -> Result<Recording, ReadError> {
+pub fn read(path: &Path) -> Result<Recording, ReadError> {
     Ok(with_provenance(path)?.0)
 }
 
 /// Like [`read`], and also returns where the recording comes from.
-pub(crate) fn with_provenance(path: &Path) -> Result<(Recording, Provenance), ReadError> {
+pub fn with_provenance(path: &Path) -> Result<(Recording, Provenance), ReadError> {
     let path = if path.is_dir() {
         path.join(RECORDING_FILE)
     } else {
@@ -153,7 +153,7 @@ pub(crate) fn with_provenance(path: &Path) -> Result<(Recording, Provenance), Re
 ///
 /// # Errors
 /// When `text` is truncated, corrupt, not a recording, or of a newer schema.
-pub(crate) fn parse(text: &[u8], path: &Path) -> Result<Recording, ReadError> {
+pub fn parse(text: &[u8], path: &Path) -> Result<Recording, ReadError> {
     Ok(parse_all(text, path)?.0)
 }
 

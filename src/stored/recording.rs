@@ -8,66 +8,66 @@ use serde::{Deserialize, Serialize};
 use super::entries;
 use super::plan::{frozen, notes};
 use super::warnings::{self, Doubt};
-use crate::model::recording::provenance::Provenance;
-use crate::model::recording::records::{
+use cachebench_model::recording::provenance::Provenance;
+use cachebench_model::recording::records::{
     Machine, MergedRecord, Outcome, PartRecord, PhaseRecord, Recording, Server, VariantRecord,
     Verdict,
 };
-use crate::model::recording::warning::Warning;
-use crate::support::json;
+use cachebench_model::recording::warning::Warning;
+use cachebench_support::json;
 
 /// The key of the notes with the server of each compared target.
-pub(super) const SERVER: &str = "compare.server";
+pub(crate) const SERVER: &str = "compare.server";
 
 /// The results of a run.
 #[derive(Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "Recording")]
-pub(crate) struct StoredRecording<'a> {
+pub struct StoredRecording<'a> {
     /// The version of the data model: `cachebench.recording/1`.
-    pub(crate) schema: String,
+    pub schema: String,
     /// The version of cachebench that wrote the recording.
-    pub(crate) cachebench: String,
+    pub cachebench: String,
     /// When the run started (RFC 3339, UTC).
-    pub(crate) started_at: String,
+    pub started_at: String,
     /// The command line of the run, without passwords.
-    pub(crate) command: Vec<String>,
+    pub command: Vec<String>,
     /// How the run ended.
-    pub(crate) outcome: Outcome,
+    pub outcome: Outcome,
     /// The workload, including all default values.
-    pub(crate) plan: frozen::Plan,
+    pub plan: frozen::Plan,
     /// The server under test.
-    pub(crate) server: Server,
+    pub server: Server,
     /// The machine that ran the load generator.
-    pub(crate) machine: Machine,
+    pub machine: Machine,
     /// The parts of a run that several processes have run together; empty if one process ran it alone.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) parts: Vec<PartRecord>,
+    pub parts: Vec<PartRecord>,
     /// The recordings that `cachebench merge` has added up to this one; empty for the recording of a run.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) merged: Vec<MergedRecord>,
+    pub merged: Vec<MergedRecord>,
     /// The results of each variant, in the order of the plan.
     #[serde(rename = "cells")]
-    pub(crate) variants: Cow<'a, [VariantRecord]>,
+    pub variants: Cow<'a, [VariantRecord]>,
     /// The results of the workload's expectations, one per expectation and variant.
-    pub(crate) expectations: Vec<Verdict>,
+    pub expectations: Vec<Verdict>,
     /// Warnings that limit how far the results can be trusted, each with advice.
-    pub(crate) warnings: Vec<String>,
+    pub warnings: Vec<String>,
     /// The metrics that each warning concerns. A warning without an entry here concerns all metrics.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) doubts: Vec<Doubt>,
+    pub doubts: Vec<Doubt>,
     /// The kind and the places of each warning, in the order of `warnings`; absent in recordings of earlier releases.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) warning_details: Vec<Warning>,
+    pub warning_details: Vec<Warning>,
 }
 
 /// The results of a run.
 #[derive(Serialize, JsonSchema)]
 #[schemars(rename = "Recording")]
-pub(crate) struct RecordingFile<'a> {
+pub struct RecordingFile<'a> {
     #[serde(flatten)]
-    pub(crate) recording: StoredRecording<'a>,
+    pub recording: StoredRecording<'a>,
     #[serde(flatten)]
-    pub(crate) provenance: &'a Provenance,
+    pub provenance: &'a Provenance,
 }
 
 /// Returns the JSON Schema (draft 7) of `recording.json`.
@@ -85,7 +85,7 @@ fn phases(variants: &mut [VariantRecord]) -> impl Iterator<Item = &mut PhaseReco
 
 impl<'a> StoredRecording<'a> {
     /// The form with which a file is written.
-    pub(crate) fn with_entries(recording: &'a Recording) -> Self {
+    pub fn with_entries(recording: &'a Recording) -> Self {
         let mut stored = Self::from(recording);
         // The survival of keys can take hundreds of megabytes, so the variants are copied only if they must change.
         let mut repetitions = recording.variants.iter().flat_map(|one| &one.repetitions);
@@ -181,8 +181,6 @@ fn mark_shared_processes(mut recording: Recording) -> Recording {
         ..recording
     }
 }
-
-
 
 /// If one of the notes is damaged, all stay and so become unknown settings, because the others would name the wrong variants.
 fn take_servers(all: &mut Vec<String>) -> Vec<Option<Server>> {

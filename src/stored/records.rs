@@ -9,20 +9,20 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Map, Value};
 
 use super::convert::converted;
-use crate::model::recording::records as own;
-use crate::model::recording::application::ApplicationRecord;
-use crate::model::recording::records::{
-    AppliedRecord, ClusterLoad, ClusterRecord, Drawn, EventRecord, FanOutRecord,
-    Interval, Latency, LongestRecovery, Machine, MergedRecord, Outcome, PartRecord, ReadBackRecord,
-    Reads, Sample, Server, SurvivalRecord, Verdict, Verified,
+use crate::plan::frozen::Plan;
+use crate::recording::StoredRecording;
+use crate::warnings::Doubt;
+use crate::{entries, warnings};
+use cachebench_model::plan::Directive;
+use cachebench_model::plan::metric::FigureKind;
+use cachebench_model::recording::application::ApplicationRecord;
+use cachebench_model::recording::records as own;
+use cachebench_model::recording::records::{
+    AppliedRecord, ClusterLoad, ClusterRecord, Drawn, EventRecord, FanOutRecord, Interval, Latency,
+    LongestRecovery, Machine, MergedRecord, Outcome, PartRecord, ReadBackRecord, Reads, Sample,
+    Server, SurvivalRecord, Verdict, Verified,
 };
-use crate::stored::recording::StoredRecording;
-use crate::stored::{entries, warnings};
-use crate::support::json;
-use crate::model::plan::Directive;
-use crate::model::plan::metric::FigureKind;
-use crate::stored::warnings::Doubt;
-use crate::stored::plan::frozen::Plan;
+use cachebench_support::json;
 
 /// The results of a run.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]

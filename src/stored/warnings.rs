@@ -4,9 +4,9 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::model::plan::Plan;
-use crate::model::recording::records::FigureKind;
-use crate::model::recording::warning::{Concern, Kind, Place, Warning};
+use cachebench_model::plan::Plan;
+use cachebench_model::recording::records::FigureKind;
+use cachebench_model::recording::warning::{Concern, Kind, Place, Warning};
 
 /// The metrics that a warning makes unreliable, for example the latencies of one phase.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -61,7 +61,7 @@ const UNITS: [&str; 11] = [
     "", "%", "ns", "µs", "ms", "s", "min", "B", "KiB", "MiB", "GiB",
 ];
 
-pub(crate) fn doubts(warnings: &[Warning]) -> Vec<Doubt> {
+pub fn doubts(warnings: &[Warning]) -> Vec<Doubt> {
     let concerns = (0..).zip(warnings).flat_map(|(index, one)| {
         one.concerns
             .iter()
@@ -87,7 +87,7 @@ pub(crate) fn doubts(warnings: &[Warning]) -> Vec<Doubt> {
 }
 
 /// Puts the warnings together again. `labels` are those of the variants.
-pub(crate) fn read(
+pub fn read(
     sentences: &[String],
     doubts: &[Doubt],
     details: Vec<Warning>,
@@ -199,7 +199,7 @@ fn words_of(body: &str) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::recording::fixture;
+    use cachebench_model::recording::fixture;
 
     #[test]
     fn a_stored_sentence_is_told_with_its_places_last() {

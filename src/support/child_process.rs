@@ -9,13 +9,13 @@ use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::support::system::{self, Tether};
+use crate::system::{self, Tether};
 
 /// Number of checks whether a server has exited after it has closed its connections. Together they take one second, or
 /// more on a machine that stands still for a moment, so that the server has time too.
 const EXIT_LOOKS: u32 = 200;
 /// Time limit for the first reply of a started server.
-pub(super) const START_LIMIT: Duration = Duration::from_secs(20);
+pub const START_LIMIT: Duration = Duration::from_secs(20);
 /// Time between two checks whether a server has exited, or is ready.
 const LOOK: Duration = Duration::from_millis(5);
 
@@ -24,7 +24,7 @@ const STOP_LIMIT: Duration = Duration::from_secs(5);
 
 /// A child process that ends when this value is dropped, or if cachebench dies first.
 #[derive(Debug)]
-pub(crate) struct Process {
+pub struct Process {
     child: Child,
     /// The signal that ends the process.
     signal: Signal,
@@ -34,12 +34,12 @@ pub(crate) struct Process {
 impl Process {
     /// Starts `command` in its own process group, so that Ctrl-C in the terminal does not reach it. The process will be
     /// killed in the end, without a chance to clean up.
-    pub(super) fn start(command: Command) -> io::Result<Self> {
+    pub fn start(command: Command) -> io::Result<Self> {
         Self::start_with_signal(command, Signal::KILL)
     }
 
     /// Like [`Self::start`], but `signal` asks the process to end. It is killed only if it does not.
-    pub(crate) fn start_with_signal(mut command: Command, signal: Signal) -> io::Result<Self> {
+    pub fn start_with_signal(mut command: Command, signal: Signal) -> io::Result<Self> {
         let _tether = Tether::attach(&mut command, signal)?;
         let child = spawn(command)?;
         Ok(Self {
@@ -50,7 +50,7 @@ impl Process {
     }
 
     /// Stops the process from running, or lets it run again if `is_paused` is false. Does nothing if it has ended.
-    pub(super) fn set_paused(&mut self, is_paused: bool) {
+    pub fn set_paused(&mut self, is_paused: bool) {
         if self.ended().is_none() {
             self.send(if is_paused {
                 Signal::STOP
@@ -67,7 +67,7 @@ impl Process {
     }
 
     /// Ends the process and waits for its exit.
-    pub(crate) fn stop(&mut self) {
+    pub fn stop(&mut self) {
         if self.signal != Signal::KILL && self.ended().is_none() {
             self.send(self.signal);
             let deadline = Instant::now() + STOP_LIMIT;
@@ -81,7 +81,7 @@ impl Process {
 
     /// Repeats `connect` until it succeeds. Returns why the server cannot be used if it has ended, if it takes too long, or if
     /// `is_stopped` returns true.
-    pub(crate) fn wait_until_ready<T>(
+    pub fn wait_until_ready<T>(
         &mut self,
         mut connect: impl FnMut() -> Result<T, String>,
         is_stopped: impl Fn() -> bool,
@@ -103,7 +103,7 @@ impl Process {
     }
 
     /// Returns how the process ended, such as `exit status: 1`, or `None` if it is still running.
-    pub(crate) fn ended(&mut self) -> Option<String> {
+    pub fn ended(&mut self) -> Option<String> {
         self.child
             .try_wait()
             .ok()
@@ -112,12 +112,12 @@ impl Process {
     }
 
     /// Returns the CPU time of the process in seconds.
-    pub(super) fn cpu_s(&self) -> Option<f64> {
+    pub fn cpu_s(&self) -> Option<f64> {
         system::process_cpu_time(self.id()).map(|time| time.as_secs_f64())
     }
 
     /// Returns the id of the server's process.
-    pub(super) fn id(&self) -> u32 {
+    pub fn id(&self) -> u32 {
         self.child.id()
     }
 }
@@ -131,7 +131,7 @@ impl Drop for Process {
 
 /// Repeats `look` until it returns a value, but at most [`EXIT_LOOKS`] times. This is needed because a server closes its
 /// connections before it exits.
-pub(super) fn wait_for_exit<T>(mut look: impl FnMut() -> Option<T>) -> Option<T> {
+pub fn wait_for_exit<T>(mut look: impl FnMut() -> Option<T>) -> Option<T> {
     (0..EXIT_LOOKS).find_map(|_| {
         let found = look();
         if found.is_none() {

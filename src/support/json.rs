@@ -13,21 +13,21 @@ use serde_json::{Result, Value};
 /// No JSON file that cachebench reads is larger.
 const SEARCHED_BYTES_MAX: u64 = 512 << 20;
 
-pub(crate) fn from_str<T: DeserializeOwned>(text: &str) -> Result<T> {
+pub fn from_str<T: DeserializeOwned>(text: &str) -> Result<T> {
     serde_json::from_slice(text.as_bytes())
 }
 
-pub(crate) fn from_value<T: DeserializeOwned>(value: &Value) -> Result<T> {
+pub fn from_value<T: DeserializeOwned>(value: &Value) -> Result<T> {
     serde_json::from_slice(&serde_json::to_vec(value)?)
 }
 
-pub(crate) fn to_value<T: Serialize>(data: &T) -> Result<Value> {
+pub fn to_value<T: Serialize>(data: &T) -> Result<Value> {
     serde_json::from_slice(&serde_json::to_vec(data)?)
 }
 
 /// Returns the text in the field `name` of a JSON object, wherever the field is. What follows the
 /// field is not read, and may be damaged.
-pub(crate) fn text_field(json: &mut dyn BufRead, name: &str) -> Option<String> {
+pub fn text_field(json: &mut dyn BufRead, name: &str) -> Option<String> {
     let mark = super::input::BYTE_ORDER_MARK;
     if json.fill_buf().ok()?.starts_with(mark) {
         json.consume(mark.len());

@@ -1,12 +1,19 @@
 //! What every other folder may use: text as people save it, addresses, the machine, and masking.
 
-pub(crate) mod input;
-pub(crate) mod json;
-pub(crate) mod mask;
-pub(crate) mod shell;
-pub(crate) mod system;
-#[cfg(test)]
-pub(crate) mod test_runtime;
-pub(crate) mod url;
-pub(crate) mod words;
-pub(crate) mod yaml_text;
+pub mod child_process;
+pub mod input;
+pub mod json;
+pub mod mask;
+pub mod shell;
+pub mod system;
+#[cfg(any(test, feature = "fixtures"))]
+#[allow(
+    clippy::unwrap_used,
+    clippy::expect_used,
+    clippy::panic,
+    reason = "only tests use it"
+)]
+pub mod test_runtime;
+pub mod url;
+pub mod words;
+pub mod yaml_text;

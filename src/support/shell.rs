@@ -3,7 +3,7 @@
 use std::path::Path;
 
 /// Quotes `word` if the shell would otherwise split or expand it.
-pub(crate) fn word(word: &str) -> String {
+pub fn word(word: &str) -> String {
     let is_plain =
         |character: char| character.is_ascii_alphanumeric() || "-_./:=@%+,".contains(character);
     if !word.is_empty() && word.chars().all(is_plain) {
@@ -14,7 +14,7 @@ pub(crate) fn word(word: &str) -> String {
 }
 
 /// Like [`word`], and keeps a name such as `-a.json` from being read as an option. `-` alone means stdin.
-pub(crate) fn path(path: impl AsRef<Path>) -> String {
+pub fn path(path: impl AsRef<Path>) -> String {
     let path = path.as_ref().to_string_lossy();
     if path.starts_with('-') && path != "-" {
         word(&format!("./{path}"))

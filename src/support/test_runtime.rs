@@ -3,16 +3,16 @@
 use std::time::Duration;
 
 /// Long enough for a busy machine. Only a test that hangs reaches it.
-pub(crate) const LIMIT: Duration = Duration::from_secs(120);
+pub const LIMIT: Duration = Duration::from_secs(120);
 
-pub(crate) fn run<T>(future: impl Future<Output = T>) -> T {
+pub fn run<T>(future: impl Future<Output = T>) -> T {
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build();
     runtime.unwrap().block_on(limited(future))
 }
 
-pub(crate) async fn limited<T>(future: impl Future<Output = T>) -> T {
+pub async fn limited<T>(future: impl Future<Output = T>) -> T {
     let ended = tokio::time::timeout(LIMIT, future).await;
     ended.expect("the expected event did not happen")
 }

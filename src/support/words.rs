@@ -3,15 +3,16 @@
 use std::time::Duration;
 
 /// Ends every advice to log a server's commands. It is a macro so that `concat!` accepts it.
+#[macro_export]
 macro_rules! monitor_risk {
     () => {
         "MONITOR slows the server down, and can make a full one evict keys"
     };
 }
-pub(crate) use monitor_risk;
+pub use monitor_risk;
 
 /// Joins names for a message: `a`, `a or b`, `a, b or c`.
-pub(crate) fn or_list<T: AsRef<str>>(names: &[T]) -> String {
+pub fn or_list<T: AsRef<str>>(names: &[T]) -> String {
     match names {
         [] => String::new(),
         [only] => only.as_ref().to_owned(),
@@ -41,13 +42,13 @@ pub fn unknown<T: AsRef<str>>(kind: &str, found: &str, known: &[T]) -> String {
 
 /// The known name that the user probably meant by `found`. The two may differ in every third letter, in `-` and `_`,
 /// and in upper and lower case, and `found` may be the beginning of the name.
-pub(crate) fn nearest<'a>(found: &str, names: &[&'a str]) -> Option<&'a str> {
+pub fn nearest<'a>(found: &str, names: &[&'a str]) -> Option<&'a str> {
     nearest_within((found.chars().count() / 3).max(1), found, names)
 }
 
 /// The known name that differs from `found` in at most two letters. This function is for lists that are not complete,
 /// in which an unknown name can be correct.
-pub(crate) fn closest_typo<'a>(found: &str, names: &[&'a str]) -> Option<&'a str> {
+pub fn closest_typo<'a>(found: &str, names: &[&'a str]) -> Option<&'a str> {
     nearest_within(2.min(found.chars().count() / 3), found, names)
 }
 
@@ -88,12 +89,12 @@ fn normalized(name: &str) -> String {
 }
 
 /// The error message for a range whose `max` is below its `min`.
-pub(crate) fn max_below_min(max: &str, min: &str) -> String {
+pub fn max_below_min(max: &str, min: &str) -> String {
     format!("`max` is {max}, which is below `min` ({min}); swap them")
 }
 
 /// A duration as in a workload file, such as `30s`.
-pub(crate) fn time(time: Duration) -> String {
+pub fn time(time: Duration) -> String {
     let units = [(86_400, "d"), (3600, "h"), (60, "m")];
     let (seconds, is_whole) = (time.as_secs(), time.subsec_nanos() == 0);
     let fits = |unit: u64| is_whole && seconds >= unit && seconds.is_multiple_of(unit);
@@ -135,7 +136,7 @@ pub fn count(value: u64) -> String {
 }
 
 /// A count with its noun, such as `1 key`, `2,000 misses` or `3 GETS`.
-pub(crate) fn counted(number: u64, noun: &str) -> String {
+pub fn counted(number: u64, noun: &str) -> String {
     let ending = match noun.chars().next_back() {
         _ if number == 1 => "",
         Some('S') => "",
@@ -146,13 +147,13 @@ pub(crate) fn counted(number: u64, noun: &str) -> String {
 }
 
 /// A share as in a workload file, with at most this many `decimals`, such as `12.5%`.
-pub(crate) fn percent(share: f64, decimals: i32) -> String {
+pub fn percent(share: f64, decimals: i32) -> String {
     let steps = 10_f64.powi(decimals);
     format!("{}%", (share * 100.0 * steps).round() / steps)
 }
 
 /// Leaves out the middle of a text with more than `most` characters. A message has its cause at the start and its advice at the end.
-pub(crate) fn abridged(text: &str, most: usize) -> String {
+pub fn abridged(text: &str, most: usize) -> String {
     let length = text.chars().count();
     if length <= most {
         return text.to_owned();
@@ -164,7 +165,7 @@ pub(crate) fn abridged(text: &str, most: usize) -> String {
     start.chain(" […] ".chars()).chain(end).collect()
 }
 
-pub(crate) fn first_sentence(text: &str) -> &str {
+pub fn first_sentence(text: &str) -> &str {
     text.split_inclusive(". ").next().unwrap_or(text).trim_end()
 }
 

@@ -5,7 +5,7 @@ const WIDTH: usize = 110;
 
 /// A value in a workload.
 #[derive(Debug, Clone)]
-pub(crate) enum Yaml {
+pub enum Yaml {
     /// A string or a number, already quoted where YAML needs that.
     Scalar(String),
     List(Vec<Yaml>),
@@ -18,26 +18,26 @@ pub(crate) enum Yaml {
 
 /// Settings in the order in which they were added.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Map {
+pub struct Map {
     entries: Vec<(String, Yaml)>,
     /// Whether each setting gets a line, however short the map is.
     is_block: bool,
 }
 
 impl Map {
-    pub(crate) fn of(key: &str, value: impl Into<Yaml>) -> Self {
+    pub fn of(key: &str, value: impl Into<Yaml>) -> Self {
         Self::default().with(key, value)
     }
 
     /// An empty map in which each setting gets a line.
-    pub(crate) fn block() -> Self {
+    pub fn block() -> Self {
         Self {
             entries: Vec::new(),
             is_block: true,
         }
     }
 
-    pub(crate) fn with(mut self, key: &str, value: impl Into<Yaml>) -> Self {
+    pub fn with(mut self, key: &str, value: impl Into<Yaml>) -> Self {
         // In quotes, a name such as `true` stays a text for other readers of YAML.
         let key = match ["true", "false", "yes", "no", "on", "off"].contains(&key) {
             true => quoted(key),
@@ -48,7 +48,7 @@ impl Map {
     }
 
     /// Adds the setting if it has a value.
-    pub(crate) fn maybe(self, key: &str, value: Option<impl Into<Yaml>>) -> Self {
+    pub fn maybe(self, key: &str, value: Option<impl Into<Yaml>>) -> Self {
         match value {
             Some(value) => self.with(key, value),
             None => self,
@@ -56,27 +56,27 @@ impl Map {
     }
 
     /// Adds a comment for each line of `text`.
-    pub(crate) fn comment(self, text: &str) -> Self {
+    pub fn comment(self, text: &str) -> Self {
         (text.lines()).fold(self, |map, line| map.with("", Yaml::comment(line)))
     }
 
-    pub(crate) fn empty_line(self) -> Self {
+    pub fn empty_line(self) -> Self {
         self.with("", Yaml::Comment(None))
     }
 
     /// Adds all settings of `other`.
-    pub(crate) fn and(mut self, other: Self) -> Self {
+    pub fn and(mut self, other: Self) -> Self {
         self.entries.extend(other.entries);
         self
     }
 
     /// The map, unless it is empty.
-    pub(crate) fn if_any(self) -> Option<Self> {
+    pub fn if_any(self) -> Option<Self> {
         (!self.entries.is_empty()).then_some(self)
     }
 
     /// A file with these settings, without a final line break.
-    pub(crate) fn text(&self) -> String {
+    pub fn text(&self) -> String {
         self.lines(0).join("\n")
     }
 
@@ -104,11 +104,11 @@ impl Map {
 }
 
 impl Yaml {
-    pub(crate) fn comment(line: &str) -> Self {
+    pub fn comment(line: &str) -> Self {
         Self::Comment(Some(line.to_owned()))
     }
 
-    pub(crate) fn remarked(value: impl Into<Self>, remark: &str) -> Self {
+    pub fn remarked(value: impl Into<Self>, remark: &str) -> Self {
         Self::Remarked(Box::new(value.into()), remark.to_owned())
     }
 

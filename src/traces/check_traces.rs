@@ -7,13 +7,14 @@ use std::io::{self, Read as _};
 use xxhash_rust::xxh3::Xxh3;
 
 use super::traces::{self, open};
-use crate::model::limits;
-use crate::model::plan::{Action, Load, Plan, RecordedTrace, Speed, TraceContent};
-use crate::model::recording::warning::{Kind, Warning};
-use crate::requests::key_uses::KeyUse;
-use crate::requests::trace;
-use crate::requests::workload::default_sizes;
-use crate::support::words;
+use crate::TraceExt as _;
+use crate::key_uses::KeyUse;
+use crate::trace;
+use cachebench_model::limits;
+use cachebench_model::plan::{Action, Load, Plan, RecordedTrace, Speed, TraceContent};
+use cachebench_model::recording::warning::{Kind, Warning};
+use cachebench_support::words;
+use cachebench_workload::default_sizes;
 
 /// Maximum number of requests that are read from each trace for the check.
 const LOOKED_AT: u64 = 1 << 16;
@@ -42,7 +43,7 @@ pub struct Look {
 /// # Errors
 ///
 /// A message about the first trace that cannot be replayed.
-pub(crate) fn look(plan: &Plan) -> Result<Look, String> {
+pub fn look(plan: &Plan) -> Result<Look, String> {
     let mut look = Look::default();
     for phase in &plan.phases {
         let Action::Load(load) = &phase.action else {
@@ -71,9 +72,10 @@ pub(crate) fn look(plan: &Plan) -> Result<Look, String> {
     Ok(look)
 }
 
-impl Look {
+#[easy_ext::ext(LookExt)]
+pub impl Look {
     /// The remarks with their kinds, so that no gate passes an incomplete trace.
-    pub(crate) fn warnings(&self) -> Vec<Warning> {
+    fn warnings(&self) -> Vec<Warning> {
         let warning = |text: &String| match self.gaps.contains(text) {
             true => Warning::new(Kind::TraceGaps, text.clone()),
             false => text.clone().into(),
@@ -82,8 +84,7 @@ impl Look {
     }
 
     /// Adds the size and checksum of each trace to the plan.
-    #[must_use]
-    pub(crate) fn add_to(self, mut plan: Plan) -> Plan {
+    fn add_to(self, mut plan: Plan) -> Plan {
         plan.change_all(|own| {
             own.has_traces_with_replies |= !self.lacks_replies && !self.contents.is_empty();
             for (trace, content) in own.traces_mut().zip(&self.contents) {
@@ -184,7 +185,7 @@ fn content(recorded: &RecordedTrace) -> io::Result<TraceContent> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::requests::workload::{Overrides, load};
+    use cachebench_workload::{Overrides, load};
 
     #[test]
     fn a_long_wait_is_told_before_the_replay() {

@@ -10,7 +10,7 @@ const VACANT: u32 = u32::MAX;
 /// This is a hash table with linear probing and 8 bytes for each place. It is faster than the standard one because most of its
 /// lookups need only one access to memory, and the processor overlaps the accesses of successive lookups.
 #[derive(Debug)]
-pub(crate) struct KeyNumbers {
+pub struct KeyNumbers {
     /// For each place, the upper half of the key's hash and the number of the key.
     places: Vec<(u32, u32)>,
     /// The hash of each key, in the order of the numbers.
@@ -24,7 +24,7 @@ impl Default for KeyNumbers {
 }
 
 impl KeyNumbers {
-    pub(crate) fn new() -> Self {
+    pub fn new() -> Self {
         Self {
             places: vec![(0, VACANT); 1 << 16],
             hashes: Vec::new(),
@@ -32,14 +32,14 @@ impl KeyNumbers {
     }
 
     /// Gives the next number to a new key with this hash.
-    pub(crate) fn add(&mut self, hash: u64) {
+    pub fn add(&mut self, hash: u64) {
         let mask = self.places.len() - 1;
         self.insert(hash, self.vacant(hash as usize & mask));
     }
 
     /// Returns the number of the key with this hash. A new key gets the next number.
     #[inline]
-    pub(crate) fn of(&mut self, hash: u64) -> u32 {
+    pub fn of(&mut self, hash: u64) -> u32 {
         let mask = self.places.len() - 1;
         let mut place = hash as usize & mask;
         while let Some((upper, number)) = self.places.get(place).copied() {
@@ -72,12 +72,12 @@ impl KeyNumbers {
 
     /// Starts to load the memory for a hash into the processor's cache.
     #[inline]
-    pub(crate) fn prefetch(&self, hash: u64) {
+    pub fn prefetch(&self, hash: u64) {
         let place = hash as usize & (self.places.len() - 1);
         prefetch(self.places.as_ptr().wrapping_add(place));
     }
 
-    pub(crate) fn len(&self) -> u32 {
+    pub fn len(&self) -> u32 {
         self.hashes.len() as u32
     }
 
@@ -127,7 +127,7 @@ mod tests {
     use std::collections::HashMap;
 
     use super::*;
-    use crate::requests::traffic::rng::mix;
+    use cachebench_traffic::rng::mix;
 
     #[test]
     fn keys_keep_their_numbers_while_the_table_grows() {

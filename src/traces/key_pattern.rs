@@ -5,15 +5,15 @@
 //! different keys of the sample, since a rare word may be the name of a person. So may one of many words in the same place.
 
 mod compound;
-pub(crate) mod of_traces;
+pub mod of_traces;
 mod random_text;
-pub(crate) mod starts;
+pub mod starts;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 /// Number of bytes of a key name that are looked at. The rest of a longer name becomes `*`.
-pub(crate) const NAME_BYTES_MAX: usize = 200;
+pub const NAME_BYTES_MAX: usize = 200;
 /// Minimum number of different keys in the sample that a pattern must describe.
 const KEYS_MIN: usize = 10;
 /// Maximum number of detailed patterns such as `user:*:cart`, and also of short patterns such as `user:*`.
@@ -49,7 +49,7 @@ pub fn patterns(names: &[Vec<u8>]) -> Vec<String> {
 }
 
 /// The start of a name for a report, with escapes for bytes that are not printable.
-pub(crate) fn printable_name(name: &[u8]) -> String {
+pub fn printable_name(name: &[u8]) -> String {
     const SHOWN_BYTES_MAX: usize = 80;
     let shown = name.get(..SHOWN_BYTES_MAX).unwrap_or(name);
     let cut = if shown.len() < name.len() { "…" } else { "" };
@@ -61,9 +61,9 @@ pub(crate) fn printable_name(name: &[u8]) -> String {
 }
 
 /// Shortens the ids in a name. One that fits no `pattern` of the sample keeps its words, as in the report of a log.
-pub(crate) fn with_short_ids(name: &str, pattern: &str) -> String {
+pub fn with_short_ids(name: &str, pattern: &str) -> String {
     let own = (pattern == "*").then(|| of_traces::of_names(&[name.into()]).concat());
-    crate::support::mask::key_name(name, own.as_deref().unwrap_or(pattern))
+    cachebench_support::mask::key_name(name, own.as_deref().unwrap_or(pattern))
 }
 
 /// Replaces the words that vary as data does, such as the users in `inbox:jane:*`, who have many keys each.

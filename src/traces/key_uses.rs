@@ -1,12 +1,12 @@
 //! Converts recorded requests to what they mean for a cache: which keys they read, write or delete, and when these expire.
 
-use crate::model::command_table::{Command, Flag, Miss};
-use crate::model::plan::Effect;
-use crate::requests::trace::replayed::recorded_ttl_ms;
-use crate::requests::trace::{Access, Action, Key, Kind, Request};
-use crate::requests::traffic::belady::Use;
-use crate::requests::traffic::rng::mix;
-use crate::requests::workload::permission::keys_to_replay;
+use crate::trace::replayed::recorded_ttl_ms;
+use crate::trace::{Access, Action, Key, Kind, Request};
+use cachebench_model::command_table::{Command, Flag, Miss};
+use cachebench_model::plan::Effect;
+use cachebench_traffic::belady::Use;
+use cachebench_traffic::rng::mix;
+use cachebench_workload::permission::keys_to_replay;
 
 /// How a recorded request uses one of its keys.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -45,10 +45,13 @@ impl<'a> KeyUse<'a> {
     pub fn of(access: Access<'a>) -> Self {
         Self::hashed(access, number)
     }
+}
 
+#[easy_ext::ext(KeyUseExt)]
+pub impl<'a> KeyUse<'a> {
     /// Like [`Self::of`], but `hash` computes the id from the key's name.
     #[inline(always)]
-    pub(crate) fn hashed(access: Access<'a>, hash: impl Fn(&[u8]) -> u64) -> Self {
+    fn hashed(access: Access<'a>, hash: impl Fn(&[u8]) -> u64) -> Self {
         Self {
             key: access.key,
             id: match access.key {

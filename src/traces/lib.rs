@@ -1,14 +1,18 @@
-//! Where requests come from: workload files, random traffic and recorded traces.
+//! Reads traces and logs, and finds out what their commands did.
 
+pub mod check_traces;
+pub mod execution;
+pub mod key_numbers;
+pub mod key_pattern;
+pub mod key_uses;
+pub mod numbered_keys;
+pub mod reactions;
 mod released;
-pub(crate) mod check_traces;
-pub(crate) mod key_numbers;
-pub(crate) mod key_pattern;
-pub(crate) mod key_uses;
-pub(crate) mod numbered_keys;
-pub(crate) mod phase;
-pub(crate) mod reactions;
-pub(crate) mod trace;
-pub(crate) mod traces;
-pub(crate) mod traffic;
-pub(crate) mod workload;
+pub mod trace;
+pub mod traces;
+pub mod usage;
+
+pub use check_traces::LookExt;
+pub use key_uses::KeyUseExt;
+pub use trace::TraceExt;
+pub use trace::replayed::TraceReplayedExt;

@@ -4,11 +4,11 @@ use eviction::prefetch::prefetch;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::key_numbers::KeyNumbers;
-use crate::requests::traffic::rng::mix;
+use cachebench_traffic::rng::mix;
 
 /// Keys, numbered from 0 in the order of their first appearance. The same name in two databases belongs to two keys.
 #[derive(Debug, Default)]
-pub(crate) struct Keys {
+pub struct Keys {
     numbers: KeyNumbers,
     /// For each key, the position in `names` at which its name ends, and its database.
     keys: Vec<(usize, u32)>,
@@ -16,13 +16,13 @@ pub(crate) struct Keys {
 }
 
 impl Keys {
-    pub(crate) fn new() -> Self {
+    pub fn new() -> Self {
         Self::default()
     }
 
     /// Returns the number of a key. A new key gets the next one.
     #[inline]
-    pub(crate) fn number(&mut self, database: u32, name: &[u8]) -> u32 {
+    pub fn number(&mut self, database: u32, name: &[u8]) -> u32 {
         self.number_by_hash(hash(database, name), database, name)
     }
 
@@ -46,7 +46,7 @@ impl Keys {
 
     /// Returns the number of a key, if it has one.
     #[inline]
-    pub(crate) fn find(&self, database: u32, name: &[u8]) -> Option<u32> {
+    pub fn find(&self, database: u32, name: &[u8]) -> Option<u32> {
         self.numbers.find(hash(database, name))
     }
 
@@ -63,19 +63,19 @@ impl Keys {
     }
 
     #[inline]
-    pub(crate) fn name(&self, key: u32) -> &[u8] {
+    pub fn name(&self, key: u32) -> &[u8] {
         let end = |number: usize| self.keys.get(number).map_or(0, |(end, _)| *end);
         let start = (key as usize).checked_sub(1).map_or(0, end);
         self.names.get(start..end(key as usize)).unwrap_or_default()
     }
 
     #[inline]
-    pub(crate) fn database(&self, key: u32) -> u32 {
+    pub fn database(&self, key: u32) -> u32 {
         let key = self.keys.get(key as usize);
         key.map_or(0, |(_, database)| *database)
     }
 
-    pub(crate) fn len(&self) -> u32 {
+    pub fn len(&self) -> u32 {
         self.numbers.len()
     }
 }

@@ -3,9 +3,11 @@
 
 use std::io::Read;
 
-use crate::requests::check_traces::Look;
-use crate::requests::trace::{Trace, TraceError};
-use crate::stored::plan::frozen::{Plan, TraceFormat};
+use crate::LookExt as _;
+use crate::TraceExt as _;
+use crate::check_traces::Look;
+use crate::trace::{Trace, TraceError};
+use cachebench_stored::plan::frozen::{Plan, TraceFormat};
 
 impl Trace {
     pub fn new(
@@ -25,4 +27,3 @@ impl Look {
         (&self.add_to((&plan).into())).into()
     }
 }
-

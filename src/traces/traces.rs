@@ -8,14 +8,16 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::SystemTime;
 
-use crate::model::plan::{Load, Phase, Plan, RecordedTrace, TraceFormat};
-use crate::requests::key_uses::key_uses;
-use crate::requests::reactions::Reactions;
-use crate::requests::trace::survey::{SORTED_BYTES_MAX, Survey};
-use crate::requests::trace::{LOGS_MAX, Trace};
-use crate::requests::traffic::belady::Use;
-use crate::requests::workload::examples;
-use crate::support::input::{self, is_stdin};
+use crate::TraceExt as _;
+use crate::TraceReplayedExt as _;
+use crate::key_uses::key_uses;
+use crate::reactions::Reactions;
+use crate::trace::survey::{SORTED_BYTES_MAX, Survey};
+use crate::trace::{LOGS_MAX, Trace};
+use cachebench_model::plan::{Load, Phase, Plan, RecordedTrace, TraceFormat};
+use cachebench_support::input::{self, is_stdin};
+use cachebench_traffic::belady::Use;
+use cachebench_workload::examples;
 
 /// Maximum number of requests to read in search of a timestamp that differs from the first.
 const TIMES_LOOKED_AT: u32 = 1 << 20;
@@ -37,7 +39,7 @@ static LEARNED: Mutex<Vec<(Lesson, Arc<Reactions>)>> = Mutex::new(Vec::new());
 const LEARNED_MAX: usize = 8;
 
 /// Returns the reactions in the log that `load` replays; there are none if it is sent as it was recorded.
-pub(crate) fn reactions(load: &Load) -> Result<Arc<Reactions>, String> {
+pub fn reactions(load: &Load) -> Result<Arc<Reactions>, String> {
     let Some(recorded) = load.recorded.as_deref().filter(|_| load.reacts()) else {
         return Ok(Arc::default());
     };
@@ -68,10 +70,7 @@ pub(crate) fn reactions(load: &Load) -> Result<Arc<Reactions>, String> {
 
 /// Returns the reactions of the phase `index` if it starts with the keys that existed before its log. After a phase that writes, it
 /// starts with what that has left instead.
-pub(crate) fn starting_reactions(
-    plan: &Plan,
-    index: usize,
-) -> Result<Option<Arc<Reactions>>, String> {
+pub fn starting_reactions(plan: &Plan, index: usize) -> Result<Option<Arc<Reactions>>, String> {
     let load = plan.phases.get(index).and_then(Phase::load);
     load.filter(|load| load.reacts() && plan.starts_empty(index))
         .map(reactions)
@@ -84,7 +83,7 @@ fn version(path: &Path, format: &TraceFormat) -> FileVersion {
 }
 
 /// Opens the trace that a phase replays, with its requests in the order of their times.
-pub(crate) fn open(recorded: &RecordedTrace) -> Result<Trace, String> {
+pub fn open(recorded: &RecordedTrace) -> Result<Trace, String> {
     let (name, surveys) = (recorded.name(), surveys(recorded)?);
     let mut logs = Vec::new();
     for (path, survey) in recorded.files.iter().zip(&surveys) {
@@ -106,7 +105,7 @@ pub(crate) fn open(recorded: &RecordedTrace) -> Result<Trace, String> {
 }
 
 /// Whether a trace is read from the start of [one file](file) to its end.
-pub(crate) fn is_one_file(recorded: &RecordedTrace) -> bool {
+pub fn is_one_file(recorded: &RecordedTrace) -> bool {
     !recorded.files.iter().any(|path| is_stdin(path))
         && matches!(surveys(recorded).as_deref(), Ok([one]) if one.parts.len() == 1 && one.sorted.is_none())
 }
@@ -163,7 +162,7 @@ pub(crate) fn bytes(path: &Path) -> Result<Box<dyn Read + Send>, String> {
 }
 
 /// Returns the size in bytes of one of the files of a trace.
-pub(crate) fn size(path: &Path) -> io::Result<u64> {
+pub fn size(path: &Path) -> io::Result<u64> {
     match is_stdin(path) {
         true => io::copy(&mut input::open(path)?, &mut io::sink()),
         false => Ok(regular_file(path)
@@ -174,7 +173,7 @@ pub(crate) fn size(path: &Path) -> io::Result<u64> {
 }
 
 /// Opens the file of the trace that a phase replays, which may be compressed.
-pub(crate) fn file(recorded: &RecordedTrace) -> Result<File, String> {
+pub fn file(recorded: &RecordedTrace) -> Result<File, String> {
     match &recorded.files[..] {
         [file] => regular_file(file),
         _ => Err(format!(
@@ -224,7 +223,7 @@ fn unnamed_file(text: &str) -> io::Result<File> {
 }
 
 /// Whether the requests of a trace have different timestamps. In some traces, all have the same.
-pub(crate) fn has_times(recorded: &RecordedTrace) -> bool {
+pub fn has_times(recorded: &RecordedTrace) -> bool {
     if !recorded.format.has_times() {
         return false;
     }
@@ -243,7 +242,7 @@ pub(crate) fn has_times(recorded: &RecordedTrace) -> bool {
 
 /// Reads the first `requests` requests of a trace. New keys get the next of the `numbers`. Returns `None` if the file can no longer
 /// be opened.
-pub(crate) fn uses(
+pub fn uses(
     recorded: &RecordedTrace,
     requests: u64,
     numbers: &mut foldhash::HashMap<u64, u32>,

@@ -5,7 +5,7 @@
 //! inverse of the expected number of requests. A Poisson process adds up random gaps.
 
 use super::Stream;
-use crate::model::plan::{Rate, RateStep};
+use cachebench_model::plan::{Rate, RateStep};
 
 const NS_PER_S: f64 = 1e9;
 

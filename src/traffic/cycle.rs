@@ -7,14 +7,14 @@ use std::ops::Range;
 
 use super::rng::below;
 use super::{Keys, Stream};
-use crate::model::plan::{Cycle, KeyDistribution, Load};
+use cachebench_model::plan::{Cycle, KeyDistribution, Load};
 
 /// A client's turn ends after this number of requests, even if its cycle is longer.
 const LONGEST_TURN: u64 = 1000;
 
 /// Generates the operations and keys of one worker.
 #[derive(Debug, Clone)]
-pub(crate) struct CycleRequests {
+pub struct CycleRequests {
     /// An operation, how often it is sent in a row, and the index of its keys in `groups`.
     steps: Vec<(u16, u64, usize)>,
     groups: Vec<Group>,

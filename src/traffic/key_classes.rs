@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use super::rng::below;
 use super::{Alias, Keys, Stream};
-use crate::model::plan::{KeyClass, KeyFill, KeyTraffic, Members};
+use cachebench_model::plan::{KeyClass, KeyFill, KeyTraffic, Members};
 
 /// The most lifetimes that stand for the exponential distribution, and the fewest living keys for each of them.
 const LIFETIMES_MAX: u64 = 64;
@@ -12,7 +12,7 @@ const KEYS_PER_LIFETIME: u64 = 8;
 
 /// Draws the operations and keys of one worker.
 #[derive(Debug, Clone)]
-pub(crate) struct KeyClasses {
+pub struct KeyClasses {
     picks: Alias,
     /// What each column of `picks` stands for.
     requests: Vec<Request>,
@@ -89,7 +89,7 @@ impl KeyClasses {
     }
 
     /// Draws the index of the next request's operation, and the number of its key.
-    pub(crate) fn draw(&mut self, stream: &mut Stream) -> (u16, u64) {
+    pub fn draw(&mut self, stream: &mut Stream) -> (u16, u64) {
         let Some(request) = self.requests.get(self.picks.draw(stream)) else {
             return (0, 0);
         };

@@ -71,7 +71,7 @@ fn mean(values: &[f64], weights: impl Iterator<Item = f64>) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::requests::traffic::{Stream, Zipfian};
+    use crate::{Stream, Zipfian};
 
     #[test]
     fn shares_are_counted() {

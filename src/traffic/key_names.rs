@@ -1,7 +1,7 @@
 //! Writes the names of keys, such as `user:0042`, from their numbers.
 
 use super::number_text::NumberedText;
-use crate::model::plan::KeySpace;
+use cachebench_model::plan::KeySpace;
 
 /// The format of the key names of a workload.
 #[derive(Debug, Clone)]
@@ -78,7 +78,7 @@ impl From<NumberedText> for KeyNames {
 
 #[cfg(test)]
 mod tests {
-    use crate::requests::workload;
+    use cachebench_workload as workload;
 
     use super::*;
 

@@ -10,22 +10,29 @@
 //! draws sizes, [`value_checksum`] makes values verifiable, [`arrivals`] computes scheduled times, [`ttl`] draws TTLs,
 //! and [`slot`] computes hash slots.
 
-pub(crate) mod arrivals;
-pub(crate) mod belady;
+pub mod arrivals;
+pub mod belady;
 mod cycle;
-pub(crate) mod distribution;
+pub mod distribution;
 mod key_classes;
-pub(crate) mod key_frequency;
-pub(crate) mod key_names;
-pub(crate) mod number_text;
-pub(crate) mod optimum;
-pub(crate) mod rng;
-pub(crate) mod slot;
+pub mod key_frequency;
+pub mod key_names;
+pub mod number_text;
+pub mod optimum;
+pub mod phase;
+pub mod rng;
+pub mod slot;
+pub mod survival;
 mod texts;
-pub(crate) mod ttl;
-pub(crate) mod value_checksum;
-pub(crate) mod value_size;
-pub(crate) mod values;
+pub mod ttl;
+pub mod value_checksum;
+pub mod value_size;
+pub mod values;
+
+pub use phase::encode::EncoderExt;
+pub use phase::released::PhaseTrafficExt;
+pub use phase::requested_keys::RegeneratedRequestsExt;
+pub use survival::last_access::AccessTimesExt;
 
 use std::ops::Range;
 
@@ -45,11 +52,11 @@ pub(crate) use key_classes::KeyClasses;
 pub use key_names::KeyNames;
 pub use number_text::NumberedText;
 pub use rng::Stream;
-pub(crate) use texts::Texts;
+pub use texts::Texts;
 pub use ttl::TtlDistribution;
 pub use values::ValueGenerator;
 
-use crate::model::plan::{KeyDistribution, Operation, PopularityShare};
+use cachebench_model::plan::{KeyDistribution, Operation, PopularityShare};
 
 /// Draws the keys for the requests of one worker.
 #[derive(Debug, Clone)]

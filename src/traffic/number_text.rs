@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use crate::model::plan::Template;
+use cachebench_model::plan::Template;
 
 /// A text that contains a number, such as the key name `user:0042`.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -2,7 +2,7 @@
 //! 16384.
 
 /// Number of hash slots in a cluster.
-pub const SLOTS: u16 = crate::model::plan::SLOTS;
+pub const SLOTS: u16 = cachebench_model::plan::SLOTS;
 
 /// The CRC16 remainder of each byte for the polynomial 0x1021.
 const SHARES: [u16; 256] = shares();
@@ -35,7 +35,7 @@ pub fn of_key(key: &[u8]) -> u16 {
 
 /// Returns the hash tag of a key, which is the text between the first `{` and the next `}`, or the whole key if there
 /// is none.
-pub(crate) fn tag(key: &[u8]) -> &[u8] {
+pub fn tag(key: &[u8]) -> &[u8] {
     let between = || {
         let open = key.iter().position(|byte| *byte == b'{')?;
         let behind = key.get(open + 1..)?;

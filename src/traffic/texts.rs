@@ -2,7 +2,7 @@
 
 /// Many texts of any bytes in one buffer.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Texts {
+pub struct Texts {
     bytes: Vec<u8>,
     /// For each text, the position in `bytes` at which it ends.
     ends: Vec<usize>,
@@ -36,7 +36,7 @@ impl Texts {
         text.unwrap_or_default()
     }
 
-    pub(crate) fn iter(&self) -> impl Iterator<Item = &[u8]> {
+    pub fn iter(&self) -> impl Iterator<Item = &[u8]> {
         (0..self.ends.len() as u64).map(|number| self.get(number))
     }
 }

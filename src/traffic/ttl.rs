@@ -2,7 +2,7 @@
 
 use super::rng::{Stream, below};
 use super::value_size::lognormal;
-use crate::model::plan::Ttl;
+use cachebench_model::plan::Ttl;
 
 use std::time::Duration;
 

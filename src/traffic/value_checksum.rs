@@ -7,7 +7,7 @@
 //! is missed with a probability of 2^-64.
 
 use super::rng::mix;
-use crate::model::plan::GeneratedValues;
+use cachebench_model::plan::GeneratedValues;
 
 /// Length in bytes of the header with the checksum.
 pub const SEAL_BYTES: usize = GeneratedValues::CHECKSUM_BYTES as usize;

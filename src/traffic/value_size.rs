@@ -7,7 +7,7 @@ use rand_distr::{Distribution, StandardNormal};
 
 use super::distribution::alias_table::Alias;
 use super::rng::{below, mix};
-use crate::model::plan::SizeDistribution;
+use cachebench_model::plan::SizeDistribution;
 
 /// Draws value sizes in bytes.
 #[derive(Debug, Clone)]
@@ -82,7 +82,7 @@ impl TryRng for Words {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::plan::HistogramBucket;
+    use cachebench_model::plan::HistogramBucket;
 
     /// Returns the value sizes of 100,000 keys.
     fn drawn(sizes: &SizeDistribution) -> Vec<u64> {

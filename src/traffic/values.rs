@@ -6,7 +6,7 @@ use super::number_text::NumberedText;
 use super::rng::{derive, mix};
 use super::value_checksum::{SEAL_BYTES, write_checksum};
 use super::value_size::Sizes;
-use crate::model::plan::{Contents, KeySpace, SizeDistribution, Values};
+use cachebench_model::plan::{Contents, KeySpace, SizeDistribution, Values};
 
 /// Part of the seed for value sizes. Each purpose has its own number, so that its random numbers are independent of the
 /// others.
@@ -243,8 +243,8 @@ const LETTERS: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxy
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::plan::{GeneratedValues, SizeDistribution, Template};
-    use crate::requests::traffic::value_checksum::{ChecksumResult, Verifier};
+    use crate::value_checksum::{ChecksumResult, Verifier};
+    use cachebench_model::plan::{GeneratedValues, SizeDistribution, Template};
 
     fn sized(sizes: SizeDistribution) -> ValueGenerator {
         ValueGenerator::new(&Values::Sized(GeneratedValues::of(sizes)), 42)

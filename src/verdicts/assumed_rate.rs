@@ -1,17 +1,12 @@
 //! Tells the user where a result depends on a rate of the virtual clock that the workload does not give.
 
-use crate::model::plan::{Action, Plan, Variant};
-use crate::model::recording::records::Repetition;
-use crate::model::stats::format;
-use crate::requests::workload::{directive, has_times};
+use cachebench_model::plan::{Action, Plan, Variant};
+use cachebench_model::recording::records::Repetition;
+use cachebench_model::stats::format;
+use cachebench_workload::{directive, has_times};
 
 /// Returns a message for each way in which the assumed `rate`, in requests per second, has decided the result of `repetition`.
-pub(crate) fn effects(
-    plan: &Plan,
-    variant: &Variant,
-    repetition: &Repetition,
-    rate: f64,
-) -> Vec<String> {
+pub fn effects(plan: &Plan, variant: &Variant, repetition: &Repetition, rate: f64) -> Vec<String> {
     let phases = plan.phases.iter().zip(&repetition.phases);
     let untimed = phases.filter(|(phase, _)| !has_times(phase));
     let requests = untimed.map(|(phase, record)| {

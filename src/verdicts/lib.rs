@@ -1,5 +1,9 @@
-//! What results mean: expectations, gates, decisions of A/B tests, and the survival of keys.
+//! What results mean: expectations, gates and the decisions of A/B tests.
 
-pub(crate) mod assumed_rate;
-pub(crate) mod gate;
-pub(crate) mod survival;
+pub mod assumed_rate;
+pub mod gate;
+
+pub use gate::ab::judgement::{FindingExt, JudgementExt};
+pub use gate::ab::metric::{AbMetricExt, RulesExt};
+pub use gate::ab::sample::{SampleExt, SamplesExt};
+pub use gate::ab_result::AbResultExt;

@@ -12,8 +12,8 @@ use super::from_yaml::{FromText, FromYaml, Node, from_text};
 use super::json_schema::{Definitions, join};
 use super::problem::ProblemList;
 use super::quantity::scalar;
-use crate::model::plan::{Client, ClientLibrary, Resend, Resubscribe, Resubscriptions};
-use crate::support::words;
+use cachebench_model::plan::{Client, ClientLibrary, Resend, Resubscribe, Resubscriptions};
+use cachebench_support::words;
 
 /// The settings of one library, with times in milliseconds.
 struct Row {

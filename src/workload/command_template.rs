@@ -7,9 +7,10 @@
 use super::from_yaml::FromText;
 use super::problem::TextProblem;
 use super::quantity::{Count, DIGITS, KeyRange, padding};
-use crate::model::limits;
-use crate::model::plan::{Argument, ArgumentPart, CommandOptions, text_bytes};
-use crate::support::words;
+use cachebench_model::ArgumentPartExt as _;
+use cachebench_model::limits;
+use cachebench_model::plan::{Argument, ArgumentPart, CommandOptions, text_bytes};
+use cachebench_support::words;
 
 /// The names of all placeholders in command templates.
 const PLACEHOLDERS: [&str; 15] = [
@@ -88,7 +89,8 @@ pub(super) fn parse_with_options(
             "a command can contain {keys} or {pairs} only once; remove the others",
         ));
     }
-    let has_draws = crate::model::plan::parts(&list).any(|part| part.digits_of_draw().is_some());
+    let has_draws =
+        cachebench_model::plan::parts(&list).any(|part| part.digits_of_draw().is_some());
     if has_draws && (cursor.is_some() || list.iter().any(|word| several(&word))) {
         let message = "{draw} cannot be combined with {keys}, {pairs} or {cursor}; write a range instead, as in {number:0..1000}";
         return Err(problem(0, text.len(), message));

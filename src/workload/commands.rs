@@ -1,9 +1,10 @@
 //! The operations that a workload can use by name, and what the table of commands says about operations.
 
 use super::command_template;
-use crate::model::command_table::command_keys;
-use crate::model::command_table::{Command, Flag};
-use crate::model::plan::{Effect, Operation, TransactionCommand};
+use cachebench_model::OperationExt as _;
+use cachebench_model::command_table::command_keys;
+use cachebench_model::command_table::{Command, Flag};
+use cachebench_model::plan::{Effect, Operation, TransactionCommand};
 
 /// An operation that a workload can use by its name, such as `get`. `send` is its command template.
 struct Named {

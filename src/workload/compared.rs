@@ -10,11 +10,9 @@ use super::from_yaml::ProblemList;
 use super::overrides::{self, Overrides};
 use super::quantity;
 use super::yaml::{Content, Node};
-use crate::model::limits;
-use crate::model::plan::{
-    Action, Directive, Operation, Plan, Ttl, compared::Dimension, compared::Matrix,
-    compared::Position,
-};
+use cachebench_model::limits;
+use cachebench_model::plan::compared::{Dimension, Matrix, Position};
+use cachebench_model::plan::{Action, Directive, Operation, Plan, Ttl};
 pub(super) use entry::Combination;
 use entry::Entry;
 
@@ -237,7 +235,7 @@ fn of_directive(name: &str, values: &Node) -> Dimension {
     let number = |text: &&str| {
         let number = quantity::count(text).or_else(|_| quantity::bytes(text));
         // A password can be a number.
-        let is_public = crate::support::mask::directive(&name, text) == **text;
+        let is_public = cachebench_support::mask::directive(&name, text) == **text;
         number
             .ok()
             .filter(|_| is_public)

@@ -8,7 +8,7 @@ use super::directives::DirectiveSupport;
 use super::given::Given;
 use super::problem::{ProblemList, Span};
 use super::syntax::{Permission, Workload};
-use crate::model::plan;
+use cachebench_model::plan;
 
 /// What the checks need besides the workload file.
 pub(super) struct Context<'a> {

@@ -5,12 +5,12 @@ use std::cell::RefCell;
 
 use super::from_yaml::{FromText, Spanned};
 use super::problem::{ProblemList, Source, Span};
-use crate::model::limits;
+use cachebench_model::limits;
 
-use crate::support::input::heading;
-use crate::support::input::number::{DecimalMark, with_decimal_point};
-use crate::support::input::table::{Row, Table};
-use crate::support::words;
+use cachebench_support::input::heading;
+use cachebench_support::input::number::{DecimalMark, with_decimal_point};
+use cachebench_support::input::table::{Row, Table};
+use cachebench_support::words;
 
 /// A function that returns the text of the file with a given name. The error is a message for the user.
 pub type ReadFile<'a> = dyn Fn(&str) -> Result<String, String> + 'a;
@@ -175,7 +175,7 @@ impl Column {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::requests::workload::quantity::{Fraction, Size, Weight};
+    use crate::quantity::{Fraction, Size, Weight};
 
     const COLUMNS: [&str; 2] = ["size", "weight"];
 

@@ -6,17 +6,17 @@ use std::time::Duration;
 use super::directives::{NO_EVICTION, POLICY};
 use super::ttl::writes_without;
 use super::warnings;
-use crate::model::plan::{
+use cachebench_model::plan::{
     Action, Application, Capacity, ClusterAction, Contents, Database, Directive, Event,
     ExistingKeys, Expectation, FanOut, FollowUpCondition, KeyClass, KeyDistribution, KeyType, Load,
     Members, NewEachWrite, Operation, Origin, Phase, PhaseEnd, PhaseOptions, Plan, PopularityShare,
     Rate, RateStep, ReadFrom, RecordedTrace, Scaling, SizeDistribution, Space, SpaceTraffic, Speed,
     Subscription, Target, Template, Threads, Ttl, Values,
 };
-use crate::support::words::{self, bytes, counted, or_list, time};
+use cachebench_support::words::{self, bytes, counted, or_list, time};
 
 /// A description of the plan in several lines, without a final line break. It contains no password.
-pub(crate) fn describe(plan: &Plan) -> String {
+pub fn describe(plan: &Plan) -> String {
     let plan = &plan.clone().masked();
     let mut lines = vec![title(plan)];
     let mut list = |label: &str, texts: Vec<String>| {
@@ -79,7 +79,7 @@ pub(crate) fn describe(plan: &Plan) -> String {
 }
 
 /// The lines about a setting of [`Plan::workload`]; none if the description does not have it. They contain no password.
-pub(crate) fn setting(plan: &Plan, name: &str) -> Vec<String> {
+pub fn setting(plan: &Plan, name: &str) -> Vec<String> {
     let plan = &plan.clone().masked();
     match name {
         "keys" | "classes" if !plan.keys.spaces.is_empty() => key_spaces(plan),
@@ -176,7 +176,7 @@ fn expectations(plan: &Plan) -> Vec<String> {
 }
 
 /// A description of the plan in a single line. It contains no password.
-pub(crate) fn outline(plan: &Plan) -> String {
+pub fn outline(plan: &Plan) -> String {
     let plan = &plan.clone().masked();
     let phases: Vec<&str> = plan
         .phases
@@ -358,7 +358,7 @@ fn spelt(name: &Template, number: u64) -> String {
     )
 }
 
-pub(crate) fn values(values: &Values) -> String {
+pub fn values(values: &Values) -> String {
     match values {
         Values::Template(template) => format!("{} and so on", spelt(template, 0)),
         Values::Sized(filler) => {
@@ -389,7 +389,7 @@ fn sizes(sizes: &SizeDistribution) -> String {
     }
 }
 
-pub(crate) fn capacity(capacity: &Capacity) -> String {
+pub fn capacity(capacity: &Capacity) -> String {
     match capacity {
         Capacity::AsConfigured => "as the server is configured".to_owned(),
         Capacity::Keys(keys) => format!("{keys} keys"),
@@ -566,7 +566,7 @@ fn ttl(ttl: Ttl) -> String {
     ttl_setting(ttl).map_or(String::new(), |setting| format!(", ttl {setting}"))
 }
 
-pub(crate) fn ttl_setting(ttl: Ttl) -> Option<String> {
+pub fn ttl_setting(ttl: Ttl) -> Option<String> {
     Some(match ttl {
         Ttl::None => return None,
         Ttl::After(after) => time(after),
@@ -699,7 +699,7 @@ fn runs_per_plan(plan: &Plan) -> u32 {
 }
 
 /// The part of the duration of the whole run that is known in advance.
-pub(crate) fn known_length(plan: &Plan) -> Duration {
+pub fn known_length(plan: &Plan) -> Duration {
     let each = plan.own_plans().iter().map(|own| known(own).one);
     each.fold(Duration::ZERO, Duration::saturating_add)
         .saturating_mul(runs_per_plan(plan))
@@ -798,7 +798,7 @@ fn length(load: &Load) -> (Duration, bool) {
 
 #[cfg(test)]
 mod tests {
-    use crate::requests::workload;
+    use crate as workload;
 
     #[test]
     fn shares_and_key_spaces_are_told() {

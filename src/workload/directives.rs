@@ -6,25 +6,25 @@ use std::path::Path;
 use super::context::Context;
 use super::from_yaml::{FromText, Spanned};
 use super::quantity::{DirectiveValue, Size};
-use crate::model::limits;
-use crate::model::plan::{Directive, MEMORY_LIKE, Target};
-use crate::model::server_memory::stand_in;
-use crate::support::words;
+use cachebench_model::limits;
+use cachebench_model::plan::{Directive, MEMORY_LIKE, Target};
+use cachebench_model::server_memory::stand_in;
+use cachebench_support::words;
 
 /// A function that tries a directive on an embedded server. The error is a message for the user: the directive does not
 /// exist, its value is invalid, or it has no effect there.
-pub(crate) type TryDirective<'a> = dyn Fn(&Target, &Directive) -> Result<(), String> + 'a;
+pub type TryDirective<'a> = dyn Fn(&Target, &Directive) -> Result<(), String> + 'a;
 
 /// Like [`TryDirective`], but a directive without effect is no error: the result then contains a warning.
 pub(crate) type DirectiveSupport<'a> =
     dyn Fn(&Target, &Directive) -> Result<Option<String>, String> + 'a;
 
 /// The directive that selects the eviction policy.
-pub(crate) const POLICY: &str = "maxmemory-policy";
+pub const POLICY: &str = "maxmemory-policy";
 const LRU_CLOCK_RESOLUTION: &str = "lru-clock-resolution";
 
 /// The eviction policies of the embedded server: those of Redis and Valkey, exact LRU, SIEVE and S3-FIFO.
-pub(crate) const POLICIES: [&str; 13] = [
+pub const POLICIES: [&str; 13] = [
     "noeviction",
     "allkeys-lru",
     "allkeys-lrm",
@@ -97,7 +97,7 @@ pub(super) fn full_name(name: &str) -> &str {
 }
 
 /// The policy that a name without `allkeys-` stands for, such as `lfu` or `s3-fifo`.
-pub(crate) fn full_policy(short: &str) -> Option<&'static str> {
+pub fn full_policy(short: &str) -> Option<&'static str> {
     let letters = format!("allkeys{}", short.replace('-', ""));
     POLICIES
         .into_iter()

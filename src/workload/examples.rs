@@ -2,20 +2,20 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::support::words;
+use cachebench_support::words;
 
 /// The folder that plans and messages name for a file that is a part of the program.
 const FOLDER: &str = "(built in)";
 
 /// The example that `cachebench init` copies unless another one is named.
-pub(crate) const FIRST: &str = "lru_flood";
+pub const FIRST: &str = "lru_flood";
 
 /// A file of the folder `workloads/`.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct BuiltIn {
+pub struct BuiltIn {
     /// The path within `workloads/`, such as `ycsb/workloada.yaml`.
-    pub(crate) path: &'static str,
-    pub(crate) text: &'static str,
+    pub path: &'static str,
+    pub text: &'static str,
 }
 
 macro_rules! built_in {
@@ -25,7 +25,7 @@ macro_rules! built_in {
 }
 
 /// All files but `schema.json`, which the program generates. A test compares this list with the folder.
-static FILES: &[BuiltIn] = built_in!["../../../workloads/":
+static FILES: &[BuiltIn] = built_in!["../../workloads/":
     "add_a_node.yaml",
     "black_friday.yaml",
     "cluster_failover.yaml",
@@ -83,12 +83,12 @@ static EARLIER: &[BuiltIn] = built_in!["earlier_examples/":
 ];
 
 /// Returns the example workloads in alphabetical order.
-pub(crate) fn all() -> impl Iterator<Item = &'static BuiltIn> {
+pub fn all() -> impl Iterator<Item = &'static BuiltIn> {
     FILES.iter().filter(|file| file.path.ends_with(".yaml"))
 }
 
 /// Returns the example with this name. `.yaml` may follow the name, and `workloads/` precede it.
-pub(crate) fn named(name: &Path) -> Option<&'static BuiltIn> {
+pub fn named(name: &Path) -> Option<&'static BuiltIn> {
     if let Ok(path) = name.strip_prefix(EARLIER_FOLDER) {
         return EARLIER
             .iter()
@@ -100,7 +100,7 @@ pub(crate) fn named(name: &Path) -> Option<&'static BuiltIn> {
 }
 
 /// Returns the next step for a user who has given a `name` that no example has.
-pub(crate) fn advice(name: &Path) -> String {
+pub fn advice(name: &Path) -> String {
     let stem = name.file_stem().unwrap_or_default().to_string_lossy();
     let stem_of = |example: &BuiltIn| example.name().rsplit('/').next().unwrap_or_default();
     let stems: Vec<&str> = all().map(stem_of).collect();
@@ -115,7 +115,7 @@ pub(crate) fn advice(name: &Path) -> String {
 }
 
 /// Returns the file whose [`BuiltIn::location`] is `location`.
-pub(crate) fn at(location: &Path) -> Option<&'static BuiltIn> {
+pub fn at(location: &Path) -> Option<&'static BuiltIn> {
     let path = location.strip_prefix(FOLDER).ok()?;
     FILES.iter().find(|file| path == Path::new(file.path))
 }
@@ -127,18 +127,18 @@ impl BuiltIn {
     }
 
     /// The name of this example as a release with this `behaviour` had it, if it has changed since.
-    pub(crate) fn earlier_name(&self, behaviour: u32) -> Option<PathBuf> {
+    pub fn earlier_name(&self, behaviour: u32) -> Option<PathBuf> {
         let name = Path::new(EARLIER_FOLDER).join(self.path);
         (behaviour < CURRENT_SINCE && self.earlier().is_some()).then_some(name)
     }
 
     /// Returns the path without `.yaml`, such as `ycsb/workloada`.
-    pub(crate) fn name(&self) -> &'static str {
+    pub fn name(&self) -> &'static str {
         self.path.strip_suffix(".yaml").unwrap_or(self.path)
     }
 
     /// Returns the question with which the comment of an example begins.
-    pub(crate) fn question(&self) -> &'static str {
+    pub fn question(&self) -> &'static str {
         let mut comments = self.text.lines().filter_map(|line| line.strip_prefix("# "));
         comments
             .find(|line| line.ends_with('?'))
@@ -146,12 +146,12 @@ impl BuiltIn {
     }
 
     /// Returns the path that stands for this file in a plan.
-    pub(crate) fn location(&self) -> PathBuf {
+    pub fn location(&self) -> PathBuf {
         Path::new(FOLDER).join(self.path)
     }
 
     /// Returns the file that this example means if it names the relative path `name`.
-    pub(crate) fn beside(&self, name: &Path) -> Option<&'static Self> {
+    pub fn beside(&self, name: &Path) -> Option<&'static Self> {
         at(&self.location().parent()?.join(name))
     }
 }
@@ -198,7 +198,7 @@ mod tests {
     #[test]
     fn the_listed_question_is_that_of_the_report() {
         for example in all().filter(|example| example.name() != "reference") {
-            let plan = crate::requests::workload::parse(example.text).unwrap();
+            let plan = crate::parse(example.text).unwrap();
             assert_eq!(example.question(), plan.question);
         }
     }

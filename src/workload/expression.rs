@@ -9,9 +9,9 @@ use super::from_yaml::FromText;
 use super::objectives::in_option;
 use super::problem::{Problems, TextProblem};
 use super::quantity::{Count, Fraction, Size, decimal, per_second};
-use crate::model::plan::metric::{AnyMetric, Part, PhaseMeasure, RunMeasure, Topic};
-use crate::model::plan::{Comparison, Expectation, Group, Phase, Plan, Side, Unit};
-use crate::support::words;
+use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure, RunMeasure, Topic};
+use cachebench_model::plan::{Comparison, Expectation, Group, Phase, Plan, Side, Unit};
+use cachebench_support::words;
 
 /// A parsed condition, such as `mix.errors == 0`.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -34,7 +34,7 @@ impl Expression {
 }
 
 /// Parses the text of an expectation of `plan`. That of an objective for all phases begins with the phase, as in `mix: p99 < 2ms`.
-pub(crate) fn sides_of(text: &str, plan: &Plan) -> Option<[Side; 2]> {
+pub fn sides_of(text: &str, plan: &Plan) -> Option<[Side; 2]> {
     let (text, phase) = match text.split_once(": ") {
         Some((name, text)) => (
             text,
@@ -47,7 +47,7 @@ pub(crate) fn sides_of(text: &str, plan: &Plan) -> Option<[Side; 2]> {
         .map(|one| [one.left, one.right])
 }
 
-pub(crate) fn metric_of(name: &str, plan: &Plan) -> Option<AnyMetric> {
+pub fn metric_of(name: &str, plan: &Plan) -> Option<AnyMetric> {
     single_metric(name, plan).ok()
 }
 
@@ -119,7 +119,7 @@ pub(super) fn parse(
 }
 
 /// Parses the value of `option` that compares one of the `known` metrics, which are not those of a plan, with a number.
-pub(crate) fn bound<M: Copy>(
+pub fn bound<M: Copy>(
     option: &str,
     text: &str,
     known: &[(&str, M, Unit)],
@@ -566,11 +566,12 @@ phases:
   - mix: { count: 9, operations: { get: 50%, set: 50% } }
 survival: { groups: { read: 0..5, unread: 5..10 } }
 ";
-        crate::requests::workload::parse(text).unwrap()
+        crate::parse(text).unwrap()
     });
 
-    use crate::model::plan::{Measure, Metric};
-    use crate::stored::plan::frozen::{self, Operand};
+    use cachebench_model::SurvivalExt as _;
+    use cachebench_model::plan::{Measure, Metric};
+    use cachebench_stored::plan::frozen::{self, Operand};
 
     fn parsed(text: &str) -> (Operand, Comparison, Operand) {
         let Expression {

@@ -14,7 +14,7 @@ pub(super) use serde_json::{Value, json};
 pub(super) use super::json_schema::{Definitions, Property, join, object, one_of, schema_of, word};
 pub(super) use super::problem::{ProblemList, Span};
 pub(super) use super::yaml::{Content, Node};
-use crate::support::words::{nearest, or_list, unknown};
+use cachebench_support::words::{nearest, or_list, unknown};
 
 /// A type that can be read from a YAML node and that describes itself in the JSON schema.
 pub(super) trait FromYaml: Sized {
@@ -525,12 +525,12 @@ macro_rules! settings {
         $(#[doc = $doc])+
         #[derive(Debug, Clone)]
         pub(super) struct $type {
-            $($(#[doc = $about])+ pub(super) $field: $crate::requests::workload::from_yaml::Spanned<$of>,)+
-            $(pub(super) $others: $crate::requests::workload::from_yaml::Entries<$of_others>,)?
+            $($(#[doc = $about])+ pub(super) $field: $crate::from_yaml::Spanned<$of>,)+
+            $(pub(super) $others: $crate::from_yaml::Entries<$of_others>,)?
         }
 
         const _: () = {
-            use $crate::requests::workload::from_yaml::*;
+            use $crate::from_yaml::*;
 
             const KEYS: &[&str] = &[$(key!($field $($key)?)),+];
 
@@ -564,7 +564,7 @@ macro_rules! settings {
                 }
 
                 fn from_yaml_in(node: &Node, parent: Span, problems: &ProblemList) -> Option<Self> {
-                    let in_full = $crate::requests::workload::short_forms::of_type($name, node);
+                    let in_full = $crate::short_forms::of_type($name, node);
                     let node = in_full.as_ref().unwrap_or(node);
                     let fields = Fields::of(node, parent, $expected, problems)?;
                     settings!(@unknown fields $($others)?);
@@ -612,7 +612,7 @@ macro_rules! text_or_map {
         }
 
         const _: () = {
-            use $crate::requests::workload::from_yaml::*;
+            use $crate::from_yaml::*;
 
             impl FromYaml for $type {
                 const NAME: &'static str = $name;
@@ -620,7 +620,7 @@ macro_rules! text_or_map {
                 fn from_yaml(node: &Node, problems: &ProblemList) -> Option<Self> {
                     match &node.content {
                         Content::Map(_) => <$of_map>::from_yaml(node, problems).map(Self::$map),
-                        Content::Scalar(_) if $crate::requests::workload::short_forms::of_type(<$of_map>::NAME, node).is_some() => {
+                        Content::Scalar(_) if $crate::short_forms::of_type(<$of_map>::NAME, node).is_some() => {
                             <$of_map>::from_yaml(node, problems).map(Self::$map)
                         }
                         Content::Scalar(_) => <$of_text>::from_yaml(node, problems).map(Self::$text),
@@ -652,7 +652,7 @@ macro_rules! choice {
         }
 
         const _: () = {
-            use $crate::requests::workload::from_yaml::*;
+            use $crate::from_yaml::*;
 
             impl FromYaml for $type {
                 const NAME: &'static str = $name;
@@ -688,7 +688,7 @@ pub(super) use choice;
 macro_rules! plain_words {
     ($($type:ty: $name:literal, $kind:literal;)+) => { $(
         const _: () = {
-            use $crate::requests::workload::from_yaml::*;
+            use $crate::from_yaml::*;
 
             impl FromYaml for $type {
                 const NAME: &'static str = $name;

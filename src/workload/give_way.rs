@@ -8,7 +8,7 @@ use super::given::Given;
 use super::problem::{Problems, Span};
 use super::unused;
 use super::yaml::{Content, Node};
-use crate::model::plan::Plan;
+use cachebench_model::plan::Plan;
 
 /// The settings that say how requests are timed or read, and which can be left out. Other settings
 /// never give way: without `expect` a gate would pass, and without `capacity` a server would fill.
@@ -142,7 +142,7 @@ pub(super) fn remove(node: &mut Node, keys: &[Span]) {
 
 #[cfg(test)]
 mod tests {
-    use crate::requests::workload::{Overrides, examples, load, unused};
+    use crate::{Overrides, examples, load, unused};
 
     fn example(name: &str) -> &'static str {
         examples::named(name.as_ref()).unwrap().text

@@ -11,64 +11,68 @@
 mod check;
 mod client_libraries;
 mod command_template;
-pub(crate) mod commands;
+pub mod commands;
 mod compared;
 mod context;
 mod csv_files;
-pub(crate) mod describe;
+pub mod describe;
 mod directives;
-pub(crate) mod examples;
-pub(crate) mod expression;
+pub mod examples;
+pub mod expression;
 mod from_yaml;
 mod give_way;
 mod given;
 mod guesses;
 mod json_schema;
 mod manual;
-pub(crate) mod nominal_rate;
-pub(crate) mod objectives;
+pub mod nominal_rate;
+pub mod objectives;
 mod overrides;
-pub(crate) mod permission;
+pub mod permission;
 mod problem;
 mod properties;
 mod quantity;
 mod rate;
 mod replaced;
-pub(crate) mod schema;
+pub mod schema;
 mod short_forms;
 mod syntax;
-pub(crate) mod target_url;
+pub mod target_url;
 #[cfg(test)]
 mod tests;
-pub(crate) mod tolerance;
-pub(crate) mod traffic_commands;
+pub mod tolerance;
+pub mod traffic_commands;
 mod ttl;
 mod type_conflicts;
-pub(crate) mod unused;
+pub mod unused;
 mod warnings;
 mod yaml;
 mod ycsb;
 
-pub(crate) use check::cluster_conflicts;
+pub use problem::ProblemsExt;
+pub use tolerance::AmountExt;
+
+pub use check::cluster_conflicts;
 pub use csv_files::ReadFile;
-pub(crate) use describe::{describe, known_length, outline};
-pub(crate) use directives::TryDirective;
-pub(crate) use overrides::EVERY_PHASE;
+pub use describe::{describe, known_length, outline};
+pub use directives::TryDirective;
+pub use overrides::EVERY_PHASE;
 pub use overrides::Overrides;
 pub use problem::{Problem, Problems, Source, Span};
 pub use quantity::{bytes, capacity, duration, rate, share};
-pub(crate) use warnings::{default_sizes, warnings};
-pub(crate) use warnings::{directive, has_times};
+pub use warnings::{default_sizes, warnings};
+pub use warnings::{directive, has_times};
 
-pub(crate) use directives::{POLICIES, POLICY, full_policy};
-pub(crate) use quantity::{count, factor, number};
+pub use directives::{POLICIES, POLICY, full_policy};
+pub use quantity::{count, factor, number};
 
-use crate::model::limits;
-use crate::model::plan;
+use cachebench_model::limits;
+use cachebench_model::plan;
 use std::cell::RefCell;
 use std::path::Path;
 
-use crate::model::plan::{Plan, Target, compared::Dimension};
+use cachebench_model::plan::compared::Dimension;
+use cachebench_model::plan::{Plan, Target};
 use compared::{Combination, Compared};
 use context::Context;
 use csv_files::CsvFiles;
@@ -85,7 +89,7 @@ use yaml::{Content, Node};
 /// # Errors
 ///
 /// All problems of the workload, with their positions. No text causes a panic.
-pub(crate) fn parse(text: &str) -> Result<Plan, Problems> {
+pub fn parse(text: &str) -> Result<Plan, Problems> {
     load("workload.yaml", text, &Overrides::default())
 }
 
@@ -94,7 +98,7 @@ pub(crate) fn parse(text: &str) -> Result<Plan, Problems> {
 /// # Errors
 ///
 /// A message for the user when the URL is invalid.
-pub(crate) fn endpoint(url: &str) -> Result<plan::Endpoint, String> {
+pub fn endpoint(url: &str) -> Result<plan::Endpoint, String> {
     plan::Endpoint::from_text(url)
 }
 
@@ -104,7 +108,7 @@ pub(crate) fn endpoint(url: &str) -> Result<plan::Endpoint, String> {
 /// # Errors
 ///
 /// All problems of the workload and of the command line, with their positions. No text causes a panic.
-pub(crate) fn load(file: &str, text: &str, overrides: &Overrides) -> Result<Plan, Problems> {
+pub fn load(file: &str, text: &str, overrides: &Overrides) -> Result<Plan, Problems> {
     let read = |name: &str| {
         Err(format!(
             "the file {name} cannot be read here; write its lines as a list instead"
@@ -119,7 +123,7 @@ pub(crate) fn load(file: &str, text: &str, overrides: &Overrides) -> Result<Plan
 /// # Errors
 ///
 /// All problems of the files and of the command line, with their positions.
-pub(crate) fn load_with_files(
+pub fn load_with_files(
     file: &str,
     text: &str,
     overrides: &Overrides,
@@ -131,7 +135,7 @@ pub(crate) fn load_with_files(
 }
 
 /// Like [`load_with_files`], but directives without effect on the embedded server get a warning where the results stay true.
-pub(crate) fn load_with_support(
+pub fn load_with_support(
     file: &str,
     text: &str,
     overrides: &Overrides,
@@ -384,7 +388,7 @@ impl Loader {
                 if let Target::Endpoint(endpoint) = &mut target {
                     permissions
                         .iter()
-                        .for_each(|permission| endpoint.allow(*permission));
+                        .for_each(|permission| permission.grant(endpoint));
                 }
                 Some((target, span))
             }

@@ -150,7 +150,7 @@ mod tests {
 
     #[test]
     fn reference_md_is_current_and_has_every_key() {
-        let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR"));
+        let folder = std::path::Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../.."));
         let read = |path: &str| std::fs::read_to_string(folder.join(path)).unwrap();
         let schema = serde_json::from_str(&read("workloads/schema.json")).unwrap();
         let current = page(&schema);

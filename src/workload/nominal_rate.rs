@@ -6,7 +6,7 @@
 
 use super::quantity;
 use super::warnings::directive;
-use crate::model::plan::{Capacity, Operation, Plan, SizeDistribution, Values, Variant};
+use cachebench_model::plan::{Capacity, Operation, Plan, SizeDistribution, Values, Variant};
 
 /// The rate for caches of up to [`SMALL_KEYS`] keys, which it fills in well under the minute after which LFU counters decay.
 const SLOW: f64 = 1000.0;
@@ -17,7 +17,7 @@ const FILL_S: u64 = 6;
 const KEY_BYTES: f64 = 64.0;
 
 /// The rate that `plan` notes: that of its smallest cache.
-pub(crate) fn assumed(plan: &Plan) -> f64 {
+pub fn assumed(plan: &Plan) -> f64 {
     for_caches(
         plan,
         plan.variants.iter().map(|variant| limit(plan, variant)),
@@ -25,13 +25,13 @@ pub(crate) fn assumed(plan: &Plan) -> f64 {
 }
 
 /// The rate of the virtual clock in the variant with this index. It is the same as if the variant ran alone.
-pub(crate) fn of_variant(plan: &Plan, index: usize) -> Option<f64> {
+pub fn of_variant(plan: &Plan, index: usize) -> Option<f64> {
     let limits = Vec::from_iter(plan.variants.iter().map(|variant| limit(plan, variant)));
     of_cache(plan, &limits, index)
 }
 
 /// Like [`of_variant`], for variants with these `limits`.
-pub(crate) fn of_cache(plan: &Plan, limits: &[Capacity], index: usize) -> Option<f64> {
+pub fn of_cache(plan: &Plan, limits: &[Capacity], index: usize) -> Option<f64> {
     // A program can set the rate of a plan without saying that it is given.
     let is_assumed = !plan.has_given_rate()
         && plan.nominal_rate == Some(for_caches(plan, limits.iter().copied()));
@@ -41,7 +41,7 @@ pub(crate) fn of_cache(plan: &Plan, limits: &[Capacity], index: usize) -> Option
     }
 }
 
-pub(crate) fn limit(plan: &Plan, variant: &Variant) -> Capacity {
+pub fn limit(plan: &Plan, variant: &Variant) -> Capacity {
     match directive(plan, variant, "maxmemory").map(quantity::bytes) {
         Some(Ok(bytes)) if bytes > 0 => Capacity::Bytes(bytes),
         _ => plan.capacity,
@@ -49,7 +49,7 @@ pub(crate) fn limit(plan: &Plan, variant: &Variant) -> Capacity {
 }
 
 /// The rate for the requests of `plan` and caches with these limits.
-pub(crate) fn for_caches(plan: &Plan, limits: impl Iterator<Item = Capacity>) -> f64 {
+pub fn for_caches(plan: &Plan, limits: impl Iterator<Item = Capacity>) -> f64 {
     // The number and the sizes of the keys in a trace are unknown here.
     if plan.loads().any(|load| load.recorded.is_some()) {
         return SLOW;
@@ -96,7 +96,7 @@ fn mean_bytes(values: &Values) -> f64 {
 
 #[cfg(test)]
 mod tests {
-    use crate::requests::workload::parse;
+    use crate::parse;
 
     #[test]
     fn each_variant_has_the_rate_of_its_own_size() {

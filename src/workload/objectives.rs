@@ -8,9 +8,10 @@ use super::from_yaml::FromText;
 use super::problem::{Problem, Problems, Source, Span, TextProblem};
 use super::quantity::PositiveDuration;
 use super::tolerance::{Allowance, Amount};
-use crate::model::plan::metric::PhaseMeasure;
-use crate::model::plan::metric::{AnyMetric, RunMeasure};
-use crate::model::plan::{Better, Expectation, Metric, Phase, Plan, Unit};
+use cachebench_model::plan::metric::PhaseMeasure;
+use cachebench_model::plan::metric::{AnyMetric, RunMeasure};
+use cachebench_model::plan::search::Search;
+use cachebench_model::plan::{Better, Expectation, Metric, Phase, Plan, Unit};
 
 /// A measured value for which the user can set a tolerance.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -61,11 +62,7 @@ const TOLERATED: [(&str, ToleranceKind, Unit); 4] = [
 /// # Errors
 ///
 /// The error marks the wrong part of `text` and says what is allowed there.
-pub(crate) fn objective(
-    option: &str,
-    text: &str,
-    plan: &Plan,
-) -> Result<Vec<Expectation>, Problems> {
+pub fn objective(option: &str, text: &str, plan: &Plan) -> Result<Vec<Expectation>, Problems> {
     let variants: Vec<usize> = (0..plan.variants.len()).collect();
     let problem = match expression::parse(text, plan, None) {
         Ok(expression) => return Ok(vec![expression.in_variants(text.to_owned(), variants)]),
@@ -95,7 +92,7 @@ pub(crate) fn objective(
 ///
 /// The error marks the wrong part of `text` and says what is allowed there. It is also an error if [`Metric`] has no variant for
 /// the metric, as for `mix.cpu_per_request`; [`objective`] accepts all metrics.
-pub(crate) fn metric(option: &str, text: &str, plan: &Plan) -> Result<Metric, Problems> {
+pub fn metric(option: &str, text: &str, plan: &Plan) -> Result<Metric, Problems> {
     any_metric(option, text, plan)?.public().ok_or_else(|| {
         let problem = TextProblem {
             start: 0,
@@ -109,7 +106,7 @@ pub(crate) fn metric(option: &str, text: &str, plan: &Plan) -> Result<Metric, Pr
 }
 
 /// Like [`metric`], for all metrics of the catalogue.
-pub(crate) fn any_metric(option: &str, text: &str, plan: &Plan) -> Result<AnyMetric, Problems> {
+pub fn any_metric(option: &str, text: &str, plan: &Plan) -> Result<AnyMetric, Problems> {
     let metric = expression::single_metric(text, plan);
     metric.map_err(|problem| in_option(option, text, problem))
 }
@@ -120,7 +117,7 @@ pub(crate) fn any_metric(option: &str, text: &str, plan: &Plan) -> Result<AnyMet
 /// # Errors
 ///
 /// The error is a message for the user. It says why the run cannot find lost writes, although an objective needs them.
-pub(crate) fn add_objectives(plan: &mut Plan, objectives: &[Expectation]) -> Result<(), String> {
+pub fn add_objectives(plan: &mut Plan, objectives: &[Expectation]) -> Result<(), String> {
     plan.try_change_all(|own| add_to(own, objectives))
 }
 
@@ -190,16 +187,26 @@ pub(super) fn in_option(option: &str, text: &str, problem: TextProblem) -> Probl
     Problems::new(vec![source], vec![Problem::new(span, problem.message)])
 }
 
+/// The conditions of `search`, as expectations for its phase.
+pub fn conditions_of(plan: &Plan, search: &Search) -> Vec<Expectation> {
+    let phase = plan.phases.iter().position(|one| one.name == search.phase);
+    let condition = |text: &String| {
+        let expression = expression::parse(text, plan, phase).ok()?;
+        Some(expression.in_variants(format!("{}: {text}", search.phase), vec![0]))
+    };
+    search.objective.iter().filter_map(condition).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::model::plan::{Comparison, Measure};
-    use crate::stored::plan::frozen::{self, Operand};
+    use cachebench_model::plan::{Comparison, Measure};
+    use cachebench_stored::plan::frozen::{self, Operand};
 
     fn plan() -> Plan {
-        crate::requests::workload::parse(
+        crate::parse(
             "keys: { count: 100 }
 phases:
   - save: {}
@@ -276,13 +283,13 @@ survival: { groups: { low: 0..10 } }
             "mix.duplicates == 0",
             "read_back.lost == 0",
         ] {
-            let mut plan = crate::requests::workload::parse(counters).unwrap();
+            let mut plan = crate::parse(counters).unwrap();
             assert!(!plan.read_back);
             add(text, &mut plan).unwrap();
             assert!(plan.read_back, "{text}");
         }
         let evicting = format!("{counters}capacity: {{ keys: 5 }}\n");
-        let mut plan = crate::requests::workload::parse(&evicting).unwrap();
+        let mut plan = crate::parse(&evicting).unwrap();
         add("error_rate == 0", &mut plan).unwrap();
         let error = add("read_back.lost == 0", &mut plan).unwrap_err();
         assert!(error.contains("remove `capacity`"), "{error}");

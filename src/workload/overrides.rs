@@ -8,10 +8,10 @@
 use super::directives::full_name;
 use super::problem::Span;
 use super::yaml::{Content, Node};
-use crate::support::words;
+use cachebench_support::words;
 
 /// The beginning of a path to a setting of every phase.
-pub(crate) const EVERY_PHASE: &str = "phases.*.";
+pub const EVERY_PHASE: &str = "phases.*.";
 
 /// The changes that the command line makes to a workload.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -20,7 +20,7 @@ pub struct Overrides {
     pub target: Option<String>,
     /// The permissions on a server that is given as `target`: `flush`, `config`, `cluster` and `evict`.
     pub allow: Vec<String>,
-    /// The number of clients of every phase, from 1 to [`limits::CLIENTS`](crate::model::limits::CLIENTS).
+    /// The number of clients of every phase, from 1 to [`limits::CLIENTS`](cachebench_model::limits::CLIENTS).
     pub clients: Option<u32>,
     /// The seed of all random choices in the run.
     pub seed: Option<u64>,
@@ -264,7 +264,7 @@ pub(super) fn name_of(item: &Node) -> Option<&str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::requests::workload::yaml;
+    use crate::yaml;
 
     fn after(text: &str, path: &str, value: &str) -> Result<Node, String> {
         let mut node = yaml::read(text, 0).unwrap();

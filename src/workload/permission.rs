@@ -2,17 +2,18 @@
 //!
 //! All keys that a workload names get a prefix, so that they differ from other keys on the server. Commands that can
 //! change other keys need a permission, and commands that affect the whole server are never sent.
-//! [`command_table`](crate::model::command_table) knows the keys of each command.
+//! [`command_table`](cachebench_model::command_table) knows the keys of each command.
 
 mod advice;
-pub(crate) mod flush;
+pub mod flush;
 mod needs;
 
-pub(crate) use advice::GivenIn;
+pub use advice::GivenIn;
 
-use crate::model::command_table::command_keys::{KnownArgument, arguments, known_arguments};
-use crate::model::command_table::{Command, Flag};
-use crate::model::plan::{
+use cachebench_model::OperationExt as _;
+use cachebench_model::command_table::command_keys::{KnownArgument, arguments, known_arguments};
+use cachebench_model::command_table::{Command, Flag};
+use cachebench_model::plan::{
     Action, Argument, ArgumentPart, Capacity, Operation, Phase, Plan, TransactionCommand,
 };
 
@@ -28,30 +29,28 @@ pub fn key_prefix(name: &str) -> String {
 }
 
 /// The next step for a user whose server lets no client change its memory limit.
-pub(crate) const WITHOUT_CONFIG: &str = "On a hosted service or another server without CONFIG, run the example `hosted_flood`, or write \
+pub const WITHOUT_CONFIG: &str = "On a hosted service or another server without CONFIG, run the example `hosted_flood`, or write \
     `capacity: { keys: N, scale: true }` and compare no directives";
 
-impl Plan {
-    /// Whether any request may store something on the server. A trace may contain any command.
-    pub(crate) fn may_store(&self) -> bool {
-        self.loads().any(|load| load.recorded.is_some()) || self.generates_writes()
-    }
+/// Whether any request may store something on the server. A trace may contain any command.
+pub fn may_store(plan: &Plan) -> bool {
+    plan.loads().any(|load| load.recorded.is_some()) || generates_writes(plan)
+}
 
-    /// Like [`Self::may_store`], without the traces.
-    pub(crate) fn generates_writes(&self) -> bool {
-        let generated = self.loads().filter(|load| load.recorded.is_none());
-        let mut operations = generated.flat_map(|load| &load.operations);
-        let stores = |operation: &Operation| {
-            operation.may_change_data() && !operation.only_reads()
-                || reach(operation) == Reach::LoadsCode
-        };
-        self.application.is_some() || operations.any(stores)
-    }
+/// Like [`may_store`], without the traces.
+pub fn generates_writes(plan: &Plan) -> bool {
+    let generated = plan.loads().filter(|load| load.recorded.is_none());
+    let mut operations = generated.flat_map(|load| &load.operations);
+    let stores = |operation: &Operation| {
+        operation.may_change_data() && !operation.only_reads()
+            || reach(operation) == Reach::LoadsCode
+    };
+    plan.application.is_some() || operations.any(stores)
+}
 
-    /// Like [`key_prefix`], after the `key_prefix` of the workload. That alone could also be the beginning of keys of others.
-    pub(crate) fn key_prefix(&self) -> String {
-        self.chosen_prefix.clone() + &key_prefix(&self.name)
-    }
+/// Like [`key_prefix`], after the `key_prefix` of the workload. That alone could also be the beginning of keys of others.
+pub fn prefix_of(plan: &Plan) -> String {
+    plan.chosen_prefix.clone() + &key_prefix(&plan.name)
 }
 
 /// The reason why a plan cannot run on its target.
@@ -97,7 +96,7 @@ enum Reach {
 
 /// The reason why `plan` cannot run on its target. The result is none if the plan can run. The server is not asked.
 #[must_use]
-pub(crate) fn refusal(plan: &Plan) -> Option<Refusal> {
+pub fn refusal(plan: &Plan) -> Option<Refusal> {
     let endpoint = plan.target.endpoint()?;
     if let Some(why) = never_allowed(plan) {
         let missing = Vec::new();
@@ -113,7 +112,7 @@ pub(crate) fn refusal(plan: &Plan) -> Option<Refusal> {
 }
 
 /// The [`refusal`] of `plan` as a message, with the next step and what that step can destroy.
-pub(crate) fn refusal_message(plan: &Plan, given_in: GivenIn) -> Option<String> {
+pub fn refusal_message(plan: &Plan, given_in: GivenIn) -> Option<String> {
     let (endpoint, Refusal { why, missing }) = plan.target.endpoint().zip(refusal(plan))?;
     if missing.is_empty() {
         return Some(why);
@@ -126,7 +125,7 @@ pub(crate) fn refusal_message(plan: &Plan, given_in: GivenIn) -> Option<String> 
 
 /// Which keys a run of `plan` may leave on the server.
 #[must_use]
-pub(crate) fn footprint(plan: &Plan) -> Footprint {
+pub fn footprint(plan: &Plan) -> Footprint {
     let of_phase = |phase: &Phase| match &phase.action {
         Action::Load(load) if load.recorded.is_some() => Footprint::Prefix,
         Action::Load(load) => {
@@ -142,7 +141,7 @@ pub(crate) fn footprint(plan: &Plan) -> Footprint {
 /// The commands of `plan` that are not in the command table, such as those of server modules. The server must be asked
 /// about them before the run.
 #[must_use]
-pub(crate) fn unknown_commands(plan: &Plan) -> Vec<&str> {
+pub fn unknown_commands(plan: &Plan) -> Vec<&str> {
     let commands = plan.operations().map(Operation::command);
     commands
         .filter(|name| Command::named(name).is_none())
@@ -151,7 +150,7 @@ pub(crate) fn unknown_commands(plan: &Plan) -> Vec<&str> {
 
 /// Adds `prefix` to the keys in the command template of `operation`. The names of the workload's own keys already have
 /// the prefix.
-pub(crate) fn add_prefix(prefix: &str, operation: &mut Operation) {
+pub fn add_prefix(prefix: &str, operation: &mut Operation) {
     for place in other_keys(operation).unwrap_or_default() {
         if let Some(Argument::One(parts)) = operation.words.get_mut(place)
             && !begins_with(parts, prefix)
@@ -195,7 +194,7 @@ fn is_marked(parts: &[ArgumentPart]) -> bool {
 }
 
 /// Whether the names of all keys of `operation` follow from the number of one key of the workload.
-pub(crate) fn has_listable_keys(operation: &Operation) -> bool {
+pub fn has_listable_keys(operation: &Operation) -> bool {
     let is_fixed = |part: &ArgumentPart| {
         matches!(
             part,
@@ -380,11 +379,11 @@ fn never_sent(plan: &Plan) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::requests::workload::command_template;
+    use crate::command_template;
 
     fn operation(send: &str) -> Operation {
         let words = command_template::parse(send, 2).unwrap();
-        Operation::new("x", words, crate::model::plan::Effect::Other)
+        Operation::new("x", words, cachebench_model::plan::Effect::Other)
     }
 
     /// The text of a command's argument, with `{key}` for the name of the key and `{}` for other placeholders.
@@ -437,8 +436,8 @@ mod tests {
             add_prefix(PREFIX, &mut operation);
             (reach(&operation), of_operation(&operation))
         };
-        for name in crate::requests::workload::commands::names() {
-            let named = crate::requests::workload::commands::operation(name, 2).unwrap();
+        for name in crate::commands::names() {
+            let named = crate::commands::operation(name, 2).unwrap();
             assert_eq!(
                 (reach(&named), of_operation(&named)),
                 (Reach::Keys, Footprint::KeySpace),

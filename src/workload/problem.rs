@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 use std::fmt;
 use std::ops::Range;
 
-use crate::support::mask;
-use crate::support::words::counted;
+use cachebench_support::mask;
+use cachebench_support::words::counted;
 
 /// The maximum number of problems that are printed. For the others, only their number is printed.
 const SHOWN: usize = 20;
@@ -178,57 +178,6 @@ impl Problems {
         }
     }
 
-    /// Lets messages say that the last `count` values of `--set` came from `option`.
-    pub(crate) fn rename_last_settings(&mut self, count: usize, option: &str) {
-        let settings = self.sources.iter_mut().rev();
-        let settings = settings.filter(|one| !one.is_file && one.name.starts_with("--set "));
-        for source in settings.take(count) {
-            source.name = source.name.replacen("--set", option, 1);
-        }
-    }
-
-    /// Lets messages say that the value of `--set` for `path` came from `option`.
-    pub(crate) fn rename_setting(&mut self, path: &str, option: &str) {
-        let name = format!("--set {path}");
-        if let Some(source) = self.sources.iter_mut().rfind(|one| one.name == name) {
-            option.clone_into(&mut source.name);
-        }
-    }
-
-    /// Lets the problems of a workload that was written for a command line name its `options`, which are given by their keys.
-    pub(crate) fn in_options(mut self, options: &[(&str, &str)]) -> Self {
-        let text = self
-            .sources
-            .first()
-            .map(|one| one.text.clone())
-            .unwrap_or_default();
-        for problem in &mut self.list {
-            for (key, option) in options {
-                problem.message = problem.message.replace(&format!("`{key}`"), option);
-            }
-            if problem.span.source > 0 {
-                continue;
-            }
-            let before = text.get(..problem.span.start).unwrap_or_default();
-            let mut keys = before
-                .rsplit([' ', '\n'])
-                .filter_map(|word| word.strip_suffix(':'));
-            let found = keys.find_map(|key| options.iter().find(|(own, _)| *own == key));
-            if let Some((_, option)) =
-                found.filter(|(_, option)| !problem.message.starts_with(option))
-            {
-                problem.message = format!("{option}: {}", problem.message);
-            }
-            // Without a source, only the message is printed.
-            problem.span.source = usize::MAX;
-        }
-        // Only the messages that are shown have been masked.
-        self.list.truncate(SHOWN);
-        let mut told = BTreeSet::new();
-        self.list.retain(|one| told.insert(one.message.clone()));
-        self
-    }
-
     pub(super) fn has_one_at(&self, span: Span) -> bool {
         self.list.iter().any(|problem| problem.span == span)
     }
@@ -287,6 +236,60 @@ impl Problems {
         let excerpt = Line::of(&mask::at(&source.text, passwords), span).excerpt();
         let position = mask::one_line(&position);
         format!("{position}: {}{excerpt}", problem.message)
+    }
+}
+
+#[easy_ext::ext(ProblemsExt)]
+pub impl Problems {
+    /// Lets messages say that the last `count` values of `--set` came from `option`.
+    fn rename_last_settings(&mut self, count: usize, option: &str) {
+        let settings = self.sources.iter_mut().rev();
+        let settings = settings.filter(|one| !one.is_file && one.name.starts_with("--set "));
+        for source in settings.take(count) {
+            source.name = source.name.replacen("--set", option, 1);
+        }
+    }
+
+    /// Lets messages say that the value of `--set` for `path` came from `option`.
+    fn rename_setting(&mut self, path: &str, option: &str) {
+        let name = format!("--set {path}");
+        if let Some(source) = self.sources.iter_mut().rfind(|one| one.name == name) {
+            option.clone_into(&mut source.name);
+        }
+    }
+
+    /// Lets the problems of a workload that was written for a command line name its `options`, which are given by their keys.
+    fn in_options(mut self, options: &[(&str, &str)]) -> Self {
+        let text = self
+            .sources
+            .first()
+            .map(|one| one.text.clone())
+            .unwrap_or_default();
+        for problem in &mut self.list {
+            for (key, option) in options {
+                problem.message = problem.message.replace(&format!("`{key}`"), option);
+            }
+            if problem.span.source > 0 {
+                continue;
+            }
+            let before = text.get(..problem.span.start).unwrap_or_default();
+            let mut keys = before
+                .rsplit([' ', '\n'])
+                .filter_map(|word| word.strip_suffix(':'));
+            let found = keys.find_map(|key| options.iter().find(|(own, _)| *own == key));
+            if let Some((_, option)) =
+                found.filter(|(_, option)| !problem.message.starts_with(option))
+            {
+                problem.message = format!("{option}: {}", problem.message);
+            }
+            // Without a source, only the message is printed.
+            problem.span.source = usize::MAX;
+        }
+        // Only the messages that are shown have been masked.
+        self.list.truncate(SHOWN);
+        let mut told = BTreeSet::new();
+        self.list.retain(|one| told.insert(one.message.clone()));
+        self
     }
 }
 

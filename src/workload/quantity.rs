@@ -13,10 +13,10 @@ use super::from_yaml::{FromText, FromYaml, Quantity, from_text};
 use super::json_schema::{Definitions, join};
 use super::problem::ProblemList;
 use super::yaml::Node;
-use crate::model::limits;
-use crate::model::plan::{Capacity, SLOTS, Speed, Template, Threads};
-use crate::support::input::number::{Decimal, Numeral};
-use crate::support::words;
+use cachebench_model::limits;
+use cachebench_model::plan::{Capacity, SLOTS, Speed, Template, Threads};
+use cachebench_support::input::number::{Decimal, Numeral};
+use cachebench_support::words;
 
 /// The error message for a text that is not a valid `T`, such as a duration.
 fn invalid<T: FromText>(text: &str) -> String {
@@ -226,7 +226,7 @@ impl FromText for Duration {
 /// # Errors
 ///
 /// A message for the user when the text is not a count.
-pub(crate) fn count(text: &str) -> Result<u64, String> {
+pub fn count(text: &str) -> Result<u64, String> {
     Count::from_text(text).map(|count| count.0)
 }
 
@@ -235,7 +235,7 @@ pub(crate) fn count(text: &str) -> Result<u64, String> {
 /// # Errors
 ///
 /// A message for the user when the text is not such a number.
-pub(crate) fn number(text: &str) -> Result<f64, String> {
+pub fn number(text: &str) -> Result<f64, String> {
     let (number, unit) = split::<Number>(text)?;
     let number = value::<Number>(text, (number, unit), false)?.float();
     let number = number.zip(multiple(unit));
@@ -245,7 +245,7 @@ pub(crate) fn number(text: &str) -> Result<f64, String> {
 }
 
 /// Parses a factor such as `6x` or `1.5`.
-pub(crate) fn factor(text: &str) -> Option<f64> {
+pub fn factor(text: &str) -> Option<f64> {
     decimal(text.strip_suffix(TIMES).unwrap_or(text))
 }
 

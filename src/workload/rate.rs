@@ -5,8 +5,8 @@ use super::from_yaml::{
 };
 use super::json_schema::Definitions;
 use super::quantity::{Fraction, PerSecond, PositiveDuration};
-use crate::model::limits;
-use crate::model::plan::{Rate, RateStep};
+use cachebench_model::limits;
+use cachebench_model::plan::{Rate, RateStep};
 
 settings! {
     /// A random rate, or a rate that changes over time.

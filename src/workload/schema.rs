@@ -25,11 +25,11 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
-    use crate::requests::workload::yaml;
-    use crate::requests::workload::yaml::{Content, Node};
-    use crate::requests::workload::{Overrides, load};
+    use crate::yaml;
+    use crate::yaml::{Content, Node};
+    use crate::{Overrides, load};
 
-    const REFERENCE: &str = include_str!("../../../workloads/reference.yaml");
+    const REFERENCE: &str = include_str!("../../workloads/reference.yaml");
 
     /// Converts a YAML node to JSON, as the YAML plugin of an editor does.
     fn json_of(node: &Node) -> Value {
@@ -63,7 +63,7 @@ mod tests {
 
     #[test]
     fn schema_json_is_current() {
-        let shipped = include_str!("../../../workloads/schema.json");
+        let shipped = include_str!("../../workloads/schema.json");
         let current = serde_json::to_string_pretty(&workload()).unwrap();
         assert!(
             shipped.trim_end() == current,

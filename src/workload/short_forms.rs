@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::json_schema::Definitions;
 use super::quantity::{self, Count, Number, Size};
 use super::yaml::{Content, Node};
-use crate::model::plan::Capacity;
+use cachebench_model::plan::Capacity;
 
 struct ShortForm {
     /// The name of the map's type in the schema.

@@ -19,14 +19,14 @@ use super::quantity::{
 };
 use super::rate::PhaseRate;
 use super::target_url::{MASTERS, Program, REPLICAS};
-use crate::model::limits;
-use crate::model::plan::{
+use cachebench_model::limits;
+use cachebench_model::plan::clean_up::CleanUp;
+use cachebench_model::plan::{
     self, Balance, CachePlace, ClockKind, Effect, Hashing, KeyChoice, KeyHash, KeyRequest, KeyType,
     LostReplies, NewEachWrite, OnWrite, Protocol, Rate, ReadFrom, Resend, Speed, Split,
     Subscription, SurvivalCsv, Template, Threads, TimeNotation, TraceOperation, Ttl, Verification,
-    clean_up::CleanUp,
 };
-use crate::support::words;
+use cachebench_support::words;
 
 settings! {
     /// A workload: the server, the keys and values, the phases, and the conditions that the results must meet.

@@ -11,12 +11,12 @@ use super::from_yaml::{FromText, FromYaml, Node, from_text};
 use super::json_schema::{Definitions, join};
 use super::problem::ProblemList;
 use super::quantity::scalar;
-use crate::model::plan::{
+use cachebench_model::plan::{
     Address, Authority, ClockKind, Endpoint, Identity, Listed, Protocol, Target, Tls, TlsSettings,
     Verification,
 };
-use crate::support::url::{self, TORN_PASSWORD, Url, decoded, decoded_or_literal};
-use crate::support::words;
+use cachebench_support::url::{self, TORN_PASSWORD, Url, decoded, decoded_or_literal};
+use cachebench_support::words;
 
 /// Database numbers must be below this limit. A server has 16 databases by default and rejects higher numbers itself.
 const DATABASES: u32 = 1_000_000;
@@ -135,7 +135,7 @@ fn usual_scheme(written: &str) -> Option<&'static str> {
 }
 
 /// The scheme with TLS for the same kind of server as `written`, or none if there is no such scheme.
-pub(crate) fn scheme_with_tls(written: &str) -> Option<&'static str> {
+pub fn scheme_with_tls(written: &str) -> Option<&'static str> {
     match usual_scheme(written)? {
         "redis" | "rediss" => Some("rediss"),
         "redis+sentinel" | "rediss+sentinel" => Some("rediss+sentinel"),
@@ -271,7 +271,10 @@ fn apply_query(url: &Url<'_>, endpoint: &mut Endpoint) -> Result<(), String> {
 }
 
 fn unknown_setting(scheme: &str, name: &str, value: &str) -> String {
-    let setting = format!("{name}={}", crate::support::mask::directive(name, value));
+    let setting = format!(
+        "{name}={}",
+        cachebench_support::mask::directive(name, value)
+    );
     match scheme {
         _ if ["hashing", "hash"].contains(&name) => format!(
             "`{setting}` needs several servers; write them with commas, as in redis://a:6379,b:6379?hashing=ketama"
@@ -299,7 +302,7 @@ fn socket(url: &Url<'_>) -> Result<Address, String> {
     let Url { hosts, path, .. } = url;
     let file = decoded_or_literal(path);
     if !hosts.is_empty() || file.is_empty() || file.contains('\0') {
-        let shown = crate::support::mask::excerpt(&format!("unix://{hosts}{path}"));
+        let shown = cachebench_support::mask::excerpt(&format!("unix://{hosts}{path}"));
         return Err(format!(
             "`{shown}` is not an absolute path; write three slashes, as in unix:///run/redis.sock"
         ));
@@ -424,11 +427,11 @@ mod tests {
             let yaml = format!(
                 "target: {{ endpoint: {{ {settings} }} }}\nkeys: {{ count: 1 }}\nphases: [save]"
             );
-            let overrides = crate::requests::workload::Overrides {
+            let overrides = crate::Overrides {
                 target: target.map(str::to_owned),
                 ..Default::default()
             };
-            let plan = crate::requests::workload::load("w.yaml", &yaml, &overrides).ok()?;
+            let plan = crate::load("w.yaml", &yaml, &overrides).ok()?;
             Some(plan.target.endpoint()?.protocol)
         };
         let (two, three) = (Some(Protocol::Resp2), Some(Protocol::Resp3));

@@ -1,7 +1,7 @@
 //! Tests that workloads as people type them give the plan of the plain form, and that settings without effect get a warning.
 
 use super::{describe, parse, permission, warnings};
-use crate::model::plan::Plan;
+use cachebench_model::plan::Plan;
 
 /// The plan of a workload with 100 keys, the phase `read` with `phase`, and the other settings `rest`.
 fn plan(phase: &str, rest: &str) -> Plan {
@@ -189,7 +189,7 @@ fn an_expectation_can_have_any_rate() {
         "expect: [read.throughput < 900000k/s, read.throughput > 0k/s]",
     );
     let rates: Vec<_> = plan.expect.iter().map(|one| one.sides[1]).collect();
-    assert_eq!(rates, [9e8, 0.0].map(crate::model::plan::Side::Number));
+    assert_eq!(rates, [9e8, 0.0].map(cachebench_model::plan::Side::Number));
 }
 
 #[test]
@@ -212,4 +212,3 @@ fn the_minimum_duration_is_the_sum_of_phases_with_a_fixed_time() {
     let plan = parse(yaml).unwrap();
     assert_eq!(plan.min_duration(), std::time::Duration::from_secs(5));
 }
-

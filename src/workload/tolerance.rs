@@ -9,14 +9,15 @@ use super::from_yaml::FromText;
 use super::objectives::in_option;
 use super::problem::{Problems, TextProblem};
 use super::quantity::{Count, Size, decimal};
-use crate::model::plan::Unit;
-use crate::support::words;
+use cachebench_model::plan::Unit;
+use cachebench_model::stats::format;
+use cachebench_support::words;
 
 /// A tolerance for the metrics that have this name.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Allowance {
-    pub(crate) name: String,
-    pub(crate) amount: Amount,
+pub struct Allowance {
+    pub name: String,
+    pub amount: Amount,
 }
 
 /// How much worse a metric may be.
@@ -30,9 +31,17 @@ pub enum Amount {
     Relative(f64),
 }
 
-impl Amount {
+#[easy_ext::ext(AmountExt)]
+pub impl Amount {
+    fn format(self, unit: Unit) -> String {
+        match self {
+            Self::Absolute(most) => unit.format(most),
+            Self::Relative(share) => format::percent(share),
+        }
+    }
+
     /// The largest change for the worse as a share of the value `baseline`.
-    pub(crate) fn share_of(self, baseline: f64) -> f64 {
+    fn share_of(self, baseline: f64) -> f64 {
         match self {
             Self::Absolute(most) => most / baseline,
             Self::Relative(share) => share,
@@ -40,7 +49,7 @@ impl Amount {
     }
 
     /// The largest change for the worse from the value `baseline`.
-    pub(crate) fn beside(self, baseline: f64) -> f64 {
+    fn beside(self, baseline: f64) -> f64 {
         match self {
             Self::Absolute(most) => most,
             Self::Relative(share) => share * baseline.abs(),
@@ -49,11 +58,7 @@ impl Amount {
 }
 
 /// Parses `text`, the value of the command line option `option`. `known` has the names that it may use, with their units.
-pub(crate) fn parse(
-    option: &str,
-    text: &str,
-    known: &[(&str, Unit)],
-) -> Result<Allowance, Problems> {
+pub fn parse(option: &str, text: &str, known: &[(&str, Unit)]) -> Result<Allowance, Problems> {
     let problem = |start, length, message: String| {
         let problem = TextProblem {
             start,

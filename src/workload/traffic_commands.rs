@@ -1,6 +1,7 @@
 //! The commands with which a `traffic` phase reads and writes the keys of each data type.
 
-use crate::model::plan::{
+use cachebench_model::OperationExt as _;
+use cachebench_model::plan::{
     Argument, ArgumentPart, Effect, FollowUp, FollowUpCondition, KeyRequest, KeyType, Meaning,
     Operation, SpaceTraffic, Ttl,
 };
@@ -205,7 +206,7 @@ pub(super) fn written(key_type: KeyType, elements: u32) -> Vec<Argument> {
 }
 
 /// The same command as a template of a workload, such as `SADD {key} 0:{value} 1:{value}`. Its words contain no spaces.
-pub(crate) fn write_template(key_type: KeyType, elements: u32) -> String {
+pub fn write_template(key_type: KeyType, elements: u32) -> String {
     let part = |part: &ArgumentPart| match part {
         ArgumentPart::Text(text) => text.clone(),
         ArgumentPart::Key => "{key}".to_owned(),

@@ -7,9 +7,9 @@ use super::from_yaml::{
 };
 use super::json_schema::{Definitions, join};
 use super::quantity::{DURATION_PATTERN, Fraction, Number, scalar};
-use crate::model::limits;
-use crate::model::plan::{Argument, ArgumentPart, Effect, Load, Operation, Ttl};
-use crate::support::words;
+use cachebench_model::limits;
+use cachebench_model::plan::{Argument, ArgumentPart, Effect, Load, Operation, Ttl};
+use cachebench_support::words;
 
 /// The shortest time to live that a workload can set, because servers store times in milliseconds.
 const LEAST: Duration = Duration::from_millis(1);

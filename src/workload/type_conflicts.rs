@@ -2,8 +2,10 @@
 
 use std::ops::Range;
 
-use crate::model::command_table::{KeyType, Write};
-use crate::model::plan::{Argument, Effect, KeyChoice, Load, Operation, Plan, chain};
+use cachebench_model::OperationExt as _;
+use cachebench_model::OperationLookupExt as _;
+use cachebench_model::command_table::{KeyType, Write};
+use cachebench_model::plan::{Argument, Effect, KeyChoice, Load, Operation, Plan, chain};
 
 /// An operation of a phase, and the keys that it can get.
 #[derive(Clone)]
@@ -182,9 +184,7 @@ mod tests {
                 false,
             ),
         ] {
-            let plan =
-                crate::requests::workload::parse(&format!("keys: {keys}\nphases: [ {phases} ]"))
-                    .unwrap();
+            let plan = crate::parse(&format!("keys: {keys}\nphases: [ {phases} ]")).unwrap();
             assert_eq!(warning(&plan).is_some(), conflicts, "{keys} {phases}");
         }
     }

@@ -1,19 +1,19 @@
 //! Warnings about values of `--set`, and settings of examples, that have no effect.
 //! They are part of the plan, so the results keep them.
 
-use crate::model::plan::Plan;
+use cachebench_model::plan::Plan;
 
 const OPTION: &str = "--set ";
 const EXAMPLE: &str = "the example's ";
 const NO_EFFECT: &str = " is ignored: ";
 
 /// `option` is the name of the source of the value, such as `--set seed`.
-pub(crate) fn warning(option: &str, why: &str) -> String {
+pub fn warning(option: &str, why: &str) -> String {
     format!("{option}{NO_EFFECT}{why}")
 }
 
 /// Adds the warning that the value of `--set` for `path` has no effect.
-pub(crate) fn add(plan: &mut Plan, path: &str, why: &str) {
+pub fn add(plan: &mut Plan, path: &str, why: &str) {
     let text = warning(&format!("{OPTION}{path}"), why);
     plan.change_all(|own| own.warnings.push(text.clone()));
 }
@@ -28,7 +28,7 @@ pub(super) fn add_for_example(plan: &mut Plan, path: &str) {
 }
 
 /// Adds the warning that `plan` is that of an example's earlier version.
-pub(crate) fn add_for_earlier_example(plan: &mut Plan) {
+pub fn add_for_earlier_example(plan: &mut Plan) {
     let text = format!(
         "{EXAMPLE}earlier version is used, because the current one does not fit your options"
     );
@@ -36,18 +36,18 @@ pub(crate) fn add_for_earlier_example(plan: &mut Plan) {
 }
 
 /// The warnings of `plan` about such values.
-pub(crate) fn warnings(plan: &Plan) -> impl Iterator<Item = &str> {
+pub fn warnings(plan: &Plan) -> impl Iterator<Item = &str> {
     let all = plan.warnings.iter().map(String::as_str);
     all.filter(|text| text.starts_with(OPTION) || text.starts_with(EXAMPLE))
 }
 
 /// Why the value of `--set` for `path` has no effect, or `None` if it has one.
-pub(crate) fn reason<'a>(plan: &'a Plan, path: &str) -> Option<&'a str> {
+pub fn reason<'a>(plan: &'a Plan, path: &str) -> Option<&'a str> {
     warnings(plan).find_map(|text| reason_in(text, path))
 }
 
 /// Lets the warning about `path` say that its value came from `option`.
-pub(crate) fn rename(plan: &mut Plan, path: &str, option: &str) {
+pub fn rename(plan: &mut Plan, path: &str, option: &str) {
     plan.change_all(|own| {
         for text in &mut own.warnings {
             if let Some(why) = reason_in(text, path) {
@@ -67,7 +67,7 @@ fn reason_in<'a>(warning: &'a str, path: &str) -> Option<&'a str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::requests::workload::{Overrides, load};
+    use crate::{Overrides, load};
 
     #[test]
     fn a_replaced_value_is_found_by_its_path_and_can_be_renamed() {

@@ -5,14 +5,15 @@ use std::time::Duration;
 
 use super::directives::NO_EVICTION;
 use super::{commands, ttl};
-use crate::model::command_table::Command;
-use crate::model::plan::Expectation;
-use crate::model::plan::metric::{AnyMetric, Topic};
-use crate::model::plan::{
+use cachebench_model::GeneratedValuesExt as _;
+use cachebench_model::command_table::Command;
+use cachebench_model::plan::Expectation;
+use cachebench_model::plan::metric::{AnyMetric, Topic};
+use cachebench_model::plan::{
     Action, Capacity, ClockKind, Directive, GeneratedValues, Load, Operation, Phase, Plan,
     SizeDistribution, Target, TraceFormat, Values, Variant,
 };
-use crate::support::words;
+use cachebench_support::words;
 
 /// Slightly more than one tick of the LRU clock of Redis. A server cannot distinguish accesses within one tick.
 const TICK: Duration = Duration::from_millis(1100);
@@ -20,7 +21,7 @@ const TICK: Duration = Duration::from_millis(1100);
 const DEFAULT_BYTES: u64 = GeneratedValues::USUAL_BYTES;
 
 /// The warnings for `plan`, one sentence each.
-pub(crate) fn warnings(plan: &Plan) -> Vec<String> {
+pub fn warnings(plan: &Plan) -> Vec<String> {
     let mut seen = BTreeSet::new();
     let all = plan.own_plans().iter().flat_map(of_one);
     all.filter(|text| seen.insert(text.clone())).collect()
@@ -84,7 +85,7 @@ fn unknown_commands(plan: &Plan) -> BTreeSet<String> {
 }
 
 /// The value of the server directive `name` in a variant.
-pub(crate) fn directive<'a>(plan: &'a Plan, variant: &'a Variant, name: &str) -> Option<&'a str> {
+pub fn directive<'a>(plan: &'a Plan, variant: &'a Variant, name: &str) -> Option<&'a str> {
     let named = |directive: &&Directive| directive.name == name;
     variant
         .directives
@@ -173,7 +174,7 @@ fn sizes_are_unknown(plan: &Plan) -> Option<String> {
 }
 
 /// The warning for a trace that lacks sizes, if they matter and the workload gives none.
-pub(crate) fn default_sizes(plan: &Plan) -> Option<String> {
+pub fn default_sizes(plan: &Plan) -> Option<String> {
     let is_default = matches!(&plan.values, Values::Sized(values) if values.sizes == SizeDistribution::Fixed(DEFAULT_BYTES));
     let in_bytes = !matches!(plan.capacity, Capacity::Keys(_));
     let is_limited = plan
@@ -212,7 +213,7 @@ fn latency_of_a_closed_loop(plan: &Plan) -> Option<String> {
 }
 
 /// Whether the requests of a phase have scheduled times, from a rate or from a trace.
-pub(crate) fn has_times(phase: &Phase) -> bool {
+pub fn has_times(phase: &Phase) -> bool {
     match &phase.action {
         Action::Pause(_) => true,
         Action::Load(load) => match &load.recorded {
@@ -249,7 +250,7 @@ mod tests {
         let warns = |format, rest| {
             let replay = format!("replay: {{ file: t, format: {format}, on_miss: set }}");
             let yaml = format!("{{ phases: [ {replay} ], {rest} }}");
-            let plan = crate::requests::workload::parse(&yaml).expect("a valid workload");
+            let plan = crate::parse(&yaml).expect("a valid workload");
             let all = warnings(&plan);
             all.iter().any(|warning| warning.contains("100 bytes each"))
         };

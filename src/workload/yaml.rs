@@ -9,8 +9,8 @@ use granit_parser::{ErrorKind, Event, Parser, ScalarStyle, ScanError, StrInput, 
 use serde_json::Value;
 
 use super::problem::{Problem, Span};
-use crate::model::limits;
-use crate::support::words;
+use cachebench_model::limits;
+use cachebench_support::words;
 
 /// A YAML value and its position.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -55,8 +55,10 @@ impl Node {
             Content::Nothing => "no value".to_owned(),
             Content::Scalar(text) => {
                 // Any text file is valid YAML, with all its lines as one scalar.
-                let shown =
-                    crate::support::words::abridged(&crate::support::mask::message(text), 120);
+                let shown = cachebench_support::words::abridged(
+                    &cachebench_support::mask::message(text),
+                    120,
+                );
                 format!("the text `{shown}`")
             }
             Content::List(_) => "a list".to_owned(),

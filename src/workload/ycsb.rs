@@ -16,7 +16,7 @@ use super::properties;
 use super::properties::Property;
 use super::quantity;
 use super::yaml::{Content, Node};
-use crate::support::words;
+use cachebench_support::words;
 
 /// The YCSB properties that cachebench supports.
 const MEANT: [&str; 29] = [

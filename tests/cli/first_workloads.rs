@@ -127,7 +127,7 @@ expect: [ read.hit_ratio >= 70% ]",
 #[test]
 fn a_gate_runs_an_example_as_the_release_of_its_baseline_had_it() {
     let place = Place::with(include_str!(
-        "../../src/requests/workload/earlier_examples/zipf_read.yaml"
+        "../../src/workload/earlier_examples/zipf_read.yaml"
     ));
     let short = "--set keys.count=100 --set phases.mix.for=200ms --set phases.mix.rate=100/s --set expect=[]";
     place.must_end(0, &format!("run workload.yaml {short} --out out"));

@@ -41,36 +41,36 @@ BYTES_IN_FLIGHT model/limits.rs phase | values in flight: clients × pipeline ×
 OPERATIONS model/limits.rs phase | operations
 KEYS_PER_REQUEST model/limits.rs phase | keys or fields in a request
 RATE model/limits.rs phase | requests per second in `rate`
-TRIALS_MAX load/runner/highest_rate/mod.rs phase | trials of a search for the highest rate
+TRIALS_MAX runner/highest_rate/mod.rs phase | trials of a search for the highest rate
 STEPS model/limits.rs phase | steps of a rate
 EXPONENT model/limits.rs phase | exponent of a Zipf distribution
 SPEED model/limits.rs phase | `speed` of a replay, faster or slower
-COUNTED_MAX load/runner/key_statistics.rs phase | requests for which the popularity of keys is counted
+COUNTED_MAX loadgen/key_statistics.rs phase | requests for which the popularity of keys is counted
 APPLICATION_SERVERS model/limits.rs application | application servers
 DATABASE_CONNECTIONS model/limits.rs application | database connections of each server
-PAGE_BYTES_MAX load/origin/page.rs application | size of a page
-WAITING_MAX load/origin/pool.rs application | requests that wait for the database
-LONGEST_LINE requests/trace/decompress.rs trace | length of a line
-XZ_DICTIONARY_MAX requests/trace/decompress.rs trace | dictionary of an xz file
-NODES_MAX load/loadgen/cluster/slot_map.rs cluster | nodes that the load generator knows
-REDIRECTIONS_MAX load/loadgen/cluster/redirect.rs cluster | redirections of a request
+PAGE_BYTES_MAX application/origin/page.rs application | size of a page
+WAITING_MAX application/origin/pool.rs application | requests that wait for the database
+LONGEST_LINE traces/trace/decompress.rs trace | length of a line
+XZ_DICTIONARY_MAX traces/trace/decompress.rs trace | dictionary of an xz file
+NODES_MAX loadgen/cluster/slot_map.rs cluster | nodes that the load generator knows
+REDIRECTIONS_MAX loadgen/cluster/redirect.rs cluster | redirections of a request
 SIZE_MAX_BYTES stored/read.rs recording | size of `recording.json`
-SIZE_MAX load/parts/place.rs `run --part` | parts
-KEYS_MAX prediction/simulate/error.rs `simulate` | keys of a workload
+SIZE_MAX runner/parts/place.rs `run --part` | parts
+KEYS_MAX simulator/error.rs `simulate` | keys of a workload
 RECORDINGS_MAX command_line/compare.rs `compare` | recordings
 RECORDINGS_MAX command_line/merge.rs `merge` | recordings
 RECORDINGS_MAX command_line/trend.rs `trend` | recordings
-TRAFFIC_FACTOR_MAX prediction/sizing/error.rs `plan` | `--traffic`
-WORDS_MAX requests/trace/recorded/mod.rs `record` | words of a command
-COMMAND_BYTES_MAX requests/trace/recorded/mod.rs `record` | size of a command
-STORED_BYTES_MAX prediction/record/redact.rs `record` | size of a command without its values
-KEPT_BYTES_MAX prediction/record/commands.rs `record` | a command that arrives in pieces, without its words of more than 1 KiB
-WORD_BYTES_MAX prediction/record/commands.rs `record` | length of a name that is stored
-UNANSWERED_BYTES_MAX prediction/record/conversation.rs `record` | commands of a connection that wait for replies
-WAITING_BYTES_MAX prediction/record/scripts.rs `record` | commands and replies inside of scripts, for each connection
-BACKLOG_BYTES_MAX prediction/record/output.rs `record` | commands that wait for the disk
-KEYS_MAX prediction/capture/server.rs `capture` | sampled keys
-FILE_BYTES_MAX prediction/capture/monitor/mod.rs `capture` | size of the recorded traffic
+TRAFFIC_FACTOR_MAX sizing/error.rs `plan` | `--traffic`
+WORDS_MAX traces/trace/recorded/mod.rs `record` | words of a command
+COMMAND_BYTES_MAX traces/trace/recorded/mod.rs `record` | size of a command
+STORED_BYTES_MAX proxy/redact.rs `record` | size of a command without its values
+KEPT_BYTES_MAX proxy/commands.rs `record` | a command that arrives in pieces, without its words of more than 1 KiB
+WORD_BYTES_MAX proxy/commands.rs `record` | length of a name that is stored
+UNANSWERED_BYTES_MAX proxy/conversation.rs `record` | commands of a connection that wait for replies
+WAITING_BYTES_MAX proxy/scripts.rs `record` | commands and replies inside of scripts, for each connection
+BACKLOG_BYTES_MAX proxy/output.rs `record` | commands that wait for the disk
+KEYS_MAX capture/server.rs `capture` | sampled keys
+FILE_BYTES_MAX capture/monitor/mod.rs `capture` | size of the recorded traffic
 INPUT_BYTES_MAX command_line/redis_cli.rs `redis-cli` | value from stdin
 DIRECTIVES_MAX ../embedded-server/src/config/file.rs `serve` | directives, with those of included files
 INCLUDES_MAX ../embedded-server/src/config/file.rs `serve` | levels of `include`";

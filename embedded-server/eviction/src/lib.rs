@@ -4,6 +4,8 @@
 //! bits of metadata with each key. A simulator can run them too, and others that implement [`SimulatedEviction`] and are listed in
 //! `simulated.rs`.
 
+#![warn(missing_docs)]
+
 mod allkeys_s3_fifo;
 pub mod alloc_size;
 mod arc;

@@ -18,10 +18,10 @@ use std::time::Duration;
 pub use error::OriginError;
 pub use page::Page;
 pub use pool::{Answer, Pool};
-pub(crate) use postgres::use_environment;
+pub use postgres::use_environment;
 
-use crate::load::loadgen::StopFlag;
-use crate::model::plan::{self, Database, KeySpace};
+use cachebench_loadgen::StopFlag;
+use cachebench_model::plan::{self, Database, KeySpace};
 use postgres::Postgres;
 use shop::{Calibration, Rows};
 use sqlite::Sqlite;
@@ -142,21 +142,24 @@ impl Origin {
         self.calibration.warning()
     }
 
-    pub(crate) fn has_rows(&self) -> bool {
-        self.calibration.has_rows
-    }
-
     /// Opens the connections of one application server.
     pub fn pool(&self) -> Result<Pool, OriginError> {
         Pool::open(&self.source, self.connections)
     }
 }
 
+#[easy_ext::ext(OriginExt)]
+pub impl Origin {
+    fn has_rows(&self) -> bool {
+        self.calibration.has_rows
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::plan::Template;
-    use crate::support::test_runtime::run;
+    use cachebench_model::plan::Template;
+    use cachebench_support::test_runtime::run;
 
     fn shop(connections: u32) -> Origin {
         let plan = plan::Origin {

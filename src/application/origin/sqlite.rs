@@ -13,7 +13,7 @@ use tempfile::TempDir;
 use super::page::{Column, PageWriter};
 use super::shop::{self, Rows, Shop};
 use super::{OriginError, Page, Session};
-use crate::load::loadgen::StopFlag;
+use cachebench_loadgen::StopFlag;
 
 /// How long an update may wait for other updates. SQLite performs one at a time.
 const WRITE_LIMIT: Duration = Duration::from_secs(10);

@@ -3,10 +3,10 @@
 use std::time::{Duration, Instant};
 
 use super::harm::Observation;
-use crate::load::targets::{Control, Info};
-use crate::prediction::capture::CaptureError;
-use crate::prediction::capture::info::refused_writes;
-use crate::prediction::capture::topology::Server;
+use crate::CaptureError;
+use crate::info::refused_writes;
+use crate::topology::Server;
+use cachebench_runner::targets::{Control, Info};
 
 /// The time between two readings. Redis 7.0 logs less than 1 MB of values in that time.
 pub(super) const READING_INTERVAL: Duration = Duration::from_millis(50);

@@ -5,10 +5,10 @@
 //! makes up for it. So a steep change is noticed within a second, and a hiccup is not noticed.
 //! The limits are our choice of what an owner would call harm, not properties of a server.
 
-use crate::model::stats::format;
+use cachebench_model::stats::format;
 
 /// The clients count as slowed down below this share of their throughput before MONITOR.
-pub(crate) const USUAL_SHARE_MIN: f64 = 0.85;
+pub const USUAL_SHARE_MIN: f64 = 0.85;
 /// A round trip may take twice as long as usual, plus about one time slice of a busy machine.
 const ROUND_TRIP_SLACK_S: f64 = 0.005;
 /// A reply is prompt within twice the fastest round trip, plus this time for waking up.

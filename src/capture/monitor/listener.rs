@@ -12,10 +12,10 @@ use tokio::time::timeout;
 use super::gauge::{READING_INTERVAL, Reading, Stopwatch};
 use super::lines::Lines;
 use super::watch::Watch;
-use crate::load::loadgen::{StopFlag, open_connection};
-use crate::load::targets::TargetError;
-use crate::prediction::capture::CaptureError;
-use crate::prediction::capture::topology::{Server, without_advice};
+use crate::CaptureError;
+use crate::topology::{Server, without_advice};
+use cachebench_loadgen::{StopFlag, open_connection};
+use cachebench_runner::targets::TargetError;
 
 /// Maximum number of received bytes that wait for the disk.
 const QUEUED_BYTES_MAX: usize = 256 << 20;

@@ -20,20 +20,21 @@ use std::time::Duration;
 
 use super::CaptureError;
 use super::topology::Server;
-use crate::load::loadgen::StopFlag;
-use crate::load::targets::{TargetError, external};
-use crate::model::plan::Endpoint;
-use crate::model::stats::format;
-use crate::prediction::sizing::capture::LogCost;
-pub(crate) use harm::USUAL_SHARE_MIN;
+use cachebench_loadgen::StopFlag;
+use cachebench_loadgen::StopFlagExt as _;
+use cachebench_model::plan::Endpoint;
+use cachebench_model::stats::format;
+use cachebench_runner::InfoExt as _;
+use cachebench_runner::targets::{TargetError, external};
+use cachebench_sizing::capture::LogCost;
+pub use harm::USUAL_SHARE_MIN;
 use listener::{EarlyEnd, Listener};
-pub(crate) use prepared::Prepared;
+pub use prepared::Prepared;
 
 /// Maximum size of the trace file in bytes.
 const FILE_BYTES_MAX: u64 = 16 << 30;
 /// The advice for a server that cannot bear a log.
-pub(crate) const OTHER_WAYS: &str =
-    "Capture at a quieter time, or use the proxy `cachebench record`";
+pub const OTHER_WAYS: &str = "Capture at a quieter time, or use the proxy `cachebench record`";
 
 /// The result of a recording.
 #[derive(Debug, Default)]
@@ -67,7 +68,7 @@ fn single_server(endpoint: &Endpoint) -> Result<([Server; 1], Vec<String>), Capt
 /// # Errors
 ///
 /// When the server cannot be reached or does not allow MONITOR, when no client sends a command, and when the file cannot be written.
-pub(crate) fn record(
+pub fn record(
     endpoint: &Endpoint,
     length: Duration,
     interrupt: &StopFlag,
@@ -92,7 +93,7 @@ impl Prepared<'_> {
     /// Writes the log to `file`. If it ends early, it ends the run of `stop`, because the logs of a cache must cover the same time.
     /// A replica that has failed serves no more reads, so the other logs go on without it.
     /// After a failed write, only the first [`Recorded::bytes`] of the file are whole lines.
-    pub(crate) fn record(
+    pub fn record(
         self,
         length: Duration,
         stop: &StopFlag,

@@ -6,15 +6,15 @@ use super::gauge::{Gauge, READING_INTERVAL};
 use super::large_values::{self, LOGGED_BYTES_PER_BYTE};
 use super::lines::Lines;
 use super::watch::Watch;
-use crate::load::loadgen::StopFlag;
-use crate::load::targets::BufferAllowance;
-use crate::model::stats::format;
-use crate::prediction::capture::CaptureError;
-use crate::prediction::capture::node::Reads;
-use crate::prediction::capture::topology::{Server, without_advice};
+use crate::CaptureError;
+use crate::node::Reads;
+use crate::topology::{Server, without_advice};
+use cachebench_loadgen::StopFlag;
+use cachebench_model::stats::format;
+use cachebench_runner::targets::BufferAllowance;
 
 /// A server whose usual traffic is known, so that its log can begin.
-pub(crate) struct Prepared<'a> {
+pub struct Prepared<'a> {
     pub(super) gauge: Gauge<'a>,
     pub(super) watch: Watch,
     pub(super) lines: Lines,
@@ -32,7 +32,7 @@ fn usual_length(length: Duration) -> Duration {
 impl<'a> Prepared<'a> {
     /// Observes all `servers` at the same time. Replicas that serve no reads need no log, and are
     /// left out. So are those that fail, for each of which a remark is returned.
-    pub(crate) fn all(
+    pub fn all(
         servers: &'a [Server],
         length: Duration,
         interrupt: &StopFlag,
@@ -107,12 +107,12 @@ impl<'a> Prepared<'a> {
     }
 
     /// For a replica, the index of its master.
-    pub(crate) fn master(&self) -> Option<usize> {
+    pub fn master(&self) -> Option<usize> {
         self.gauge.server.master
     }
 
     /// Describes a write that was just seen and that the server has no room to log.
-    pub(crate) fn large_write(&self) -> Option<String> {
+    pub fn large_write(&self) -> Option<String> {
         self.too_large(
             "has just received a single write or a burst of about",
             self.write_bytes,
@@ -137,7 +137,7 @@ impl<'a> Prepared<'a> {
     }
 
     /// States when the `logs` end early, and what that cannot prevent.
-    pub(crate) fn risks(logs: &[Self]) -> String {
+    pub fn risks(logs: &[Self]) -> String {
         let mut sentences = vec![
             "The first second is a trial. The log ends then or later if throughput, round-trip \
              time, evictions or refused writes become worse than before."

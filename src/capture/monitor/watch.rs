@@ -6,10 +6,10 @@ use super::OTHER_WAYS;
 use super::backlog::{Backlog, DELAY_MAX_S};
 use super::gauge::Reading;
 use super::harm::{Comparison, Harm, Observation};
-use crate::load::targets::BufferAllowance;
-use crate::model::stats::format;
-use crate::prediction::capture::info::refused_writes;
-use crate::prediction::sizing::capture::LogCost;
+use crate::info::refused_writes;
+use cachebench_model::stats::format;
+use cachebench_runner::targets::BufferAllowance;
+use cachebench_sizing::capture::LogCost;
 
 pub(super) struct Watch {
     epoch: Instant,

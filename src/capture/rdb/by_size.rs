@@ -5,9 +5,9 @@ use rand::rngs::Xoshiro256PlusPlus;
 use rand::{RngExt as _, SeedableRng as _};
 
 use super::{Drawn, KEYS_MAX, SEED};
-use crate::prediction::sizing::capture::WeightedKey;
-use crate::prediction::sizing::key_sample::SampledKey;
-use crate::requests::key_pattern;
+use cachebench_sizing::capture::WeightedKey;
+use cachebench_sizing::key_sample::SampledKey;
+use cachebench_traces::key_pattern;
 
 pub(super) struct BySize {
     random: Xoshiro256PlusPlus,

@@ -20,11 +20,11 @@ use rand::{RngExt as _, SeedableRng as _};
 use self::by_size::BySize;
 use self::memory::Memory;
 use super::names::{self, Content};
-use crate::model::server_memory::unmeasured;
-use crate::model::stats::format;
-use crate::prediction::sizing::capture::{Capture, WeightedKey};
-use crate::prediction::sizing::key_sample::{KeySample, SCHEMA, SampledKey};
-use crate::requests::key_pattern;
+use cachebench_model::server_memory::unmeasured;
+use cachebench_model::stats::format;
+use cachebench_sizing::capture::{Capture, WeightedKey};
+use cachebench_sizing::key_sample::{KeySample, SCHEMA, SampledKey};
+use cachebench_traces::key_pattern;
 
 /// Maximum number of sampled keys.
 const KEYS_MAX: usize = 100_000;
@@ -86,7 +86,7 @@ pub fn key_sample(file: impl Read) -> Result<KeySample, RdbError> {
 }
 
 /// Returns an error if the sample of an RDB file has neither idle times nor LFU counters.
-pub(crate) fn check_accesses(sample: &KeySample) -> Result<(), RdbError> {
+pub fn check_accesses(sample: &KeySample) -> Result<(), RdbError> {
     let is_known = |key: &SampledKey| key.idle_s.is_some() || key.frequency.is_some();
     match sample.sampled.iter().any(is_known) {
         true => Ok(()),
@@ -104,12 +104,12 @@ pub fn key_sizes(file: impl Read) -> Result<KeySample, RdbError> {
 }
 
 /// Like [`key_sizes`], with what the names and types of the keys tell.
-pub(crate) fn capture(file: impl Read) -> Result<Capture, RdbError> {
+pub fn capture(file: impl Read) -> Result<Capture, RdbError> {
     read(file, false)
 }
 
 /// With `is_weighted`, a second sample fills [`Capture::weighted`].
-pub(crate) fn read(mut file: impl Read, is_weighted: bool) -> Result<Capture, RdbError> {
+pub fn read(mut file: impl Read, is_weighted: bool) -> Result<Capture, RdbError> {
     let mut reader = Reader::new(Limits::default());
     let mut piece = vec![0; PIECE_BYTES];
     let mut keys = Keys::new();

@@ -7,12 +7,12 @@ use std::path::{Path, PathBuf};
 
 use crate::command_line::run::fallback_folder;
 use crate::command_line::terminal;
-use crate::prediction::capture::CaptureError;
-use crate::prediction::capture::monitor::Recorded;
-use crate::prediction::planning::stale_logs::is_named_after;
-use crate::prediction::sizing::capture::{Capture, CapturedLog, LogCost};
-use crate::requests::trace::LogStart;
-use crate::stored::write::{Saved, WriteError, standard_stream, write_file};
+use cachebench_capture::CaptureError;
+use cachebench_capture::monitor::Recorded;
+use cachebench_files::write::{Saved, WriteError, standard_stream, write_file};
+use cachebench_planning::stale_logs::is_named_after;
+use cachebench_sizing::capture::{Capture, CapturedLog, LogCost};
+use cachebench_traces::trace::LogStart;
 
 /// A sampled key takes about half of this in the file.
 const SAMPLED_KEY_BYTES: u64 = 200;

@@ -6,15 +6,16 @@ use std::time::Duration;
 
 use super::files;
 use crate::command_line::terminal;
-use crate::load::runner::StopFlag;
-use crate::model::stats::format;
-use crate::prediction::capture::CaptureError;
-use crate::prediction::capture::hot_keys::KeyReads;
-use crate::prediction::capture::monitor::{OTHER_WAYS, Prepared, Recorded, USUAL_SHARE_MIN};
-use crate::prediction::capture::topology::Topology;
-use crate::prediction::sizing::capture::{Capture, LogCost};
-use crate::stored::write::Saved;
-use crate::support::input::BadInput;
+use cachebench_capture::CaptureError;
+use cachebench_capture::hot_keys::KeyReads;
+use cachebench_capture::monitor::{OTHER_WAYS, Prepared, Recorded, USUAL_SHARE_MIN};
+use cachebench_capture::topology::Topology;
+use cachebench_files::write::Saved;
+use cachebench_loadgen::StopFlagExt as _;
+use cachebench_model::stats::format;
+use cachebench_runner::StopFlag;
+use cachebench_sizing::capture::{Capture, LogCost};
+use cachebench_support::input::BadInput;
 
 /// Records the logs while `sample` runs, into files next to `path`. A log that fails is a remark, because the sample is of use without it.
 pub(super) fn beside(

@@ -10,22 +10,22 @@ use anyhow::Context as _;
 
 use super::workload_source::is_server;
 use super::{Exit, password, signals, terminal};
-use crate::load::runner::StopFlag;
-use crate::model::plan::{Address, Endpoint, Timeouts};
-use crate::model::stats::format;
-use crate::prediction::capture::server::{KEYS_MAX, Pace, capture_all};
-use crate::prediction::capture::topology::Topology;
-use crate::prediction::capture::{CaptureError, monitor, rdb};
-use crate::prediction::sizing::capture::{Capture, unreached_replicas};
-use crate::prediction::sizing::key_sample::KeySample;
-use crate::prediction::sizing::sampled_keys::KEYS_MIN;
-use crate::prediction::sizing::today::Disagreement;
-use crate::requests::trace::decompressed;
-use crate::requests::workload;
-use crate::requests::workload::objectives;
-use crate::stored::write::Saved;
-use crate::support::input::{self, BadInput};
-use crate::support::shell;
+use cachebench_capture::server::{KEYS_MAX, Pace, capture_all};
+use cachebench_capture::topology::Topology;
+use cachebench_capture::{CaptureError, monitor, rdb};
+use cachebench_files::write::Saved;
+use cachebench_model::plan::{Address, Endpoint, Timeouts};
+use cachebench_model::stats::format;
+use cachebench_runner::StopFlag;
+use cachebench_sizing::capture::{Capture, unreached_replicas};
+use cachebench_sizing::key_sample::KeySample;
+use cachebench_sizing::sampled_keys::KEYS_MIN;
+use cachebench_sizing::today::Disagreement;
+use cachebench_support::input::{self, BadInput};
+use cachebench_support::shell;
+use cachebench_traces::trace::decompressed;
+use cachebench_workload as workload;
+use cachebench_workload::objectives;
 
 /// Time between two updates of the progress line in the terminal.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(500);
@@ -79,7 +79,7 @@ impl Arguments {
 
 /// Parses `--rate`, which is a count such as `1k` or a rate such as `1k/s`.
 fn keys_per_second(text: &str) -> Result<u32, String> {
-    match crate::requests::workload::count(text.strip_suffix("/s").unwrap_or(text))? {
+    match cachebench_workload::count(text.strip_suffix("/s").unwrap_or(text))? {
         count @ 1..=10_000 => Ok(count as u32),
         _ => Err("write a number from 1 to 10000".to_owned()),
     }

@@ -6,18 +6,21 @@ use std::time::Duration;
 use super::length;
 use crate::command_line::workload_args::WorkloadArgs;
 use crate::command_line::{password, terminal};
-use crate::load::runner::ab_test::{AbProgress, AbTest, Runner, Timing, measure_with};
-use crate::load::runner::{RunError, StopFlag};
-use crate::model::plan::{Action, Plan};
-use crate::model::stats::format;
-use crate::output::report::gate::ab::word;
-use crate::requests::workload::tolerance;
-use crate::support::input::BadInput;
-use crate::support::words;
-use crate::verdicts::gate::AbResult;
-use crate::verdicts::gate::ab::whole::WholeRuns;
-use crate::verdicts::gate::ab::{AbMetric, Judgement, Rules};
-use crate::verdicts::gate::{comparable, figures};
+use cachebench_model::plan::{Action, Plan};
+use cachebench_model::stats::format;
+use cachebench_report::gate::ab::word;
+use cachebench_runner::TimingExt as _;
+use cachebench_runner::ab_test::{AbProgress, AbTest, Runner, Timing, measure_with};
+use cachebench_runner::{RunError, StopFlag};
+use cachebench_support::input::BadInput;
+use cachebench_support::words;
+use cachebench_verdicts::AbMetricExt as _;
+use cachebench_verdicts::RulesExt as _;
+use cachebench_verdicts::gate::AbResult;
+use cachebench_verdicts::gate::ab::whole::WholeRuns;
+use cachebench_verdicts::gate::ab::{AbMetric, Judgement, Rules};
+use cachebench_verdicts::gate::{comparable, figures};
+use cachebench_workload::tolerance;
 
 /// The options of the A/B test.
 #[derive(Debug, clap::Args)]
@@ -81,7 +84,7 @@ impl Pair {
         for text in texts {
             let allowance = tolerance::parse("--tolerance", text, &known)?;
             match AbMetric::named(&allowance.name) {
-                None => self.rules.allowances.push(allowance),
+                None => self.rules.allow(allowance),
                 Some(metric) if self.rules.judges(metric) => {
                     self.rules.tolerances.push((metric, allowance.amount))
                 }
@@ -159,10 +162,7 @@ impl AbArguments {
             phase,
             timing,
             time_limit: self.time_limit,
-            rules: Rules {
-                metrics: self.metric.clone(),
-                ..Rules::default()
-            },
+            rules: Rules::judging(self.metric.clone()),
         })
     }
 

@@ -2,12 +2,12 @@
 //! server find out.
 
 use crate::command_line::long_step::LongStep;
-use crate::load::runner::{self, NoObserver, StopFlag};
-use crate::model::plan::Plan;
-use crate::model::recording::records::{Outcome, Recording};
-use crate::output::report::gate::Basis;
-use crate::verdicts::gate::exact::{self, ExactGate};
-use crate::verdicts::gate::{behaviour, changes, settings};
+use cachebench_model::plan::Plan;
+use cachebench_model::recording::records::{Outcome, Recording};
+use cachebench_report::gate::Basis;
+use cachebench_runner::{self as runner, NoObserver, StopFlag};
+use cachebench_verdicts::gate::exact::{self, ExactGate};
+use cachebench_verdicts::gate::{behaviour, changes, settings};
 
 /// Number of repetitions that show the scatter between seeds if the baseline has only one.
 const SEEDS: u32 = 5;

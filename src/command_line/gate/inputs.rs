@@ -2,9 +2,9 @@
 
 use std::path::{Component, Path, PathBuf};
 
-use crate::stored::write::{GATE_FILE, RECORDING_FILE};
-use crate::support::input::BadInput;
-use crate::support::input::opened::FileId;
+use cachebench_files::write::{GATE_FILE, RECORDING_FILE};
+use cachebench_support::input::BadInput;
+use cachebench_support::input::opened::FileId;
 
 /// The files that a gate reads.
 pub(super) struct Inputs<'a> {

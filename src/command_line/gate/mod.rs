@@ -22,22 +22,23 @@ use super::progress::Progress;
 use super::workload_args::WorkloadArgs;
 use super::workload_source::WorkloadSource;
 use super::{Exit, password, provenance, run, signals, terminal};
-use crate::load::runner::{RunError, StopFlag, own_data};
-use crate::model::plan::{Expectation, Plan};
-use crate::model::recording::provenance::Provenance;
-use crate::model::recording::records::{Outcome, Recording};
-use crate::output::report::gate::{Basis, Explained, GateFigures, Parts, Passage};
-use crate::requests::workload::tolerance::Allowance;
-use crate::requests::workload::{objectives, unused};
-use crate::stored::read;
-use crate::stored::write::RECORDING_FILE;
-use crate::support::input::BadInput;
-use crate::verdicts::gate;
-use crate::verdicts::gate::ab::whole::WholeRuns;
-use crate::verdicts::gate::comparable;
-use crate::verdicts::gate::comparable::Aspect;
-use crate::verdicts::gate::traces::leeway::Leeway;
-use crate::verdicts::gate::{AbResult, exact, figures};
+use cachebench_files::write::RECORDING_FILE;
+use cachebench_model::plan::{Expectation, Plan};
+use cachebench_model::recording::provenance::Provenance;
+use cachebench_model::recording::records::{Outcome, Recording};
+use cachebench_report::gate::{Basis, Explained, GateFigures, Parts, Passage};
+use cachebench_runner::{RunError, StopFlag, own_data};
+use cachebench_stored::read;
+use cachebench_support::input::BadInput;
+use cachebench_verdicts::RulesExt as _;
+use cachebench_verdicts::gate;
+use cachebench_verdicts::gate::ab::whole::WholeRuns;
+use cachebench_verdicts::gate::comparable;
+use cachebench_verdicts::gate::comparable::Aspect;
+use cachebench_verdicts::gate::traces::leeway::Leeway;
+use cachebench_verdicts::gate::{AbResult, exact, figures};
+use cachebench_workload::tolerance::Allowance;
+use cachebench_workload::{objectives, unused};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
@@ -185,7 +186,7 @@ fn judge(arguments: &Arguments, figures: &mut Option<GateFigures>) -> anyhow::Re
         Subject::Pair(pair) => &pair.candidate,
     };
     let tolerances = match &subject {
-        Subject::Pair(pair) => pair.rules.allowances.clone(),
+        Subject::Pair(pair) => pair.rules.allowances().to_vec(),
         _ => tolerances(arguments, plan)?,
     };
     if let Some(baseline) = &baseline {
@@ -550,8 +551,9 @@ impl GateResult {
             Err(error @ RunError::NotAllowed(_)) => return Err(error),
             Err(RunError::Interrupted) => self.stopped = Some(Outcome::Interrupted),
             Err(error) => {
-                let why =
-                    crate::support::mask::lines(&crate::support::mask::message(&error.to_string()));
+                let why = cachebench_support::mask::lines(&cachebench_support::mask::message(
+                    &error.to_string(),
+                ));
                 self.stopped = Some(Outcome::Failed(why));
             }
         }

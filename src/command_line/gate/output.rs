@@ -9,14 +9,15 @@ use super::link;
 use crate::command_line::output_format::ReportFormat;
 use crate::command_line::png_args::PngArgs;
 use crate::command_line::{exit_code, run, terminal};
-use crate::model::recording::provenance::Provenance;
-use crate::model::recording::records::Recording;
-use crate::output::report;
-use crate::output::report::gate::{Explained, GateFigures, junit, markdown};
-use crate::output::report::plot_files::Pngs;
-use crate::output::report::{document, gate};
-use crate::stored::write::{GATE_FILE, RECORDING_FILE, write_file};
-use crate::support::input::{BadInput, opened};
+use cachebench_files::write::{GATE_FILE, RECORDING_FILE, write_file};
+use cachebench_model::recording::provenance::Provenance;
+use cachebench_model::recording::records::Recording;
+use cachebench_report as report;
+use cachebench_report::GateFiguresExt as _;
+use cachebench_report::gate::{Explained, GateFigures, junit, markdown};
+use cachebench_report::plot_files::Pngs;
+use cachebench_report::{document, gate};
+use cachebench_support::input::{BadInput, opened};
 
 /// The options for the files that a gate writes.
 #[derive(Debug, clap::Args)]

@@ -3,13 +3,13 @@
 use std::path::Path;
 
 use crate::command_line::{file_kind, key_patterns, terminal, workload_source};
-use crate::output::report::gate::Explained;
-use crate::requests::workload::Problems;
-use crate::support::input::BadInput;
-use crate::support::shell;
-use crate::verdicts::gate::traces::compare;
-use crate::verdicts::gate::traces::leeway::Leeway;
-use crate::verdicts::gate::traces::limits::Objective;
+use cachebench_report::gate::Explained;
+use cachebench_support::input::BadInput;
+use cachebench_support::shell;
+use cachebench_verdicts::gate::traces::compare;
+use cachebench_verdicts::gate::traces::leeway::Leeway;
+use cachebench_verdicts::gate::traces::limits::Objective;
+use cachebench_workload::Problems;
 
 /// Whether `baseline` is meant to be a trace. One that is empty or missing must get an error that says so.
 pub(super) fn are_meant(subject: &Path, baseline: &Path) -> bool {

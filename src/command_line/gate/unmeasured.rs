@@ -2,13 +2,14 @@
 
 use embedded_server::config::directives;
 
-use crate::load::runner::complete_optimums;
-use crate::model::command_table::{Command, Flag};
-use crate::model::plan::metric::{AnyMetric, FigureKind, PhaseMeasure};
-use crate::model::plan::{Expectation, Plan, Target};
-use crate::model::recording::records::{Outcome, Recording};
-use crate::requests::check_traces;
-use crate::verdicts::gate;
+use cachebench_model::command_table::{Command, Flag};
+use cachebench_model::plan::metric::{AnyMetric, FigureKind, PhaseMeasure};
+use cachebench_model::plan::{Expectation, Plan, Target};
+use cachebench_model::recording::records::{Outcome, Recording};
+use cachebench_runner::complete_optimums;
+use cachebench_traces::LookExt as _;
+use cachebench_traces::check_traces;
+use cachebench_verdicts::gate;
 
 /// Evaluates the `objectives` for `recording`, and first finds the optimal hit ratios that they name. Returns a note if it cannot.
 pub(super) fn demand(recording: &mut Recording, objectives: &[Expectation]) -> Option<String> {
@@ -102,7 +103,7 @@ fn untrusted_part(plan: &Plan) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::requests::workload::parse;
+    use cachebench_workload::parse;
 
     #[test]
     fn only_a_plan_that_stays_in_its_server_is_run_again() {

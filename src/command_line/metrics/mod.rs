@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 use std::net::{SocketAddr, TcpListener, ToSocketAddrs};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use crate::load::runner::{Event, Observer, PhaseProgress, Progress};
-use crate::model::plan::Plan;
-use crate::support::input::BadInput;
+use cachebench_model::plan::Plan;
+use cachebench_runner::{Event, Observer, PhaseProgress, Progress};
+use cachebench_support::input::BadInput;
 
 /// Collects the counters of a run and serves them to Prometheus.
 pub(super) struct Metrics(Arc<Mutex<MetricsSnapshot>>);

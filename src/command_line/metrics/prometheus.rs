@@ -3,8 +3,8 @@
 use std::fmt::Write as _;
 
 use super::{Current, MetricsSnapshot, Series};
-use crate::load::runner::{LatencyBuckets, PhaseProgress};
-use crate::model::plan::metric::Exported;
+use cachebench_model::plan::metric::Exported;
+use cachebench_runner::{LatencyBuckets, PhaseProgress};
 
 /// Exponents of the bounds of the latency histogram's buckets, which are powers of two in nanoseconds: from 2^12 ns (4
 /// µs) to 2^34 ns (17 s). The buckets in which the load generator counts also have bounds at every power of two, so the
@@ -199,7 +199,7 @@ mod tests {
     use std::collections::{BTreeMap, BTreeSet};
 
     use super::*;
-    use crate::load::runner::Progress;
+    use cachebench_runner::Progress;
 
     fn board() -> MetricsSnapshot {
         let mut so_far = PhaseProgress {

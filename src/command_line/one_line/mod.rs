@@ -21,19 +21,21 @@ use super::password::PasswordArgs;
 use super::report::{Output, describe_files};
 use super::run::{self, Observers};
 use super::{exit_code, open_files_limit, password, provenance, resources, terminal};
-use crate::load::runner::needs::Needs;
-use crate::load::runner::{RunError, StopFlag};
-use crate::load::targets;
-use crate::model::limits;
-use crate::model::plan::{Plan, Target};
-use crate::model::recording::records::{Outcome, Recording};
-use crate::output::report::text::wrap;
-use crate::requests::workload;
-use crate::requests::workload::Overrides;
-use crate::support::input::BadInput;
-use crate::support::input::read_text;
-use crate::support::mask;
-use crate::support::yaml_text::{Map, Yaml};
+use cachebench_model::limits;
+use cachebench_model::plan::{Plan, Target};
+use cachebench_model::recording::records::{Outcome, Recording};
+use cachebench_report::text::wrap;
+use cachebench_runner::needs::Needs;
+use cachebench_runner::targets;
+use cachebench_runner::{RunError, StopFlag};
+use cachebench_support::input::BadInput;
+use cachebench_support::input::read_text;
+use cachebench_support::mask;
+use cachebench_support::yaml_text::{Map, Yaml};
+use cachebench_workload as workload;
+use cachebench_workload::Overrides;
+use cachebench_workload::ProblemsExt as _;
+use cachebench_workload::permission::prefix_of;
 
 /// The pipeline of a search for the highest rate, if the user gives none. An open loop needs room for requests that are due together.
 const SEARCH_PIPELINE: u64 = 16;
@@ -211,7 +213,7 @@ impl OwnArgs {
             return Ok(None);
         }
         if plan.target.is_external() {
-            crate::support::system::decline_huge_pages();
+            cachebench_support::system::decline_huge_pages();
         }
         plan.change_all(|own| {
             if let (Target::Endpoint(endpoint), Some(password)) =
@@ -316,7 +318,7 @@ impl OwnArgs {
         if !plan.target.is_external() || self.no_prefix {
             return;
         }
-        let prefix = plan.key_prefix();
+        let prefix = prefix_of(plan);
         let hits = recording.variants.iter().map(|one| one.reads().hits);
         let (reads, writes) = (
             plan.loads().any(|one| one.reads()),

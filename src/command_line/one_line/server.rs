@@ -5,11 +5,11 @@ use std::path::PathBuf;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
 use super::shown_address::{Shown, Source};
-use crate::requests::workload;
-use crate::requests::workload::target_url::scheme_with_tls;
-use crate::support::input::BadInput;
-use crate::support::url::{Url, decoded_or_literal, host_and_port};
-use crate::support::yaml_text::{Map, Yaml};
+use cachebench_support::input::BadInput;
+use cachebench_support::url::{Url, decoded_or_literal, host_and_port};
+use cachebench_support::yaml_text::{Map, Yaml};
+use cachebench_workload as workload;
+use cachebench_workload::target_url::scheme_with_tls;
 
 /// The characters that are encoded in the name of a user and in a path.
 const ENCODED: &AsciiSet = &NON_ALPHANUMERIC
@@ -63,7 +63,7 @@ pub(super) struct Server {
 
 /// Whether `word` names a target, and is neither a host nor a command.
 pub(super) fn is_target(word: &str) -> bool {
-    word.contains("://") || is_started(word) || crate::support::url::is_bare(word)
+    word.contains("://") || is_started(word) || cachebench_support::url::is_bare(word)
 }
 
 fn is_started(target: &str) -> bool {

@@ -1,6 +1,6 @@
 //! The address of a command line as a workload may show it: without passwords.
 
-use crate::support::url::{Url, decoded_or_literal};
+use cachebench_support::url::{Url, decoded_or_literal};
 
 const SENTINEL_PASSWORD: &str = "sentinel_password";
 

@@ -2,10 +2,10 @@
 
 use std::fmt::Write as _;
 
-use crate::model::command_table::Command as Known;
-use crate::model::limits;
-use crate::support::input::BadInput;
-use crate::support::yaml_text::Map;
+use cachebench_model::command_table::Command as Known;
+use cachebench_model::limits;
+use cachebench_support::input::BadInput;
+use cachebench_support::yaml_text::Map;
 
 /// A part of an argument.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -2,8 +2,8 @@
 
 use hdrhistogram::Histogram;
 
-use crate::model::recording::records::{PhaseRecord, Recording};
-use crate::model::stats::histograms::{percentile_s, pool};
+use cachebench_model::recording::records::{PhaseRecord, Recording};
+use cachebench_model::stats::histograms::{percentile_s, pool};
 
 /// The results of the phases with these names, without those that were not started.
 pub(super) fn phases<'a>(recording: &'a Recording, names: &[String]) -> Vec<&'a PhaseRecord> {

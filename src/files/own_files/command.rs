@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
-use crate::support::input::opened::{self, FileId};
+use cachebench_support::input::opened::{self, FileId};
 
 /// The files that a command has changed.
 #[derive(Debug, Default)]
-pub(crate) struct FileChanges {
-    pub(crate) written: BTreeSet<PathBuf>,
-    pub(crate) removed: Vec<PathBuf>,
+pub struct FileChanges {
+    pub written: BTreeSet<PathBuf>,
+    pub removed: Vec<PathBuf>,
 }
 
 struct RunningCommand {
@@ -32,7 +32,7 @@ fn with_running<T>(action: impl FnOnce(&mut RunningCommand) -> T) -> Option<T> {
 }
 
 /// Begins a command. `warn` is told at once of each kept file, because the command may be killed.
-pub(crate) fn begin(warn: fn(&str)) {
+pub fn begin(warn: fn(&str)) {
     opened::begin();
     *RUNNING.lock().unwrap_or_else(PoisonError::into_inner) = Some(RunningCommand {
         changes: FileChanges::default(),
@@ -42,7 +42,7 @@ pub(crate) fn begin(warn: fn(&str)) {
     });
 }
 
-pub(crate) fn end() -> FileChanges {
+pub fn end() -> FileChanges {
     let running = RUNNING
         .lock()
         .unwrap_or_else(PoisonError::into_inner)

@@ -1,7 +1,7 @@
 //! Decides which files a command may replace or remove: those that cachebench wrote, that nobody
 //! has edited, and that the command has not read. Any other file is kept under a new name.
 
-pub(crate) mod command;
+pub mod command;
 mod list;
 mod signature;
 #[cfg(test)]
@@ -13,10 +13,10 @@ use std::path::{Path, PathBuf};
 
 use super::write::{WriteError, standard_stream};
 use list::{Checksum, FileList};
-pub(crate) use signature::Signature;
+pub use signature::Signature;
 
 /// The subfolder of a report for its plots.
-pub(crate) const PLOTS_FOLDER: &str = "plots";
+pub const PLOTS_FOLDER: &str = "plots";
 
 /// Why a file must not be lost. Each text continues a sentence that begins with its path.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -58,12 +58,12 @@ fn keep_reason(path: &Path, new: Option<&Signature>, list: &FileList) -> Option<
 }
 
 /// Whether there is a file of a report at `path` that may be replaced or removed.
-pub(crate) fn is_ours(path: &Path) -> bool {
+pub fn is_ours(path: &Path) -> bool {
     Signature::of(path).is_some() && keep_reason(path, None, &FileList::open(path)).is_none()
 }
 
 /// Renames the complete file `temporary` to `path`, after setting aside what must be kept there.
-pub(super) fn put_in_place(temporary: &Path, path: &Path) -> io::Result<()> {
+pub(crate) fn put_in_place(temporary: &Path, path: &Path) -> io::Result<()> {
     let signature = Signature::of(temporary);
     let mut list = match signature {
         Some(_) => FileList::open(path),
@@ -82,7 +82,7 @@ pub(super) fn put_in_place(temporary: &Path, path: &Path) -> io::Result<()> {
 }
 
 /// Renames `path`, and tells the user. `reason` continues a sentence that begins with the path.
-pub(crate) fn set_aside(path: &Path, reason: &str) -> io::Result<()> {
+pub fn set_aside(path: &Path, reason: &str) -> io::Result<()> {
     let kept = keep_beside(path, &|kept| fs::rename(path, kept))?;
     command::warn(&format!(
         "{} {reason}, so it was renamed to {}",
@@ -94,7 +94,7 @@ pub(crate) fn set_aside(path: &Path, reason: &str) -> io::Result<()> {
 
 /// Copies what must be kept of `path`, before a file with the signature `new` is written in place.
 /// Links to the file, its permissions and a mount on it stay.
-pub(crate) fn before_overwriting(path: &Path, new: Option<&Signature>) -> io::Result<()> {
+pub fn before_overwriting(path: &Path, new: Option<&Signature>) -> io::Result<()> {
     let reason =
         regular_target(path).and_then(|file| keep_reason(&file, new, &FileList::open(&file)));
     let Some(reason) = reason else {
@@ -115,7 +115,7 @@ pub(crate) fn before_overwriting(path: &Path, new: Option<&Signature>) -> io::Re
 }
 
 /// Remembers that cachebench has written `path` in place, in a format that does not show it.
-pub(crate) fn after_overwriting(path: &Path) {
+pub fn after_overwriting(path: &Path) {
     if let Some(file) = regular_target(path) {
         let mut list = FileList::open_or_create(&file);
         list.add(&file, None);
@@ -154,7 +154,7 @@ fn keep_beside(path: &Path, fill: &dyn Fn(&Path) -> io::Result<()>) -> io::Resul
 ///
 /// Earlier releases kept no list. For their plots, `is_plot_name` says whether this kind of report
 /// can have one with a name such as `errors`.
-pub(crate) fn finish_report(
+pub fn finish_report(
     page: &Path,
     files: &[PathBuf],
     is_plot_name: &dyn Fn(&str) -> bool,
@@ -181,7 +181,7 @@ pub(crate) fn finish_report(
 }
 
 /// Removes `path` if it is the unchanged file of an earlier report.
-pub(crate) fn remove_stale(path: &Path) -> Result<(), WriteError> {
+pub fn remove_stale(path: &Path) -> Result<(), WriteError> {
     remove_listed(&[path.to_owned()], &FileList::open(path))
 }
 

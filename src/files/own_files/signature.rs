@@ -6,9 +6,9 @@ use std::io::{BufReader, Read as _};
 use std::os::unix::fs::FileExt as _;
 use std::path::Path;
 
-use crate::requests::trace::recorded::is_trace;
-use crate::requests::trace::{LogStart, decompressed};
-use crate::support::json::text_field;
+use cachebench_support::json::text_field;
+use cachebench_traces::trace::recorded::is_trace;
+use cachebench_traces::trace::{LogStart, decompressed};
 
 /// Enough for the title and the description before the style sheet of a plot.
 const BEGIN_BYTES: u64 = 16 << 10;
@@ -31,7 +31,7 @@ const FOOTER_ENDS: [&str; 2] = ["</footer></main></body></html>", "\n\n</details
 
 /// What the content of one of our files shows it to be.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Signature {
+pub enum Signature {
     /// Results with this `schema`, without its version.
     Json(String),
     /// A trace of `cachebench record`.

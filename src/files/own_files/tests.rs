@@ -4,7 +4,7 @@ use std::io::Write as _;
 use std::os::unix::fs::symlink;
 
 use super::*;
-use crate::stored::write::write_file;
+use crate::write::write_file;
 
 const TABLE: &str = "cell,repetition,key,name,groups\n";
 

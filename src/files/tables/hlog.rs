@@ -12,8 +12,8 @@ use hdrhistogram::Histogram;
 use hdrhistogram::serialization::V2DeflateSerializer;
 use hdrhistogram::serialization::interval_log::{IntervalLogWriterBuilder, Tag};
 
-use crate::model::recording::records::{PhaseRecord, Recording, Repetition};
-use crate::model::stats::histograms::pool;
+use cachebench_model::recording::records::{PhaseRecord, Recording, Repetition};
+use cachebench_model::stats::histograms::pool;
 
 const NANOSECONDS_PER_MILLISECOND: f64 = 1e6;
 
@@ -28,7 +28,7 @@ struct Line<'a> {
 ///
 /// # Errors
 /// When `out` fails or a histogram is corrupt.
-pub(crate) fn write<W: Write>(recording: &Recording, out: &mut W) -> io::Result<()> {
+pub fn write<W: Write>(recording: &Recording, out: &mut W) -> io::Result<()> {
     let mut lines = lines(recording);
     lines.sort_by(|a, b| a.start_s.total_cmp(&b.start_s));
     let mut serializer = V2DeflateSerializer::new();

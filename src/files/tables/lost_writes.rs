@@ -3,10 +3,10 @@
 use std::io::{self, Write};
 
 use super::field;
-use crate::model::plan::KeySpace;
-use crate::model::recording::records::{Recording, Repetition};
-use crate::output::lost_writes;
-use crate::output::lost_writes::{FoundValue, LostWrite};
+use crate::lost_writes;
+use crate::lost_writes::{FoundValue, LostWrite};
+use cachebench_model::plan::KeySpace;
+use cachebench_model::recording::records::{Recording, Repetition};
 
 const HEADER: &str = "cell,repetition,key,name,slot,written_s,found,found_written_s";
 

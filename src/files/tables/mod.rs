@@ -1,13 +1,13 @@
 //! Writes the tables of a run as comma-separated values (RFC 4180).
 
-pub(crate) mod hlog;
-pub(crate) mod lost_writes;
-pub(crate) mod survival;
-pub(crate) mod timeline;
-use crate::model::plan::SurvivalCsv;
-use crate::model::recording::records::Recording;
-use crate::stored::own_files::remove_stale;
-use crate::stored::write::{WriteError, write_file};
+pub mod hlog;
+pub mod lost_writes;
+pub mod survival;
+pub mod timeline;
+use crate::own_files::remove_stale;
+use crate::write::{WriteError, write_file};
+use cachebench_model::plan::SurvivalCsv;
+use cachebench_model::recording::records::Recording;
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use std::borrow::Cow;
@@ -39,15 +39,12 @@ pub(crate) fn field(text: &str) -> Cow<'_, str> {
 ///
 /// # Errors
 /// When a file cannot be written.
-pub(crate) fn write_tables(
-    recording: &Recording,
-    folder: &Path,
-) -> Result<Vec<PathBuf>, WriteError> {
+pub fn write_tables(recording: &Recording, folder: &Path) -> Result<Vec<PathBuf>, WriteError> {
     write_tables_with_progress(recording, folder, &mut |_| {})
 }
 
 /// Like [`write_tables`]. `progress` gets the share of `survival.csv` that is written, because only this table takes long.
-pub(crate) fn write_tables_with_progress(
+pub fn write_tables_with_progress(
     recording: &Recording,
     folder: &Path,
     progress: &mut dyn FnMut(f64),

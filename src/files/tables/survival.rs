@@ -3,10 +3,10 @@
 use std::io::{self, BufWriter, Write};
 
 use super::field;
-use crate::model::plan::Plan;
-use crate::model::recording::packed_columns::{unpack_bits, unpack_numbers};
-use crate::model::recording::records::{Recording, SurvivalRecord};
-use crate::requests::traffic::KeyNames;
+use cachebench_model::plan::Plan;
+use cachebench_model::recording::packed_columns::{unpack_bits, unpack_numbers};
+use cachebench_model::recording::records::{Recording, SurvivalRecord};
+use cachebench_traffic::KeyNames;
 
 const HEADER: &str = "cell,repetition,key,name,groups,written,touches,last_access_rank,present";
 

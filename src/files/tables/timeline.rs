@@ -4,7 +4,7 @@
 use std::io::{self, Write};
 
 use super::field;
-use crate::model::recording::records::{Interval, Recording, Repetition, Sample};
+use cachebench_model::recording::records::{Interval, Recording, Repetition, Sample};
 
 const HEADER: &str = "cell,repetition,phase,at_s,length_s,operations,throughput_per_s,hits,misses,errors,\
                       p50_s,p99_s,max_s,used_memory_bytes,rss_bytes,keys,evicted_keys,expired_keys";

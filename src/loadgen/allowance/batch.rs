@@ -6,7 +6,7 @@ use super::Shortage;
 use super::bytes::{BLOCK_BYTES, ByteCosts, Cost, Question};
 use super::key_sizes::{Key, SMALL_BYTES};
 use super::request::{Change, Request};
-use crate::model::command_table::{Flag, Returns};
+use cachebench_model::command_table::{Flag, Returns};
 
 /// A server frees the block for the requests of a connection that has been idle for longer.
 const IDLE: Duration = Duration::from_secs(1);

@@ -7,7 +7,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use super::key_sizes::{Key, KeySizes, Size};
 use super::request::{Change, ELEMENT_BYTES, Request};
-use crate::model::command_table::{Flag, Returns};
+use cachebench_model::command_table::{Flag, Returns};
 
 /// A server takes a block of 16 KiB for the replies of a connection, one for its requests, and one whenever replies overflow the first.
 /// The allocator makes 20 KiB of that.
@@ -22,7 +22,7 @@ const COPIES: u64 = 4;
 /// The objects and hash table entries of a key or an element.
 const WORD_BYTES: u64 = 96;
 /// No request adds a key or a TTL for less.
-pub(crate) const NEW_KEY_BYTES_MIN: u64 = 2 * WORD_BYTES;
+pub const NEW_KEY_BYTES_MIN: u64 = 2 * WORD_BYTES;
 /// An empty stream or sorted set.
 const NEW_VALUE_BYTES: u64 = 8 << 10;
 /// One write can convert a listpack of 512 elements to a hash table, or a sparse HyperLogLog to a dense one.
@@ -35,7 +35,7 @@ const BYTES_MAX: u64 = 1 << 44;
 const REMEMBERED: usize = 1 << 14;
 
 /// Returns the number of connections that fit into `bytes` together with a first request.
-pub(crate) fn clients_within(bytes: u64) -> u64 {
+pub fn clients_within(bytes: u64) -> u64 {
     bytes.saturating_sub(BLOCK_BYTES) / CONNECTION_BYTES
 }
 

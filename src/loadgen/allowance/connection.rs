@@ -12,18 +12,19 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use super::Allowance;
 use super::bytes::{Observed, Question};
 use super::ledger::Debts;
-use crate::load::loadgen::lookups::integer;
-use crate::load::loadgen::resp::scan::{Scanner, Step};
+use crate::StopFlagExt as _;
+use crate::lookups::integer;
+use crate::resp::scan::{Scanner, Step};
 
 /// Spends an allowance for one connection, and settles its debts when it is dropped.
-pub(in crate::load::loadgen) struct Payer {
+pub(crate) struct Payer {
     allowance: Arc<Allowance>,
     debts: Debts,
 }
 
 impl Payer {
     /// Waits until `allowance` covers another connection. Returns none if the run is stopped before.
-    pub(in crate::load::loadgen) async fn new(allowance: Arc<Allowance>) -> Option<Self> {
+    pub(crate) async fn new(allowance: Arc<Allowance>) -> Option<Self> {
         let debts = Debts::default();
         let mut payer = Self { allowance, debts };
         let Self { allowance, debts } = &mut payer;
@@ -65,7 +66,7 @@ impl Drop for Payer {
 }
 
 /// It accepts all requests at once, and sends those that have to wait when replies are read.
-pub(in crate::load::loadgen) struct GuardedConnection<S> {
+pub(crate) struct GuardedConnection<S> {
     stream: S,
     payer: Payer,
     /// Requests, of which the first `admitted` bytes are paid for, and the first `sent` bytes are sent.
@@ -89,7 +90,7 @@ impl<S> fmt::Debug for GuardedConnection<S> {
 
 impl<S: AsyncRead + AsyncWrite + Unpin> GuardedConnection<S> {
     /// `is_heard` tells whether the server has already replied on `stream`.
-    pub(in crate::load::loadgen) fn new(stream: S, mut payer: Payer, is_heard: bool) -> Self {
+    pub(crate) fn new(stream: S, mut payer: Payer, is_heard: bool) -> Self {
         if is_heard {
             payer.settle(1, &[]);
         }
@@ -108,11 +109,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> GuardedConnection<S> {
     }
 
     /// Takes all of `requests`. `waker` is woken when those that are not sent at once can be sent.
-    pub(in crate::load::loadgen) fn write_now(
-        &mut self,
-        requests: &[u8],
-        waker: &Waker,
-    ) -> io::Result<usize> {
+    pub(crate) fn write_now(&mut self, requests: &[u8], waker: &Waker) -> io::Result<usize> {
         let (mut rest, cx) = (requests, &mut Context::from_waker(waker));
         // Usually all requests are sent at once, without a copy.
         if self.output.is_empty() {
@@ -131,10 +128,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> GuardedConnection<S> {
 
     /// Is ready when all requests that are paid for are sent. Waiting for the others could last forever, because they may need the
     /// replies to be read.
-    pub(in crate::load::loadgen) fn poll_send(
-        &mut self,
-        cx: &mut Context<'_>,
-    ) -> Poll<io::Result<()>> {
+    pub(crate) fn poll_send(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         if let Some(unpaid @ [_, ..]) = self.output.get(self.admitted..) {
             self.admitted += self.payer.admit(unpaid, cx.waker());
         }
@@ -152,7 +146,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> GuardedConnection<S> {
         Pin::new(&mut self.stream).poll_flush(cx)
     }
 
-    pub(in crate::load::loadgen) fn poll_receive(
+    pub(crate) fn poll_receive(
         &mut self,
         cx: &mut Context<'_>,
         target: &mut ReadBuf<'_>,

@@ -10,7 +10,7 @@ use super::bytes::{ByteCosts, CONNECTION_BYTES, Observed, Question};
 use super::request::{Places, Request};
 use super::slabs::{CLASSES_MAX, ChunkCosts};
 use super::{Free, Shortage, Usage};
-use crate::load::loadgen::memcached::split;
+use crate::memcached::split;
 
 /// For how long a request must be too large for fresh figures. A server frees deleted values and old hash tables in the background.
 const PATIENCE: Duration = Duration::from_millis(250);

@@ -20,9 +20,9 @@ mod tests;
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-pub(crate) use bytes::{NEW_KEY_BYTES_MIN, clients_within};
+pub use bytes::{NEW_KEY_BYTES_MIN, clients_within};
 pub(super) use connection::{GuardedConnection, Payer};
-pub(crate) use slabs::{SlabClass, Slabs, Stranding};
+pub use slabs::{SlabClass, Slabs, Stranding};
 
 use super::stop_flag::StopFlag;
 use ledger::Ledger;
@@ -32,7 +32,7 @@ const RENEWAL: Duration = Duration::from_millis(100);
 
 /// The memory of a node that a run may still use.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Free {
+pub enum Free {
     Bytes {
         /// For keys and buffers together.
         bytes: u64,
@@ -45,7 +45,7 @@ pub(crate) enum Free {
 
 /// Why a run had to stop.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Shortage {
+pub enum Shortage {
     Connection,
     Write,
     /// A write to memcached.
@@ -56,7 +56,7 @@ pub(crate) enum Shortage {
 }
 
 /// What a run may use of the memory of one node.
-pub(crate) struct Allowance {
+pub struct Allowance {
     ledger: Mutex<Ledger>,
     /// Wakes the thread that renews the allowance.
     is_wanted: Condvar,
@@ -65,20 +65,20 @@ pub(crate) struct Allowance {
 
 /// What a node has seen of a run so far.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Usage {
-    pub(crate) requests: u64,
+pub struct Usage {
+    pub requests: u64,
     /// What the open connections can keep between their requests.
-    pub(crate) client_bytes: u64,
+    pub client_bytes: u64,
     /// For how long requests have been waiting for the allowance.
-    pub(crate) waited: Duration,
+    pub waited: Duration,
     /// The first command whose cost could only be guessed. The name is empty for the command of a module.
-    pub(crate) guessed: Option<&'static str>,
+    pub guessed: Option<&'static str>,
 }
 
 impl Allowance {
     /// Nothing is sent before the first renewal. `knows_values` tells whether all values that the run reads are written through this
     /// allowance.
-    pub(crate) fn new(knows_values: bool, stop: &StopFlag) -> Self {
+    pub fn new(knows_values: bool, stop: &StopFlag) -> Self {
         Self {
             ledger: Mutex::new(Ledger::new(knows_values)),
             is_wanted: Condvar::new(),
@@ -87,7 +87,7 @@ impl Allowance {
     }
 
     /// Renews the allowance with the figures that `read` gets from the node, or none if it does not answer.
-    pub(crate) fn renew(&self, read: impl FnOnce() -> Option<Free>) {
+    pub fn renew(&self, read: impl FnOnce() -> Option<Free>) {
         // Only requests that were answered before the question are certainly part of the figures.
         let (answered, asked) = (self.ledger().answered(), Instant::now());
         let free = read();
@@ -95,24 +95,24 @@ impl Allowance {
     }
 
     /// Waits until the next renewal is due. Returns false if the allowance was closed.
-    pub(crate) fn wait(&self) -> bool {
+    pub fn wait(&self) -> bool {
         let is_early = |ledger: &mut Ledger| !ledger.wants_renewal() && !ledger.is_closed;
         let waited = (self.is_wanted).wait_timeout_while(self.ledger(), RENEWAL, is_early);
         !waited.unwrap_or_else(PoisonError::into_inner).0.is_closed
     }
 
     /// Ends the renewals.
-    pub(crate) fn close(&self) {
+    pub fn close(&self) {
         self.ledger().is_closed = true;
         self.is_wanted.notify_one();
     }
 
     /// Returns what has not fitted, if the allowance has run out.
-    pub(crate) fn shortage(&self) -> Option<Shortage> {
+    pub fn shortage(&self) -> Option<Shortage> {
         self.ledger().shortage
     }
 
-    pub(crate) fn usage(&self) -> Usage {
+    pub fn usage(&self) -> Usage {
         self.ledger().usage()
     }
 

@@ -3,8 +3,8 @@
 use std::ops::Range;
 
 use super::key_sizes::Key;
-use crate::load::loadgen::memcached::split;
-use crate::model::command_table::{Command, Flag, Growth, Returns};
+use crate::memcached::split;
+use cachebench_model::command_table::{Command, Flag, Growth, Returns};
 
 /// The header of an element in a reply.
 pub(super) const ELEMENT_BYTES: u64 = 16;

@@ -6,9 +6,9 @@
 use super::Shortage;
 use super::key_sizes::{Key, KeySizes};
 use super::ledger::{Accounts, CHUNKS};
-use crate::load::loadgen::memcached::stored_key_bytes;
-use crate::model::plan::memcached_options::PAGE_BYTES;
-use crate::model::plan::{Expiry, MemcachedRequest};
+use crate::memcached::stored_key_bytes;
+use cachebench_model::plan::memcached_options::PAGE_BYTES;
+use cachebench_model::plan::{Expiry, MemcachedRequest};
 
 pub(super) const CLASSES_MAX: usize = 64;
 /// The account of chunks whose class is unknown.
@@ -18,33 +18,33 @@ const COUNTER_BYTES: u64 = 20;
 
 /// The free memory of a memcached.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Slabs {
-    pub(crate) free_pages: u64,
+pub struct Slabs {
+    pub free_pages: u64,
     /// Sorted by chunk size, smallest first.
-    pub(crate) classes: Vec<SlabClass>,
+    pub classes: Vec<SlabClass>,
     /// What an item has besides its key and its value.
-    pub(crate) overhead_bytes: u64,
-    pub(crate) stranding: Stranding,
+    pub overhead_bytes: u64,
+    pub stranding: Stranding,
 }
 
 /// The limit on stranded pages: those that stay with a slab class after the run, although no other application uses that class.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct Stranding {
+pub struct Stranding {
     /// One bit for the index of each class that was unused before the run.
-    pub(crate) unused_classes: u64,
+    pub unused_classes: u64,
     /// The most pages that a class cannot give back.
-    pub(crate) kept_by_class: u64,
+    pub kept_by_class: u64,
     /// The pages that were stranded before the run.
-    pub(crate) before: u64,
+    pub before: u64,
     /// The pages that the run may add to them.
-    pub(crate) allowed: u64,
+    pub allowed: u64,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct SlabClass {
-    pub(crate) chunk_bytes: u64,
-    pub(crate) free_chunks: u64,
-    pub(crate) pages: u64,
+pub struct SlabClass {
+    pub chunk_bytes: u64,
+    pub free_chunks: u64,
+    pub pages: u64,
 }
 
 impl SlabClass {
@@ -61,7 +61,7 @@ impl Slabs {
     /// Returns the index of the class for a key and a value of `bytes` together, and the number of its chunks. An item that is larger than
     /// all chunks fills several, and puts its header and its rest into smaller ones.
     #[inline]
-    pub(crate) fn chunks_of(&self, bytes: u64) -> (usize, u64) {
+    pub fn chunks_of(&self, bytes: u64) -> (usize, u64) {
         let item = bytes + self.overhead_bytes;
         let class = self.classes.partition_point(|one| one.chunk_bytes < item);
         match self.classes.last().filter(|_| class == self.classes.len()) {
@@ -71,13 +71,13 @@ impl Slabs {
     }
 
     /// Returns the number of free pages that are needed for these numbers of chunks of each class.
-    pub(crate) fn pages_for(&self, chunks: impl IntoIterator<Item = u64>) -> u64 {
+    pub fn pages_for(&self, chunks: impl IntoIterator<Item = u64>) -> u64 {
         let classes = self.classes.iter().zip(chunks);
         classes.map(|(class, chunks)| class.pages_for(chunks)).sum()
     }
 
     /// Returns the number of pages that the run has stranded once it has taken these further numbers of chunks of each class.
-    pub(crate) fn stranded_by(&self, chunks: impl IntoIterator<Item = u64>) -> u64 {
+    pub fn stranded_by(&self, chunks: impl IntoIterator<Item = u64>) -> u64 {
         let stranding = self.stranding;
         let classes = (0..CLASSES_MAX).zip(self.classes.iter().zip(chunks));
         let kept = classes
@@ -88,7 +88,7 @@ impl Slabs {
         kept.sum::<u64>().saturating_sub(stranding.before)
     }
 
-    pub(crate) fn stranded(&self) -> u64 {
+    pub fn stranded(&self) -> u64 {
         self.stranded_by(std::iter::repeat(0))
     }
 }

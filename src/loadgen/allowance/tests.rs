@@ -8,7 +8,7 @@ use super::bytes::ByteCosts;
 use super::ledger::{Debts, Ledger};
 use super::request::{Places, Request};
 use super::{Free, Shortage, SlabClass, Slabs, Stranding};
-use crate::requests::phase::encode::append_command;
+use cachebench_traffic::phase::encode::append_command;
 
 fn encoded(lines: &[&str]) -> Vec<u8> {
     let mut bytes = Vec::new();

@@ -24,10 +24,11 @@ use super::split_by_server::{KeysByServer, ValueOrder};
 use super::split_by_slot::{Joined, Merge, Parts};
 use super::topology;
 use super::unread_replies::UnreadReplies;
-use crate::load::loadgen::error::LoadError;
-use crate::load::loadgen::resp::value::Value;
-use crate::load::loadgen::server_address::{Access, Peer};
-use crate::model::plan::{ReadFrom, SLOTS};
+use crate::MapExt as _;
+use crate::error::LoadError;
+use crate::resp::value::Value;
+use crate::server_address::{Access, Peer};
+use cachebench_model::plan::{ReadFrom, SLOTS};
 
 /// Size of the buffer for received data in bytes.
 const READ_BYTES: usize = 16 * 1024;
@@ -105,10 +106,7 @@ impl ClusterConnection {
     /// # Errors
     ///
     /// The first error, if none can be reached.
-    pub(in crate::load::loadgen) async fn open(
-        map: &Arc<Map>,
-        access: &Access,
-    ) -> Result<Self, LoadError> {
+    pub(crate) async fn open(map: &Arc<Map>, access: &Access) -> Result<Self, LoadError> {
         let mut cluster = Self {
             map: Arc::clone(map),
             access: access_to_nodes(access),
@@ -239,11 +237,7 @@ impl ClusterConnection {
 
     /// Sends each request in `bytes` to the node of its key. Bytes that a socket does not accept are buffered, and
     /// `waker` is woken when the buffered bytes can be sent.
-    pub(in crate::load::loadgen) fn write_now(
-        &mut self,
-        bytes: &[u8],
-        waker: &Waker,
-    ) -> io::Result<usize> {
+    pub(crate) fn write_now(&mut self, bytes: &[u8], waker: &Waker) -> io::Result<usize> {
         self.update_readers();
         let mut rest = bytes;
         while !rest.is_empty() {
@@ -329,12 +323,12 @@ impl ClusterConnection {
     }
 
     /// From now on, [`Self::take_node`] must be called for every reply.
-    pub(in crate::load::loadgen) fn remember_nodes(&mut self) {
+    pub(crate) fn remember_nodes(&mut self) {
         self.answered_by.get_or_insert_default();
     }
 
     /// Returns the index of the node that sent the oldest reply about which the client has not asked yet.
-    pub(in crate::load::loadgen) fn take_node(&mut self) -> Option<usize> {
+    pub(crate) fn take_node(&mut self) -> Option<usize> {
         self.answered_by.as_mut()?.pop_front()
     }
 

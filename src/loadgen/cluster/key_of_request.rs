@@ -1,7 +1,7 @@
 //! Finds the key of an encoded request, which determines the cluster node that must get it.
 
 use super::router::Router;
-use crate::model::command_table::{Command, FirstKey, Flag, Merge};
+use cachebench_model::command_table::{Command, FirstKey, Flag, Merge};
 
 /// The first request in a buffer of encoded requests, with its hash slot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -80,7 +80,7 @@ pub(super) fn header(bytes: &[u8], at: usize, kind: u8) -> Option<(usize, usize)
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::requests::phase::encode::append_command;
+    use cachebench_traffic::phase::encode::append_command;
 
     fn parsed(line: &str) -> First {
         let words: Vec<&[u8]> = line.split(' ').map(str::as_bytes).collect();

@@ -10,12 +10,13 @@ use std::time::Duration;
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _, ReadBuf};
 use tokio::time::{Sleep, sleep};
 
-use crate::load::loadgen::connect::open_connection;
-use crate::load::loadgen::error::LoadError;
-use crate::load::loadgen::resp::scan::{Malformed, Reply, Scanner, Step};
-use crate::load::loadgen::server_address::{Access, LoginCommand, Peer};
-use crate::load::loadgen::transport::Stream;
-use crate::model::plan::ReadFrom;
+use crate::AccessExt as _;
+use crate::connect::open_connection;
+use crate::error::LoadError;
+use crate::resp::scan::{Malformed, Reply, Scanner, Step};
+use crate::server_address::{Access, LoginCommand, Peer};
+use crate::transport::Stream;
+use cachebench_model::plan::ReadFrom;
 
 /// Delay before another attempt to reach a node after a failure.
 const RECONNECT_DELAY: Duration = Duration::from_millis(100);

@@ -1,20 +1,20 @@
 //! Parses MOVED and ASK redirections.
 
-use crate::load::loadgen::server_address::Peer;
+use crate::server_address::Peer;
 
 /// Maximum number of redirections that are followed for one request.
-pub(crate) const REDIRECTIONS_MAX: u8 = 16;
+pub const REDIRECTIONS_MAX: u8 = 16;
 
 /// A MOVED or ASK redirection to another node of a cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Redirection<'a> {
+pub struct Redirection<'a> {
     /// Whether the redirection is MOVED and not ASK.
-    pub(crate) is_for_good: bool,
-    pub(crate) slot: u16,
+    pub is_for_good: bool,
+    pub slot: u16,
     /// Address or name of the node that must get the request. `None` if it has the same host as the node that sent the
     /// redirection, as with `cluster-preferred-endpoint-type unknown-endpoint`.
-    pub(crate) host: Option<&'a str>,
-    pub(crate) port: u16,
+    pub host: Option<&'a str>,
+    pub port: u16,
 }
 
 impl<'a> Redirection<'a> {
@@ -29,7 +29,7 @@ impl<'a> Redirection<'a> {
     }
 
     /// Parses the text of an error, such as `MOVED 866 127.0.0.1:7000`.
-    pub(crate) fn of_error(text: &'a str) -> Option<Self> {
+    pub fn of_error(text: &'a str) -> Option<Self> {
         let mut words = text.trim_end().split(' ');
         let is_for_good = match words.next()? {
             "MOVED" => true,
@@ -52,7 +52,7 @@ impl<'a> Redirection<'a> {
     }
 
     /// Returns the address of the node that must get the request. `from` is the node that sent the redirection.
-    pub(crate) fn to(&self, from: &Peer) -> Option<Peer> {
+    pub fn to(&self, from: &Peer) -> Option<Peer> {
         match self.host {
             Some(host) => Some(Peer::announced(host, self.port)),
             None => from.with_port(self.port),

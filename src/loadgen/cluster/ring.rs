@@ -3,15 +3,15 @@
 
 use md5::{Digest as _, Md5};
 
-use crate::model::plan::{Hashing, KeyHash, Sharding};
-use crate::requests::traffic::slot;
+use cachebench_model::plan::{Hashing, KeyHash, Sharding};
+use cachebench_traffic::slot;
 
 /// The number of MD5 digests of each server. Each gives four points of the ring.
 const DIGESTS: f32 = 40.0;
 
 /// The servers that get keys at one time.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Ring {
+pub struct Ring {
     sharding: Sharding,
     /// The name of every server of the target, from which its points follow.
     names: Vec<String>,
@@ -22,13 +22,13 @@ pub(crate) struct Ring {
 }
 
 impl Ring {
-    pub(crate) fn new(sharding: Sharding, names: Vec<String>) -> Self {
+    pub fn new(sharding: Sharding, names: Vec<String>) -> Self {
         let members = (0..).take(names.len()).collect();
         Self::of_members(sharding, names, members)
     }
 
     /// The ring after the server with the index `server` has joined or left.
-    pub(crate) fn with(&self, server: u16, is_member: bool) -> Self {
+    pub fn with(&self, server: u16, is_member: bool) -> Self {
         let mut members = self.members.clone();
         members.retain(|member| *member != server);
         members.extend(is_member.then_some(server));
@@ -61,7 +61,7 @@ impl Ring {
 
     /// Returns the index of the server of `key`.
     #[inline]
-    pub(crate) fn server(&self, key: &[u8]) -> u16 {
+    pub fn server(&self, key: &[u8]) -> u16 {
         let hash = hash(self.sharding.hash, slot::tag(key));
         let server = match self.sharding.hashing {
             Hashing::Modulo => {
@@ -78,7 +78,7 @@ impl Ring {
     }
 
     /// Returns the largest share of all hashes that belongs to one server.
-    pub(crate) fn largest_share(&self) -> f64 {
+    pub fn largest_share(&self) -> f64 {
         let Some((mut before, _)) = self.points.last().copied() else {
             return 1.0 / self.members.len().max(1) as f64;
         };

@@ -1,11 +1,11 @@
 //! Lines between the requests to a cluster connection that say where a request belongs if its key does not. They are never sent.
 
 use super::key_of_request::header;
-use crate::requests::phase::encode::append_number;
+use cachebench_traffic::phase::encode::append_number;
 
 /// What is known about the next request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(in crate::load::loadgen) enum Route {
+pub(crate) enum Route {
     /// Without a key, it goes to the node with this index.
     Node(usize),
     /// Without a key, it goes to the same node as the request before it.
@@ -17,7 +17,7 @@ pub(in crate::load::loadgen) enum Route {
 }
 
 impl Route {
-    pub(in crate::load::loadgen) fn append(self, out: &mut Vec<u8>) {
+    pub(crate) fn append(self, out: &mut Vec<u8>) {
         let (kind, number) = match self {
             Self::Node(node) => (b'N', node),
             Self::Previous => (b'P', 0),

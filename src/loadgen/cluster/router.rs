@@ -4,10 +4,10 @@
 use std::sync::Arc;
 
 use super::ring::Ring;
-use crate::requests::traffic::slot;
+use cachebench_traffic::slot;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Router {
+pub enum Router {
     HashSlots,
     Sharded(Arc<Ring>),
     OneMaster,
@@ -15,7 +15,7 @@ pub(crate) enum Router {
 
 impl Router {
     #[inline]
-    pub(crate) fn slot(&self, key: &[u8]) -> u16 {
+    pub fn slot(&self, key: &[u8]) -> u16 {
         match self {
             Self::HashSlots => slot::of_key(key),
             Self::Sharded(ring) => ring.server(key),

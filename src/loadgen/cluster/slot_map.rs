@@ -14,9 +14,9 @@ use super::master_outage::{MasterOutage, NextFailover};
 use super::ring::Ring;
 use super::router::Router;
 use super::successes::{Interruption, Successes};
-use crate::load::loadgen::server_address::Peer;
-use crate::model::plan::Resize;
-use crate::requests::traffic::slot;
+use crate::server_address::Peer;
+use cachebench_model::plan::Resize;
+use cachebench_traffic::slot;
 
 /// Maximum number of cluster nodes in the map.
 const NODES_MAX: usize = 1024;
@@ -112,86 +112,6 @@ impl Map {
         }
     }
 
-    /// Creates the map of sharded `servers`, which are in the order of `ring`.
-    pub(crate) fn of_shards(servers: &[Peer], ring: Ring) -> Self {
-        let map = Self::empty(Router::Sharded(Arc::new(ring)));
-        for (slot, server) in (0..).zip(servers) {
-            map.set_master(slot..=slot, server);
-        }
-        map
-    }
-
-    /// Creates the map of a master with replicas. If it is down, clients wait up to `patience` for a failover.
-    pub(crate) fn of_master(master: &Peer, patience: Duration) -> Self {
-        let map = Self {
-            outage: MasterOutage::new(patience),
-            ..Self::empty(Router::OneMaster)
-        };
-        map.index_of(master);
-        map
-    }
-
-    /// Notes that the Sentinels at `address` name the master.
-    pub(crate) fn with_sentinels(self, address: String) -> Self {
-        Self {
-            sentinels: Some(address),
-            ..self
-        }
-    }
-
-    pub(crate) fn sentinels(&self) -> Option<&str> {
-        self.sentinels.as_deref()
-    }
-
-    pub(crate) fn router(&self) -> Router {
-        locked(&self.router).clone()
-    }
-
-    /// Whether the nodes are those of a Redis Cluster.
-    pub(crate) fn is_cluster(&self) -> bool {
-        matches!(*locked(&self.router), Router::HashSlots)
-    }
-
-    /// Returns the ring, if the client shards the servers.
-    pub(crate) fn ring(&self) -> Option<Arc<Ring>> {
-        match self.router() {
-            Router::Sharded(ring) => Some(ring),
-            Router::HashSlots | Router::OneMaster => None,
-        }
-    }
-
-    /// Adds a sharded server to the ring, or removes it.
-    pub(crate) fn resize(&self, resize: Resize) {
-        if let Router::Sharded(ring) = &mut *locked(&self.router) {
-            *ring = Arc::new(ring.with(resize.index(), resize.adds));
-        }
-        self.changes.fetch_add(1, Relaxed);
-        if !resize.adds {
-            // If the server was down, others serve its keys from now on.
-            self.successes.count(resize.index(), true);
-        }
-    }
-
-    /// Returns the master, if there is only one and no cluster.
-    pub(crate) fn master(&self) -> Option<Peer> {
-        let has_one = matches!(*locked(&self.router), Router::OneMaster);
-        self.peer(self.owner(0)).filter(|_| has_one).cloned()
-    }
-
-    /// Replaces the only master after a failover.
-    pub(crate) fn change_master(&self, master: &Peer) {
-        self.set_replicas([]);
-        self.set_master(0..=slot::SLOTS - 1, master);
-        self.outage.end();
-        self.failovers
-            .send_modify(|times| times.push(Instant::now()));
-    }
-
-    /// Returns the times at which the only master was replaced.
-    pub(crate) fn failovers(&self) -> Vec<Instant> {
-        self.failovers.borrow().clone()
-    }
-
     /// Returns `None` unless Sentinels can replace the master.
     pub(super) fn next_failover(&self) -> Option<NextFailover> {
         let is_possible = self.sentinels.is_some();
@@ -200,11 +120,6 @@ impl Map {
 
     pub(super) fn outage(&self) -> &MasterOutage {
         &self.outage
-    }
-
-    /// Returns how long a failover of the only master may take.
-    pub(crate) fn failover_time(&self) -> Duration {
-        self.outage.patience()
     }
 
     /// Replaces the list of replicas. Each replica is given with its master.
@@ -218,12 +133,6 @@ impl Map {
             *known = replicas;
             self.changes.fetch_add(1, Relaxed);
         }
-    }
-
-    /// Returns each replica with its master.
-    pub(crate) fn replica_list(&self) -> Vec<(Peer, Peer)> {
-        let replicas = self.replicas.lock();
-        replicas.unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     /// Returns how often the replica list has changed.
@@ -264,13 +173,6 @@ impl Map {
         }
     }
 
-    /// Assigns a range of hash slots to the node `master`. Returns `None` if there are too many nodes.
-    pub(crate) fn set_master(&self, slots: RangeInclusive<u16>, master: &Peer) -> Option<()> {
-        let node = self.index_of(master)?;
-        slots.for_each(|slot| self.set_owner(slot, node));
-        Some(())
-    }
-
     /// Whether the calling client should ask a node for the topology. False if another client has done so recently.
     pub(super) fn claim_topology_query(&self) -> bool {
         let now_ms = u64::try_from(self.began.elapsed().as_millis()).unwrap_or(u64::MAX);
@@ -281,18 +183,6 @@ impl Map {
                 .compare_exchange(may_ask_ms, next_ms, Relaxed, Relaxed)
         };
         self.is_cluster() && now_ms >= may_ask_ms && claim().is_ok()
-    }
-
-    /// Returns the index of the node `peer`, which is added to the map if it is new. `None` if there are too many
-    /// nodes.
-    pub(crate) fn index_of(&self, peer: &Peer) -> Option<usize> {
-        let new = || Node {
-            peer: peer.clone(),
-            requests: AtomicU64::new(0),
-        };
-        self.nodes
-            .iter()
-            .position(|node| node.get_or_init(new).peer == *peer)
     }
 
     /// Returns the address of the cluster node with the index `node`.
@@ -386,6 +276,119 @@ impl Map {
                 .map(|node| (node.peer.clone(), node.requests.load(Relaxed)))
                 .collect(),
         }
+    }
+}
+
+#[easy_ext::ext(MapExt)]
+pub impl Map {
+    /// Creates the map of sharded `servers`, which are in the order of `ring`.
+    fn of_shards(servers: &[Peer], ring: Ring) -> Self {
+        let map = Self::empty(Router::Sharded(Arc::new(ring)));
+        for (slot, server) in (0..).zip(servers) {
+            map.set_master(slot..=slot, server);
+        }
+        map
+    }
+
+    /// Creates the map of a master with replicas. If it is down, clients wait up to `patience` for a failover.
+    fn of_master(master: &Peer, patience: Duration) -> Self {
+        let map = Self {
+            outage: MasterOutage::new(patience),
+            ..Self::empty(Router::OneMaster)
+        };
+        map.index_of(master);
+        map
+    }
+
+    /// Notes that the Sentinels at `address` name the master.
+    fn with_sentinels(self, address: String) -> Self {
+        Self {
+            sentinels: Some(address),
+            ..self
+        }
+    }
+
+    fn sentinels(&self) -> Option<&str> {
+        self.sentinels.as_deref()
+    }
+
+    fn router(&self) -> Router {
+        locked(&self.router).clone()
+    }
+
+    /// Whether the nodes are those of a Redis Cluster.
+    fn is_cluster(&self) -> bool {
+        matches!(*locked(&self.router), Router::HashSlots)
+    }
+
+    /// Returns the ring, if the client shards the servers.
+    fn ring(&self) -> Option<Arc<Ring>> {
+        match self.router() {
+            Router::Sharded(ring) => Some(ring),
+            Router::HashSlots | Router::OneMaster => None,
+        }
+    }
+
+    /// Adds a sharded server to the ring, or removes it.
+    fn resize(&self, resize: Resize) {
+        if let Router::Sharded(ring) = &mut *locked(&self.router) {
+            *ring = Arc::new(ring.with(resize.index(), resize.adds));
+        }
+        self.changes.fetch_add(1, Relaxed);
+        if !resize.adds {
+            // If the server was down, others serve its keys from now on.
+            self.successes.count(resize.index(), true);
+        }
+    }
+
+    /// Returns the master, if there is only one and no cluster.
+    fn master(&self) -> Option<Peer> {
+        let has_one = matches!(*locked(&self.router), Router::OneMaster);
+        self.peer(self.owner(0)).filter(|_| has_one).cloned()
+    }
+
+    /// Replaces the only master after a failover.
+    fn change_master(&self, master: &Peer) {
+        self.set_replicas([]);
+        self.set_master(0..=slot::SLOTS - 1, master);
+        self.outage.end();
+        self.failovers
+            .send_modify(|times| times.push(Instant::now()));
+    }
+
+    /// Returns the times at which the only master was replaced.
+    fn failovers(&self) -> Vec<Instant> {
+        self.failovers.borrow().clone()
+    }
+
+    /// Returns how long a failover of the only master may take.
+    fn failover_time(&self) -> Duration {
+        self.outage.patience()
+    }
+
+    /// Returns each replica with its master.
+    fn replica_list(&self) -> Vec<(Peer, Peer)> {
+        let replicas = self.replicas.lock();
+        replicas.unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// Assigns a range of hash slots to the node `master`. Returns `None` if there are too many nodes.
+    fn set_master(&self, slots: RangeInclusive<u16>, master: &Peer) -> Option<()> {
+        let node = self.index_of(master)?;
+        slots.for_each(|slot| self.set_owner(slot, node));
+        Some(())
+    }
+
+    /// Returns the index of the node `peer`, which is added to the map if it is new. `None` if there are too many
+    /// nodes.
+    fn index_of(&self, peer: &Peer) -> Option<usize> {
+        let new = || Node {
+            peer: peer.clone(),
+            requests: AtomicU64::new(0),
+        };
+        self.nodes
+            .iter()
+            .position(|node| node.get_or_init(new).peer == *peer)
     }
 }
 

@@ -7,8 +7,8 @@ use std::ops::Range;
 use super::key_of_request::header;
 use super::router::Router;
 use super::split_by_slot::argument;
-use crate::load::loadgen::resp::scan::{Scanner, Step};
-use crate::requests::phase::encode::append_number;
+use crate::resp::scan::{Scanner, Step};
+use cachebench_traffic::phase::encode::append_number;
 
 /// The keys of one request, sorted by their servers. Its buffers are used again for the next request.
 #[derive(Debug, Default)]

@@ -4,9 +4,9 @@
 use std::ops::Range;
 
 use super::key_of_request::header;
-pub(super) use crate::model::command_table::Merge;
-use crate::requests::phase::encode::append_number;
-use crate::requests::traffic::slot;
+pub(super) use cachebench_model::command_table::Merge;
+use cachebench_traffic::phase::encode::append_number;
+use cachebench_traffic::slot;
 
 /// A part of a split request: consecutive keys of the same hash slot.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -146,7 +146,7 @@ impl Joined {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::requests::phase::encode::append_command;
+    use cachebench_traffic::phase::encode::append_command;
 
     fn parts(line: &str, stride: usize) -> Vec<(u16, String)> {
         let words: Vec<&[u8]> = line.split(' ').map(str::as_bytes).collect();

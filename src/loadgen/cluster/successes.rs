@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, AtomicU16, AtomicU64};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use crate::requests::traffic::slot;
+use cachebench_traffic::slot;
 
 /// Minimum time for which requests must have waited during an interruption.
 const INTERRUPTION_MIN: Duration = Duration::from_millis(50);

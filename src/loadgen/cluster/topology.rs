@@ -2,8 +2,8 @@
 
 use std::ops::RangeInclusive;
 
-use crate::load::loadgen::resp::value::Value;
-use crate::load::loadgen::server_address::Peer;
+use crate::resp::value::Value;
+use crate::server_address::Peer;
 
 /// A range of hash slots with the master and the replicas that serve it.
 #[derive(Debug, PartialEq, Eq)]

@@ -7,7 +7,7 @@ use tokio::io::ReadBuf;
 
 /// Replies that the client can read, in the order of its requests.
 #[derive(Debug, Default)]
-pub(in crate::load::loadgen) struct UnreadReplies {
+pub(crate) struct UnreadReplies {
     bytes: Vec<u8>,
     /// Number of bytes at the start that the client has already read.
     read: usize,
@@ -16,16 +16,13 @@ pub(in crate::load::loadgen) struct UnreadReplies {
 impl UnreadReplies {
     /// Returns the buffer, so that replies can be appended.
     #[inline]
-    pub(in crate::load::loadgen) fn buffer(&mut self) -> &mut Vec<u8> {
+    pub(crate) fn buffer(&mut self) -> &mut Vec<u8> {
         &mut self.bytes
     }
 
     /// Copies as much as possible to `target`. Pending if there is nothing to read; the caller must then wake the client.
     #[inline]
-    pub(in crate::load::loadgen) fn poll_read(
-        &mut self,
-        target: &mut ReadBuf<'_>,
-    ) -> Poll<io::Result<()>> {
+    pub(crate) fn poll_read(&mut self, target: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         let rest = self.bytes.get(self.read..).unwrap_or_default();
         if rest.is_empty() {
             return Poll::Pending;

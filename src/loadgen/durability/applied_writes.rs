@@ -1,10 +1,10 @@
-//! Compares counters and lists with the acknowledged requests to them ([`crate::load::loadgen::applied_writes`]).
+//! Compares counters and lists with the acknowledged requests to them ([`crate::applied_writes`]).
 
 use std::collections::BTreeMap;
 
-use crate::load::loadgen::StoredValue;
-use crate::load::loadgen::applied_writes::{AppliedWrites, CountedRequests};
-use crate::model::recording::records::AppliedRecord;
+use crate::StoredValue;
+use crate::applied_writes::{AppliedWrites, CountedRequests};
+use cachebench_model::recording::records::AppliedRecord;
 
 /// Compares what the server has stored for `keys` with the acknowledged requests. Returns a record for each phase, by its index. If the
 /// server `evicts`, missing requests do not count as lost, because an evicted counter starts again at 0.
@@ -85,7 +85,7 @@ fn record_of(requests: &CountedRequests, kept: u64, executed: u64, evicts: bool)
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::plan::CountingKey;
+    use cachebench_model::plan::CountingKey;
 
     /// Records the `replies` to requests for `key` in a phase. `None` is an error.
     fn record(writes: &mut AppliedWrites, key: u64, replies: &[Option<u64>]) {

@@ -1,17 +1,17 @@
-//! Reads back the keys of a journal ([`crate::load::loadgen::journal`]), and counts those that have lost a write.
+//! Reads back the keys of a journal ([`crate::journal`]), and counts those that have lost a write.
 
 use std::time::Instant;
 
 use super::possible::{Circumstances, Fate, History, expiry};
-use crate::load::loadgen::Held;
-use crate::load::loadgen::acked_writes::version;
-use crate::load::loadgen::journal::{Act, Cell, Change, Content, Journal};
-use crate::model::command_table::KeyType;
-use crate::model::recording::packed_columns::{pack_numbers, unpack_numbers};
-use crate::model::recording::records::{JournalRecord, Losses, LostKey, ReadBackRecord};
+use crate::Held;
+use crate::acked_writes::version;
+use crate::journal::{Act, Cell, Change, Content, Journal};
+use cachebench_model::command_table::KeyType;
+use cachebench_model::recording::packed_columns::{pack_numbers, unpack_numbers};
+use cachebench_model::recording::records::{JournalRecord, Losses, LostKey, ReadBackRecord};
 
 /// The changes of a key that can still show in it.
-pub(crate) struct Key<'a> {
+pub struct Key<'a> {
     journal: &'a Journal,
     name: &'a [u8],
     /// The last acknowledged change.
@@ -21,10 +21,7 @@ pub(crate) struct Key<'a> {
 }
 
 /// The keys with an acknowledged write, except those for whose number and name `is_covered` says that another check has them.
-pub(crate) fn keys(
-    journal: &Journal,
-    mut is_covered: impl FnMut(u64, &[u8]) -> bool,
-) -> Vec<Key<'_>> {
+pub fn keys(journal: &Journal, mut is_covered: impl FnMut(u64, &[u8]) -> bool) -> Vec<Key<'_>> {
     let sorted = journal.sorted();
     let by_key = sorted.chunk_by(|a, b| journal.key(a) == journal.key(b));
     let keys = by_key.filter_map(|changes| {
@@ -94,7 +91,7 @@ impl<'a> Key<'a> {
     }
 
     /// The commands that read the cells.
-    pub(crate) fn questions(&self) -> Vec<Vec<&'a [u8]>> {
+    pub fn questions(&self) -> Vec<Vec<&'a [u8]>> {
         let question = |(cell, own): (Cell, &[&'a Change])| {
             let element = own.first().filter(|_| matches!(cell, Cell::Element(_)));
             let words = [reader(cell).as_bytes(), self.name].into_iter();
@@ -159,7 +156,7 @@ fn reader(cell: Cell) -> &'static str {
 }
 
 /// Adds `keys` to `record`, which has those with versions. `answers` are those to all their questions, and the journal counts time from `origin`.
-pub(crate) fn judge(
+pub fn judge(
     keys: &[Key<'_>],
     answers: Vec<Option<(Held, Instant)>>,
     (origin, circumstances): (Instant, Circumstances),

@@ -1,10 +1,10 @@
 //! Finds lost writes by comparing the values in the server with the acknowledged writes
-//! ([`crate::load::loadgen::acked_writes`]).
+//! ([`crate::acked_writes`]).
 
-use crate::load::loadgen::StoredValue;
-use crate::load::loadgen::acked_writes::{AckedWrites, ExpectedValue};
-use crate::model::recording::packed_columns::pack_numbers;
-use crate::model::recording::records::{Losses, ReadBackRecord};
+use crate::StoredValue;
+use crate::acked_writes::{AckedWrites, ExpectedValue};
+use cachebench_model::recording::packed_columns::pack_numbers;
+use cachebench_model::recording::records::{Losses, ReadBackRecord};
 
 /// Returns the numbers of the keys that can be checked for lost writes, because a write to them was acknowledged. Their
 /// values must be read after the run.
@@ -73,10 +73,10 @@ pub fn find_lost_writes(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::load::loadgen::acked_writes::version;
-    use crate::model::plan::{KeySpace, Template};
-    use crate::output::lost_writes;
-    use crate::output::lost_writes::FoundValue;
+    use crate::acked_writes::version;
+    use cachebench_files::lost_writes;
+    use cachebench_files::lost_writes::FoundValue;
+    use cachebench_model::plan::{KeySpace, Template};
 
     const MS: u64 = 1_000_000;
 

@@ -1,6 +1,6 @@
 //! Compares what a server holds after a run with the writes that it has acknowledged.
 
-pub(crate) mod applied_writes;
-pub(crate) mod journal;
-pub(crate) mod lost_writes;
-pub(crate) mod possible;
+pub mod applied_writes;
+pub mod journal;
+pub mod lost_writes;
+pub mod possible;

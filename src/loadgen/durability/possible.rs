@@ -5,21 +5,21 @@
 
 use std::time::Duration;
 
-use crate::load::loadgen::journal::{Act, Cell, Change, Content, Span};
-use crate::model::command_table::KeyType;
+use crate::journal::{Act, Cell, Change, Content, Span};
+use cachebench_model::command_table::KeyType;
 
 /// What else than a loss can have changed the keys.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Circumstances {
-    pub(crate) evicts: bool,
+pub struct Circumstances {
+    pub evicts: bool,
     /// Whether a client library can send a request twice.
-    pub(crate) repeats: bool,
+    pub repeats: bool,
     /// Whether a counter can be above the sum of its requests: it existed before the run, or it stops at 0.
-    pub(crate) may_count_higher: bool,
+    pub may_count_higher: bool,
     /// How much earlier or later than its TTL says a key can expire.
-    pub(crate) ttl_error: Duration,
+    pub ttl_error: Duration,
     /// The time that has passed on a virtual clock, which is not that of the journal.
-    pub(crate) virtual_age: Option<Duration>,
+    pub virtual_age: Option<Duration>,
 }
 
 /// What reading back has found, from best to worst. A key gets the worst result of its value, its elements and its length.

@@ -1,9 +1,10 @@
 //! A shorter way through the engine for loads whose replies only need to be counted, as those of most benchmarks do.
 
 use super::Engine;
-use crate::load::loadgen::connection::Connection;
-use crate::load::loadgen::resp::scan::Reply;
-use crate::requests::phase::encode::RequestKeys;
+use crate::connection::Connection;
+use crate::lookups::is_absent;
+use crate::resp::scan::Reply;
+use cachebench_traffic::phase::encode::RequestKeys;
 
 impl Engine {
     /// Whether each request is one command for one key, and nothing depends on its reply but the counts.
@@ -41,7 +42,7 @@ impl Engine {
             self.tally.answered(sent.operation);
             (self.tally).record_latency(sent.operation, sent.due_ns, sent.sent_ns, now_ns);
             let is_read = rule.effect.may_miss();
-            let is_miss = reply != Reply::Value && rule.is_absent(reply);
+            let is_miss = reply != Reply::Value && is_absent(*rule, reply);
             hits += u64::from(is_read & !is_miss);
             misses += u64::from(is_read & is_miss);
         }

@@ -8,13 +8,13 @@ use std::ops::Range;
 use foldhash::HashMap;
 
 use super::{Engine, RECORDED_KEY};
-use crate::load::loadgen::connection::{Connection, Sent, UNCOUNTED};
-use crate::load::loadgen::lookups::{Answer, Found};
-use crate::load::loadgen::replay::{Holder, Logged, LookedUp, Order, Turn};
-use crate::load::loadgen::resp::scan::{Reply, Scanner};
-use crate::model::command_table::Miss;
-use crate::requests::phase::encode::append_command;
-use crate::requests::reactions::Verdict;
+use crate::connection::{Connection, Sent, UNCOUNTED};
+use crate::lookups::{Answer, Found};
+use crate::replay::{Holder, Logged, LookedUp, Order, Turn};
+use crate::resp::scan::{Reply, Scanner};
+use cachebench_model::command_table::Miss;
+use cachebench_traces::reactions::Verdict;
+use cachebench_traffic::phase::encode::append_command;
 
 /// In an open loop, so many commands can be in flight on a connection beyond its pipeline, if each depends on an earlier one. The
 /// commands of a script or a pipeline would otherwise take one round trip each, and fall behind their recorded times.
@@ -22,14 +22,14 @@ const BEHIND_MAX: usize = 256;
 
 /// The commands of a log that a worker has in flight.
 #[derive(Debug, Default)]
-pub(in crate::load::loadgen) struct LogInFlight {
+pub(crate) struct LogInFlight {
     order: Order,
     /// The commands by their number.
     active: HashMap<u64, Active>,
     /// The added commands that are due, by the lookup for whose reply they wait. Each has its operation and its bytes.
     parked: HashMap<u64, Vec<(Logged, u16, Vec<u8>)>>,
     /// How many of those were sent in a replay with batches. Without batches, they would have been taken from the schedule.
-    pub(in crate::load::loadgen) passed_in_batches: u64,
+    pub(crate) passed_in_batches: u64,
     commands: u64,
     connections: u64,
     /// The recorded time of the last command in milliseconds.
@@ -62,7 +62,7 @@ enum Counted {
 
 /// Why a command was sent for the command of a log that has the number in its first field.
 #[derive(Debug, Clone, Copy)]
-pub(in crate::load::loadgen) struct Purpose(u64, Role);
+pub(crate) struct Purpose(u64, Role);
 
 #[derive(Debug, Clone, Copy)]
 enum Role {
@@ -375,7 +375,7 @@ impl Engine {
         }
     }
 
-    pub(in crate::load::loadgen) fn is_batched(&mut self) -> bool {
+    pub(crate) fn is_batched(&mut self) -> bool {
         self.schedule
             .replay()
             .is_some_and(|replay| replay.batching.is_some())

@@ -1,8 +1,11 @@
 //! Defines for each operation how it is sent as a part of a sequence of commands.
 
-use crate::model::command_table::Command;
-use crate::model::plan::{FollowUpCondition, Operation, PhaseOptions, TransactionCommand, chain};
-use crate::requests::phase::reply_rules::Rule;
+use cachebench_model::OperationExt as _;
+use cachebench_model::command_table::Command;
+use cachebench_model::plan::{
+    FollowUpCondition, Operation, PhaseOptions, TransactionCommand, chain,
+};
+use cachebench_traffic::phase::reply_rules::Rule;
 
 /// How an operation is sent as a part of a sequence.
 #[derive(Debug, Clone, Copy, Default)]

@@ -8,18 +8,19 @@ use std::collections::VecDeque;
 
 use super::Engine;
 use super::sequence_rules::{self, Link};
-use crate::load::loadgen::cluster::Route;
-use crate::load::loadgen::connection::{Connection, Sent};
-use crate::load::loadgen::error::LoadError;
-use crate::load::loadgen::lookups::integer;
-use crate::load::loadgen::resp::scan::{Malformed, Reply, Step, elements, head};
-use crate::model::plan::{Operation, PhaseOptions, TransactionCommand};
-use crate::requests::phase::encode::RequestKeys;
-use crate::requests::phase::reply_rules::Rule;
+use crate::cluster::Route;
+use crate::connection::{Connection, Sent};
+use crate::error::LoadError;
+use crate::lookups::integer;
+use crate::resp::scan::{Malformed, Reply, Step, elements, head};
+use cachebench_model::OperationExt as _;
+use cachebench_model::plan::{Operation, PhaseOptions, TransactionCommand};
+use cachebench_traffic::phase::encode::RequestKeys;
+use cachebench_traffic::phase::reply_rules::Rule;
 
 /// The state of the sequences on all connections of a worker.
 #[derive(Debug)]
-pub(in crate::load::loadgen) struct Sequences {
+pub(crate) struct Sequences {
     links: Vec<Link>,
     reconnect_every: u64,
     /// For each operation, the iterations that wait for their next call.
@@ -40,7 +41,7 @@ struct Iteration {
 
 /// The requests of one connection that are not finished.
 #[derive(Debug, Default)]
-pub(in crate::load::loadgen) struct OpenRequests {
+pub(crate) struct OpenRequests {
     /// The keys of each sequence whose last reply is missing, oldest first.
     sequences: VecDeque<Vec<u64>>,
     /// For each pending command with a cursor, the number of earlier calls in its iteration.
@@ -77,7 +78,7 @@ struct Next {
 
 impl Sequences {
     /// Returns `None` if a load with these `operations` and `options` needs no sequences. Otherwise adapts its `rules`.
-    pub(in crate::load::loadgen) fn new(
+    pub(crate) fn new(
         operations: &[Operation],
         options: &PhaseOptions,
         is_cluster: bool,
@@ -144,7 +145,7 @@ impl Engine {
     }
 
     /// Whether `connection` has had all its requests, and a new one is needed for further requests.
-    pub(in crate::load::loadgen) fn is_used_up(&mut self, connection: &Connection) -> bool {
+    pub(crate) fn is_used_up(&mut self, connection: &Connection) -> bool {
         let (Some(sequences), Some(open)) = (&self.sequences, &connection.open) else {
             return false;
         };

@@ -2,8 +2,8 @@
 
 use super::recorder::{Form, Outcome, Request};
 use super::{Act, Cell, Change, Content, Journal, Span, number};
-use crate::load::loadgen::resp::scan::Reply;
-use crate::model::command_table::{Command, Flag, KeyType, Write};
+use crate::resp::scan::Reply;
+use cachebench_model::command_table::{Command, Flag, KeyType, Write};
 
 /// More elements than any key has.
 const ALL: f64 = 1e15;

@@ -1,4 +1,4 @@
-//! A log of what requests did to keys of any type and name, from which [`crate::load::read_back`] finds lost writes.
+//! A log of what requests did to keys of any type and name, from which [`crate::durability`] finds lost writes.
 //!
 //! It is made from the bytes that were sent, so it needs no knowledge of templates. It grows with the writes, and is therefore kept only
 //! for workloads that a version for each key ([`super::acked_writes`]) cannot cover. A full journal follows fewer and fewer keys.
@@ -11,7 +11,7 @@ pub(super) use recorder::{Outcome, Recorder, Request};
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::model::command_table::KeyType;
+use cachebench_model::command_table::KeyType;
 
 /// Up to this size, a journal follows all keys.
 const FULL_BYTES: usize = 256 << 20;
@@ -32,7 +32,7 @@ pub(crate) enum Cell {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
-pub(crate) enum Content {
+pub enum Content {
     Absent,
     /// The bits of an `f64`, which reach other parts without rounding.
     Number(u64),
@@ -121,17 +121,17 @@ pub(crate) struct Change {
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub(crate) struct Journal {
+pub struct Journal {
     changes: Vec<Change>,
     names: Vec<u8>,
     /// How often half of the keys were given up.
     halvings: u32,
     /// The acknowledged writes other than plain SET and MSET, once for each key.
-    pub(crate) acknowledged: u64,
+    pub acknowledged: u64,
 }
 
 impl Journal {
-    pub(crate) fn is_complete(&self) -> bool {
+    pub fn is_complete(&self) -> bool {
         self.halvings == 0
     }
 
@@ -228,7 +228,7 @@ impl Journal {
     }
 
     /// Follows no key any more, because requests are missing that may have deleted any of them.
-    pub(crate) fn give_up(&mut self) {
+    pub fn give_up(&mut self) {
         self.halvings = u64::BITS + 1;
     }
 }

@@ -4,16 +4,17 @@ use std::collections::VecDeque;
 use std::ops::Range;
 
 use super::{Journal, Span, effects};
-use crate::load::loadgen::connection::Sent;
-use crate::load::loadgen::job::Job;
-use crate::load::loadgen::resp::scan::{Reply, head, number};
-use crate::model::command_table::{Command, KeyType, Write, command_keys};
-use crate::model::plan::{Argument, ArgumentPart, Operation, Values};
+use crate::connection::Sent;
+use crate::job::Job;
+use crate::resp::scan::{Reply, head, number};
+use cachebench_model::OperationExt as _;
+use cachebench_model::command_table::{Command, KeyType, Write, command_keys};
+use cachebench_model::plan::{Argument, ArgumentPart, Operation, Values};
 
 /// A write that waits for its reply.
 #[derive(Debug, Default)]
-pub(in crate::load::loadgen) struct Request {
-    pub(in crate::load::loadgen) operation: u16,
+pub(crate) struct Request {
+    pub(crate) operation: u16,
     pub(super) span: Span,
     pub(super) keys: Vec<u64>,
     bytes: Vec<u8>,
@@ -46,12 +47,12 @@ impl Request {
 
 /// A reply that is no error.
 #[derive(Debug, Clone, Copy)]
-pub(in crate::load::loadgen) struct Outcome {
-    pub(in crate::load::loadgen) reply: Reply,
-    pub(in crate::load::loadgen) integer: Option<u64>,
+pub(crate) struct Outcome {
+    pub(crate) reply: Reply,
+    pub(crate) integer: Option<u64>,
     /// Valid only if the reply is an aggregate.
-    pub(in crate::load::loadgen) elements: u64,
-    pub(in crate::load::loadgen) now_ns: u64,
+    pub(crate) elements: u64,
+    pub(crate) now_ns: u64,
 }
 
 /// What all requests of an operation have in common.
@@ -94,7 +95,7 @@ impl Form {
 
 /// Fills the journal of one worker during a phase.
 #[derive(Debug)]
-pub(in crate::load::loadgen) struct Recorder {
+pub(crate) struct Recorder {
     /// For each operation; none if it only reads.
     forms: Vec<Option<Form>>,
     /// Answered requests, whose memory is used again.
@@ -103,7 +104,7 @@ pub(in crate::load::loadgen) struct Recorder {
 }
 
 impl Recorder {
-    pub(in crate::load::loadgen) fn new(job: &Job<'_>) -> Box<Self> {
+    pub(crate) fn new(job: &Job<'_>) -> Box<Self> {
         let traffic = &job.traffic;
         let of_spaces = traffic.keys.spaces.iter().map(|space| &space.values);
         let is_filler = |values: &Values| matches!(values, Values::Sized(one) if !one.verify);
@@ -119,7 +120,7 @@ impl Recorder {
     /// Adds the request in `bytes` to those `waiting` on its connection, if it writes. `in_order` says that the server executes what is
     /// sent at once in that order.
     #[inline(never)]
-    pub(in crate::load::loadgen) fn send(
+    pub(crate) fn send(
         &mut self,
         (sent, others): (Sent, &[u64]),
         bytes: &mut [u8],
@@ -152,12 +153,7 @@ impl Recorder {
     }
 
     /// Without an `outcome`, the server may or may not execute the request.
-    pub(in crate::load::loadgen) fn enter(
-        &self,
-        request: &Request,
-        outcome: Option<Outcome>,
-        journal: &mut Journal,
-    ) {
+    pub(crate) fn enter(&self, request: &Request, outcome: Option<Outcome>, journal: &mut Journal) {
         if let Some(Some(form)) = self.forms.get(usize::from(request.operation)) {
             effects::enter(form, request, outcome, journal);
             if outcome.is_some() && form.write.is_some() && !form.keeps_value {
@@ -167,7 +163,7 @@ impl Recorder {
         }
     }
 
-    pub(in crate::load::loadgen) fn recycle(&mut self, request: Request) {
+    pub(crate) fn recycle(&mut self, request: Request) {
         self.spare.push(request);
     }
 }

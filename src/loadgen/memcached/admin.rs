@@ -8,12 +8,12 @@ use percent_encoding::percent_decode;
 
 use super::decode::{Failure, NotMemcached};
 use super::encode::{Dialect, unix_time};
-use crate::requests::phase::encode::{append_command, append_number};
+use cachebench_traffic::phase::encode::{append_command, append_number};
 
 /// INFO has each line of `stats`, `stats settings` and `stats slabs` behind one of these prefixes, with `_` for `:`.
-pub(crate) const STATS: &str = "memcached_";
-pub(crate) const SETTINGS: &str = "memcached_settings_";
-pub(crate) const SLABS: &str = "memcached_slabs_";
+pub const STATS: &str = "memcached_";
+pub const SETTINGS: &str = "memcached_settings_";
+pub const SLABS: &str = "memcached_slabs_";
 
 /// The fields of INFO with the statistics whose sum they are.
 const FIELDS: [(&str, &[&str]); 9] = [

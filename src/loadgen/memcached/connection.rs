@@ -9,21 +9,18 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use super::decode::LINE_MAX;
 use super::translator::Translator;
-use crate::load::loadgen::cluster::unread_replies::UnreadReplies;
+use crate::cluster::unread_replies::UnreadReplies;
 
 /// The size of the buffer for received bytes at first, and after reads have filled it. It holds any incomplete line.
 const INPUT_MIN: usize = 2 * LINE_MAX;
 const INPUT_MAX: usize = 128 * 1024;
 
 /// A TCP connection, a Unix socket or a TLS connection.
-pub(in crate::load::loadgen) trait Socket:
-    AsyncRead + AsyncWrite + Unpin + Send
-{
-}
+pub(crate) trait Socket: AsyncRead + AsyncWrite + Unpin + Send {}
 
 impl<T: AsyncRead + AsyncWrite + Unpin + Send> Socket for T {}
 
-pub(in crate::load::loadgen) struct MemcachedConnection {
+pub(crate) struct MemcachedConnection {
     socket: Box<dyn Socket>,
     translator: Translator,
     /// Commands, of which the socket has accepted the first `sent` bytes.
@@ -56,11 +53,7 @@ impl MemcachedConnection {
     }
 
     /// Takes whole requests and sends their commands. `waker` is woken when the rest of these can be sent, or if a reply is ready at once.
-    pub(in crate::load::loadgen) fn write_now(
-        &mut self,
-        requests: &[u8],
-        waker: &Waker,
-    ) -> io::Result<usize> {
+    pub(crate) fn write_now(&mut self, requests: &[u8], waker: &Waker) -> io::Result<usize> {
         let replies = self.unread.buffer();
         let before = replies.len();
         let translated = self
@@ -76,10 +69,7 @@ impl MemcachedConnection {
         }
     }
 
-    pub(in crate::load::loadgen) fn poll_send(
-        &mut self,
-        cx: &mut Context<'_>,
-    ) -> Poll<io::Result<()>> {
+    pub(crate) fn poll_send(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         while !self.commands.is_empty() {
             let unsent = self.commands.get(self.sent..).unwrap_or_default();
             match ready!(Pin::new(&mut self.socket).poll_write(cx, unsent))? {
@@ -96,7 +86,7 @@ impl MemcachedConnection {
     }
 
     /// Copies replies to `target`. If it stays empty, the server has closed the connection.
-    pub(in crate::load::loadgen) fn poll_receive(
+    pub(crate) fn poll_receive(
         &mut self,
         cx: &mut Context<'_>,
         target: &mut ReadBuf<'_>,

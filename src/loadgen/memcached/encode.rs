@@ -6,8 +6,8 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::model::plan::{Expiry, StoreMode};
-use crate::requests::phase::encode::append_number;
+use cachebench_model::plan::{Expiry, StoreMode};
+use cachebench_traffic::phase::encode::append_number;
 
 /// The maximum length of a key in memcached.
 const KEY_BYTES_MAX: usize = 250;
@@ -315,7 +315,7 @@ fn append_key(key: &[u8], out: &mut Vec<u8>) {
 
 /// The length of the name under which memcached stores `key`.
 #[inline]
-pub(crate) fn stored_key_bytes(key: &[u8]) -> u64 {
+pub fn stored_key_bytes(key: &[u8]) -> u64 {
     match is_valid(key) {
         true => key.len() as u64,
         false => (key.len() + DIGEST_BYTES).min(KEY_BYTES_MAX) as u64,

@@ -12,7 +12,7 @@ use super::connection::{MemcachedConnection, Socket};
 use super::decode::{self, Answer, Failure, NotMemcached};
 use super::encode::{Dialect, Encoder};
 use super::translator::{PING_KEY, Release, Translator, split};
-use crate::model::plan::{Expiry, Wire};
+use cachebench_model::plan::{Expiry, Wire};
 
 /// The first version whose meta commands have their present form.
 const META_SINCE: [u64; 3] = [1, 6, 10];
@@ -21,7 +21,7 @@ const PATIENCE: Duration = Duration::from_millis(500);
 
 /// Why a connection to memcached cannot be used.
 #[derive(Debug, thiserror::Error)]
-pub(in crate::load::loadgen) enum Refusal {
+pub(crate) enum Refusal {
     #[error(transparent)]
     Socket(#[from] io::Error),
     #[error("it speaks the Redis protocol, not that of memcached")]
@@ -89,7 +89,7 @@ const ADVICE: [(Refusal, &str); 10] = [
 ];
 
 /// The next step after the refusal with the message `why`. The public error of the load generator can hold only that text.
-pub(in crate::load::loadgen) fn advice(why: &str) -> Option<&'static str> {
+pub(crate) fn advice(why: &str) -> Option<&'static str> {
     let found = ADVICE
         .into_iter()
         .find(|(known, _)| known.to_string() == why);
@@ -97,16 +97,13 @@ pub(in crate::load::loadgen) fn advice(why: &str) -> Option<&'static str> {
 }
 
 /// Whether `reply` is how memcached answers a command in RESP.
-pub(in crate::load::loadgen) fn is_memcached_error(reply: &[u8]) -> bool {
+pub(crate) fn is_memcached_error(reply: &[u8]) -> bool {
     let answer = decode::next(Dialect::Text, reply);
     matches!(answer, Ok(Some((Answer::Failed(..), _))))
 }
 
 /// Opens a connection for `wire` with sockets from `connect`. `login_commands` are in RESP, and only an AUTH among them counts.
-pub(in crate::load::loadgen) async fn handshake<
-    S: Socket + 'static,
-    F: Future<Output = io::Result<S>>,
->(
+pub(crate) async fn handshake<S: Socket + 'static, F: Future<Output = io::Result<S>>>(
     wire: Wire,
     login_commands: &[Cow<'_, [u8]>],
     connect: impl Fn() -> F,

@@ -11,11 +11,11 @@ mod handshake;
 mod replies;
 mod translator;
 
-pub(crate) use admin::{SETTINGS, SLABS, STATS};
+pub use admin::{SETTINGS, SLABS, STATS};
 pub(super) use connection::MemcachedConnection;
 pub use decode::NotMemcached;
 pub use encode::Dialect;
-pub(crate) use encode::stored_key_bytes;
+pub use encode::stored_key_bytes;
 pub(super) use handshake::{Refusal, advice, handshake, is_memcached_error};
 pub use translator::Translator;
 pub(super) use translator::split;

@@ -7,7 +7,7 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::admin::{Listing, STATS, Stats, append_text};
 use super::decode::{self, Answer, Failure, NotMemcached, VALUE_MAX};
 use super::encode::Dialect;
-use crate::requests::phase::encode::append_number;
+use cachebench_traffic::phase::encode::append_number;
 
 const NIL: &[u8] = b"$-1\r\n";
 const LINE_END: &[u8] = b"\r\n";

@@ -7,8 +7,8 @@ use super::admin::{SETTINGS, SLABS, STATS, is_prefix_pattern};
 use super::decode::NotMemcached;
 use super::encode::{Dialect, Encoder, Look};
 use super::replies::{Expected, Replies};
-use crate::load::loadgen::resp::scan::{Malformed, head, number, short_number};
-use crate::model::plan::{Expiry, MemcachedRequest, Store, StoreMode};
+use crate::resp::scan::{Malformed, head, number, short_number};
+use cachebench_model::plan::{Expiry, MemcachedRequest, Store, StoreMode};
 
 /// A key that PING reads through a proxy without `version`.
 pub(super) const PING_KEY: &[u8] = b"cachebench:ping";
@@ -171,11 +171,7 @@ const ADMIN_WORDS_MAX: usize = 8;
 
 /// Finds the words of the request at `at`, and returns the position after it.
 #[inline]
-pub(in crate::load::loadgen) fn split(
-    bytes: &[u8],
-    at: usize,
-    words: &mut Vec<Range<usize>>,
-) -> Option<usize> {
+pub(crate) fn split(bytes: &[u8], at: usize, words: &mut Vec<Range<usize>>) -> Option<usize> {
     let line = |at: usize, kind: u8| {
         let rest = bytes.get(at..).filter(|rest| rest.first() == Some(&kind))?;
         let (count, length) = short_number(rest).or_else(|| {

@@ -6,10 +6,11 @@ use std::time::Duration;
 use tokio::time::sleep;
 
 use super::subscribers::Subscriber;
-use crate::load::loadgen::cluster::Map;
-use crate::load::loadgen::job::Job;
-use crate::load::loadgen::server_address::Access;
-use crate::model::plan::{Resubscribe, Resubscriptions};
+use crate::AccessExt as _;
+use crate::cluster::Map;
+use crate::job::Job;
+use crate::server_address::Access;
+use cachebench_model::plan::{Resubscribe, Resubscriptions};
 
 /// Time between two attempts to subscribe again.
 const RETRY: Duration = Duration::from_millis(100);

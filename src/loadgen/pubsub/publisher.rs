@@ -3,19 +3,19 @@
 use std::time::Instant;
 
 use super::timestamp::{MessageHeader, Publication, STAMP_BYTES};
-use crate::load::loadgen::connection::Sent;
-use crate::load::loadgen::job::Job;
-use crate::load::loadgen::schedule::nanoseconds;
-use crate::model::plan::FanOut;
-use crate::requests::traffic::rng::derive;
-use crate::requests::traffic::worker_share;
+use crate::connection::Sent;
+use crate::job::Job;
+use crate::schedule::nanoseconds;
+use cachebench_model::plan::FanOut;
+use cachebench_traffic::rng::derive;
+use cachebench_traffic::worker_share;
 
 /// Part of the seed for the tags of messages, which makes them independent of other random numbers from the same seed.
 const TAG: u64 = 0xfa_00_07;
 
 /// Prepares the messages that one worker publishes, and reads the replies to them.
 #[derive(Debug, Clone)]
-pub(in crate::load::loadgen) struct Publisher {
+pub(crate) struct Publisher {
     tag: u64,
     /// The number that the next connection gets when it publishes its first message.
     connection: u32,
@@ -44,7 +44,7 @@ pub(super) fn zero(job: &Job<'_>) -> Instant {
 
 impl Publisher {
     /// Creates the publisher of worker number `worker`. `None` if `job` does not publish.
-    pub(in crate::load::loadgen) fn new(job: &Job<'_>, worker: u64) -> Option<Self> {
+    pub(crate) fn new(job: &Job<'_>, worker: u64) -> Option<Self> {
         job.traffic.load.fan_out.as_ref().map(|_| Self {
             tag: tag(job),
             connection: worker as u32 + 1,
@@ -56,12 +56,7 @@ impl Publisher {
 
     /// Writes a header with the tag and the send time into the message at the end of `out`, which contains a complete
     /// PUBLISH request. `last` is the previous message of this connection.
-    pub(in crate::load::loadgen) fn stamp(
-        &mut self,
-        last: &mut Publication,
-        sent: Sent,
-        out: &mut [u8],
-    ) {
+    pub(crate) fn stamp(&mut self, last: &mut Publication, sent: Sent, out: &mut [u8]) {
         if last.connection == 0 {
             last.connection = self.connection;
             self.connection = self.connection.wrapping_add(self.step);
@@ -80,7 +75,7 @@ impl Publisher {
     }
 
     /// Reads the number of subscribers from the end of `reply`, which answers a PUBLISH.
-    pub(in crate::load::loadgen) fn hear(&mut self, reply: &[u8]) {
+    pub(crate) fn hear(&mut self, reply: &[u8]) {
         let digits = reply.strip_suffix(b"\r\n").unwrap_or_default();
         let number = digits.iter().rev().take_while(|byte| byte.is_ascii_digit());
         let (reached, _) = number.fold((0_u64, 1_u64), |(sum, unit), digit| {
@@ -91,7 +86,7 @@ impl Publisher {
     }
 
     /// Returns the number of subscribers that the last message reached, according to the server.
-    pub(in crate::load::loadgen) fn reached(&self) -> u64 {
+    pub(crate) fn reached(&self) -> u64 {
         self.reached
     }
 }
@@ -116,7 +111,7 @@ pub struct Published {
 
 impl Published {
     /// Creates counters for messages on the channels of `fan_out`, all with the value 0.
-    pub(in crate::load::loadgen) fn nothing(fan_out: &FanOut) -> Self {
+    pub(crate) fn nothing(fan_out: &FanOut) -> Self {
         Self {
             channels: fan_out.channels.count,
             subscribers: u64::from(fan_out.subscribers),
@@ -126,21 +121,21 @@ impl Published {
     }
 
     /// Counts an acknowledged message on `channel` that the server delivered to `reached` subscribers.
-    pub(in crate::load::loadgen) fn count(&mut self, channel: u64, reached: u64) {
+    pub(crate) fn count(&mut self, channel: u64, reached: u64) {
         self.messages += 1;
         self.reached += reached;
         self.expected += self.subscribers_of(channel);
     }
 
     /// Counts a message on `channel` to which the server has not replied.
-    pub(in crate::load::loadgen) fn mark_uncertain(&mut self, channel: u64) {
+    pub(crate) fn mark_uncertain(&mut self, channel: u64) {
         self.unanswered += 1;
         self.doubtful += self.subscribers_of(channel);
     }
 
     /// Returns the number of deliveries if none is lost. The server's replies do not tell it, because a node of a cluster counts only its
     /// own subscribers.
-    pub(in crate::load::loadgen) fn awaited(&self) -> u64 {
+    pub(crate) fn awaited(&self) -> u64 {
         self.expected + self.doubtful
     }
 
@@ -153,7 +148,7 @@ impl Published {
     }
 
     /// Adds the counts of messages that another worker published.
-    pub(in crate::load::loadgen) fn add(&mut self, other: &Self) {
+    pub(crate) fn add(&mut self, other: &Self) {
         self.messages += other.messages;
         self.expected += other.expected;
         self.reached += other.reached;

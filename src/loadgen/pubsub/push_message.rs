@@ -1,6 +1,6 @@
 //! Parses what a server sends to subscribers: messages and confirmations, in RESP2 (`*`) and RESP3 (`>`).
 
-use crate::load::loadgen::resp::scan::{LINE_LIMIT, Malformed};
+use crate::resp::scan::{LINE_LIMIT, Malformed};
 
 /// Maximum number of elements that are accepted in a message to a subscriber. The longest message is `pmessage` with
 /// four elements.

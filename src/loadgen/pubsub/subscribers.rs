@@ -18,18 +18,18 @@ use super::nodes::{Nodes, Wanted};
 use super::publisher::{tag, zero};
 use super::push_message::{Push, take};
 use super::timestamp::{MessageHeader, Publication};
-use crate::load::loadgen::connect::open_connection;
-use crate::load::loadgen::counters::LATENCY_MAX_NS;
-use crate::load::loadgen::cpu_time::ThreadUsage;
-use crate::load::loadgen::error::LoadError;
-use crate::load::loadgen::job::Job;
-use crate::load::loadgen::latency_buckets::LatencyBuckets;
-use crate::load::loadgen::schedule::nanoseconds;
-use crate::load::loadgen::server_address::Access;
-use crate::load::loadgen::transport::Stream;
-use crate::model::plan::{FanOut, Subscription};
-use crate::requests::phase::encode::append_command;
-use crate::requests::traffic::{KeyNames, slot};
+use crate::connect::open_connection;
+use crate::counters::LATENCY_MAX_NS;
+use crate::cpu_time::ThreadUsage;
+use crate::error::LoadError;
+use crate::job::Job;
+use crate::latency_buckets::LatencyBuckets;
+use crate::schedule::nanoseconds;
+use crate::server_address::Access;
+use crate::transport::Stream;
+use cachebench_model::plan::{FanOut, Subscription};
+use cachebench_traffic::phase::encode::append_command;
+use cachebench_traffic::{KeyNames, slot};
 
 /// Maximum number of subscribers that connect at the same time.
 const CONNECTING_MAX: usize = 128;
@@ -67,7 +67,7 @@ pub struct ReceivedMessages {
 }
 
 /// The thread on which all subscribers run, and the Rust channels for communicating with it.
-pub(in crate::load::loadgen) struct Subscribers {
+pub(crate) struct Subscribers {
     thread: JoinHandle<Result<ReceivedMessages, LoadError>>,
     /// Tells the subscribers' thread at the end of the phase how many deliveries it should wait for.
     expected: oneshot::Sender<u64>,
@@ -105,7 +105,7 @@ impl Subscribers {
     /// # Errors
     ///
     /// When a subscription fails.
-    pub(in crate::load::loadgen) fn open(job: &Job<'_>) -> Result<Option<Self>, LoadError> {
+    pub(crate) fn open(job: &Job<'_>) -> Result<Option<Self>, LoadError> {
         let Some(fan_out) = &job.traffic.load.fan_out else {
             return Ok(None);
         };
@@ -144,7 +144,7 @@ impl Subscribers {
     }
 
     /// Returns the histogram of the delivery latencies so far.
-    pub(in crate::load::loadgen) fn so_far(&mut self) -> &LatencyBuckets {
+    pub(crate) fn so_far(&mut self) -> &LatencyBuckets {
         if let Some(latest) = self.news.try_iter().last() {
             self.so_far = latest;
         }
@@ -157,10 +157,7 @@ impl Subscribers {
     /// # Errors
     ///
     /// When the thread has failed.
-    pub(in crate::load::loadgen) fn close(
-        self,
-        expected: u64,
-    ) -> Result<ReceivedMessages, LoadError> {
+    pub(crate) fn close(self, expected: u64) -> Result<ReceivedMessages, LoadError> {
         drop(self.news);
         // Sending fails only if the subscribers' thread has ended. In this case `join` returns its error.
         let _ = self.expected.send(expected);

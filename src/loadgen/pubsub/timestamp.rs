@@ -3,7 +3,7 @@
 //! It consists of four 64-bit words, little-endian, at the end of the message: a tag that identifies the run, the
 //! scheduled time and the send time in nanoseconds since a moment that all processes know, and the numbers of connection and message.
 
-use crate::model::plan::FanOut;
+use cachebench_model::plan::FanOut;
 
 /// Length of the header in bytes.
 pub(super) const STAMP_BYTES: usize = FanOut::HEADER_BYTES as usize;
@@ -20,7 +20,7 @@ pub(super) struct MessageHeader {
 
 /// Identifies a published message by the number of its connection and its own number on this connection.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(in crate::load::loadgen) struct Publication {
+pub(crate) struct Publication {
     /// Number of the publishing connection, unique within a phase; 0 if it has not published yet.
     pub(super) connection: u32,
     /// Number of the message on this connection, counted from 1.

@@ -8,9 +8,9 @@ use super::Logged;
 use super::order::Holder;
 
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Batching {
+pub struct Batching {
     /// Whether the server has a memory limit.
-    pub(crate) may_evict: bool,
+    pub may_evict: bool,
 }
 
 impl Batching {
@@ -19,7 +19,7 @@ impl Batching {
     }
 
     /// What a command waits for, and what it holds up. `usual` is that for a replay with several clients.
-    pub(in crate::load::loadgen) fn holder(self, logged: &Logged, usual: Holder) -> Holder {
+    pub(crate) fn holder(self, logged: &Logged, usual: Holder) -> Holder {
         let keeps_order = self.keeps_order(logged);
         Holder {
             connection: usual.connection,
@@ -30,7 +30,7 @@ impl Batching {
 
     /// Whether later commands may be sent before `reaction`, such as a refill whose GET has no reply yet. That is safe only if this GET
     /// was sent `last` and has locked all keys of the reaction.
-    pub(in crate::load::loadgen) fn may_pass(self, reaction: &Logged, last: &Logged) -> bool {
+    pub(crate) fn may_pass(self, reaction: &Logged, last: &Logged) -> bool {
         let is_held = |key| {
             last.locks
                 .iter()

@@ -7,17 +7,17 @@ const BYTES: usize = 4 << 20;
 
 /// A request from a trace, without its key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(in crate::load::loadgen) struct Recorded {
+pub(crate) struct Recorded {
     /// Time of the request in nanoseconds since the first request of the trace.
     pub(super) at_ns: u64,
     /// Index of the request's operation among the operations of the load.
-    pub(in crate::load::loadgen) operation: u16,
+    pub(crate) operation: u16,
     /// Condition under which a write is executed, such as that the key exists.
     pub(super) condition: Condition,
     /// Size of the value in bytes, if the trace contains it.
     pub(super) size: Option<u32>,
     /// TTL of the written key in milliseconds; 0 for none.
-    pub(in crate::load::loadgen) ttl_ms: u64,
+    pub(crate) ttl_ms: u64,
 }
 
 /// The condition of a recorded write, and what happens to an existing TTL.

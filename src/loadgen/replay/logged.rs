@@ -5,12 +5,12 @@ use std::borrow::Cow;
 use foldhash::HashMap;
 
 use super::order::Lock;
-use crate::model::command_table::{Flag, Lookup, Miss};
-use crate::model::plan::{Effect, MemcachedRequest};
-use crate::requests::key_uses::number;
-use crate::requests::phase::encode::append_command;
-use crate::requests::reactions::Cue;
-use crate::requests::trace::replayed::{self, Reason, Replayed, shorten_ttls};
+use cachebench_model::command_table::{Flag, Lookup, Miss};
+use cachebench_model::plan::{Effect, MemcachedRequest};
+use cachebench_traces::key_uses::number;
+use cachebench_traces::reactions::Cue;
+use cachebench_traces::trace::replayed::{self, Reason, Replayed, shorten_ttls};
+use cachebench_traffic::phase::encode::append_command;
 
 /// The number of databases that a server has by default.
 const DATABASES: u32 = 16;
@@ -21,39 +21,39 @@ const DELETED_AT_ONCE: usize = 512;
 
 /// What a worker must know about a command of a log besides its bytes.
 #[derive(Debug, Default)]
-pub(in crate::load::loadgen) struct Logged {
-    pub(in crate::load::loadgen) cue: Cue,
+pub(crate) struct Logged {
+    pub(crate) cue: Cue,
     /// The database of the server in which it is executed.
-    pub(in crate::load::loadgen) database: u32,
-    pub(in crate::load::loadgen) locks: Vec<Lock>,
+    pub(crate) database: u32,
+    pub(crate) locks: Vec<Lock>,
     /// Whether it must be executed after all earlier commands, and before all later ones.
-    pub(in crate::load::loadgen) is_barrier: bool,
+    pub(crate) is_barrier: bool,
     /// Whether keys can have TTLs by now, so that it matters at which time the server executes it.
-    pub(in crate::load::loadgen) may_expire: bool,
+    pub(crate) may_expire: bool,
     /// Number of commands before the last one in its bytes. Their replies are not counted.
-    pub(in crate::load::loadgen) leading: usize,
+    pub(crate) leading: usize,
     /// Whether an error reply stands for a result of the recorded command that is no error.
-    pub(in crate::load::loadgen) may_fail: bool,
-    pub(in crate::load::loadgen) lookup: Option<Lookup>,
-    pub(in crate::load::loadgen) looked_up: Vec<LookedUp>,
+    pub(crate) may_fail: bool,
+    pub(crate) lookup: Option<Lookup>,
+    pub(crate) looked_up: Vec<LookedUp>,
     /// Whether its keys must be probed before it, because it may change them and its reply says nothing about them.
-    pub(in crate::load::loadgen) probes_first: bool,
+    pub(crate) probes_first: bool,
 }
 
 /// A key that the server counts as a hit or a miss.
 #[derive(Debug)]
-pub(in crate::load::loadgen) struct LookedUp {
+pub(crate) struct LookedUp {
     /// Its name on the server.
-    pub(in crate::load::loadgen) name: Vec<u8>,
+    pub(crate) name: Vec<u8>,
     /// Whether it can exist without being a string, so that a nil from MGET proves nothing.
-    pub(in crate::load::loadgen) may_be_collection: bool,
+    pub(crate) may_be_collection: bool,
     /// Whether it exists, as soon as a reply has shown that.
-    pub(in crate::load::loadgen) is_found: Option<bool>,
+    pub(crate) is_found: Option<bool>,
 }
 
 impl Logged {
     /// Whether the reply can be followed by probes or writes of its keys.
-    pub(in crate::load::loadgen) fn may_follow(&self) -> bool {
+    pub(crate) fn may_follow(&self) -> bool {
         self.cue.looks.iter().any(|look| look.adds) || self.has_unclear_reply()
     }
 
@@ -70,7 +70,7 @@ impl Logged {
 
 /// The databases of a log on one server. Where that lacks them, a database becomes a part of the names of its keys.
 #[derive(Debug, Default)]
-pub(crate) struct Databases {
+pub struct Databases {
     /// The database under whose name a database has its keys, if SWAPDB has changed that.
     swapped: HashMap<u32, u32>,
     /// For each of those, the keys that the replay may have written, and whether they may be collections.
@@ -85,7 +85,7 @@ pub(crate) struct Databases {
 
 impl Databases {
     /// Whether keys of several databases of a log are in one of the server.
-    pub(crate) fn are_merged(&self) -> bool {
+    pub fn are_merged(&self) -> bool {
         self.are_merged
     }
 

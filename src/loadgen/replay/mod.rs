@@ -7,22 +7,22 @@ mod batching;
 mod chunk;
 mod logged;
 mod order;
-mod reader;
-pub(crate) mod writes;
+pub(crate) mod reader;
+pub mod writes;
 
 use std::collections::VecDeque;
 use std::sync::mpsc::{Receiver, Sender, TryRecvError};
 
-use crate::model::plan::Effect;
-use crate::requests::key_uses::number;
-use crate::requests::phase::encode::append_number;
-use crate::requests::reactions::{Outcomes, Verdict};
-use crate::requests::trace::replayed::COUNTER_DIGITS;
-use crate::requests::traffic::ValueGenerator;
+use cachebench_model::plan::Effect;
+use cachebench_traces::key_uses::number;
+use cachebench_traces::reactions::{Outcomes, Verdict};
+use cachebench_traces::trace::replayed::COUNTER_DIGITS;
+use cachebench_traffic::ValueGenerator;
+use cachebench_traffic::phase::encode::append_number;
 use chunk::{Chunk, Condition, End, Recorded};
 
-pub(crate) use batching::Batching;
-pub(crate) use logged::Databases;
+pub use batching::Batching;
+pub use logged::Databases;
 pub(super) use logged::{Logged, LookedUp};
 pub(super) use order::{Holder, Order, Turn};
 pub use reader::TraceReplay;

@@ -7,15 +7,15 @@ use foldhash::HashMap;
 
 /// The use of a key by a command in flight.
 #[derive(Debug, Clone, Copy)]
-pub(in crate::load::loadgen) struct Lock {
+pub(crate) struct Lock {
     /// The hash of the key's name.
-    pub(in crate::load::loadgen) key: u64,
-    pub(in crate::load::loadgen) is_exclusive: bool,
+    pub(crate) key: u64,
+    pub(crate) is_exclusive: bool,
 }
 
 /// Whether a command can be sent on a connection now.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(in crate::load::loadgen) enum Turn {
+pub(crate) enum Turn {
     /// It depends on no command in flight.
     Free,
     /// It depends only on commands on this connection, to which nothing is added after their replies.
@@ -25,16 +25,16 @@ pub(in crate::load::loadgen) enum Turn {
 
 /// A command in flight.
 #[derive(Debug, Clone, Copy)]
-pub(in crate::load::loadgen) struct Holder {
-    pub(in crate::load::loadgen) connection: u64,
+pub(crate) struct Holder {
+    pub(crate) connection: u64,
     /// Whether its reply can be followed by further commands for its keys.
-    pub(in crate::load::loadgen) may_follow: bool,
+    pub(crate) may_follow: bool,
     /// Whether all keys are exclusively its own.
-    pub(in crate::load::loadgen) is_barrier: bool,
+    pub(crate) is_barrier: bool,
 }
 
 #[derive(Debug, Default)]
-pub(in crate::load::loadgen) struct Order {
+pub(crate) struct Order {
     keys: HashMap<u64, Holders>,
     /// Every command holds this lock, and a barrier holds it exclusively.
     all: Holders,
@@ -76,7 +76,7 @@ impl Holders {
 }
 
 impl Order {
-    pub(in crate::load::loadgen) fn turn(&self, locks: &[Lock], holder: Holder) -> Turn {
+    pub(crate) fn turn(&self, locks: &[Lock], holder: Holder) -> Turn {
         let of_key = |lock: &Lock| {
             let holders = self.keys.get(&lock.key)?;
             Some(holders.turn(lock.is_exclusive, holder.connection))
@@ -86,7 +86,7 @@ impl Order {
         turns.max_by_key(|turn| *turn as u8).unwrap_or(of_all)
     }
 
-    pub(in crate::load::loadgen) fn acquire(&mut self, locks: &[Lock], holder: Holder) {
+    pub(crate) fn acquire(&mut self, locks: &[Lock], holder: Holder) {
         self.all.add(holder.is_barrier, holder);
         for lock in locks {
             let holders = self.keys.entry(lock.key).or_default();
@@ -94,7 +94,7 @@ impl Order {
         }
     }
 
-    pub(in crate::load::loadgen) fn release(&mut self, locks: &[Lock], holder: Holder) {
+    pub(crate) fn release(&mut self, locks: &[Lock], holder: Holder) {
         self.all.remove(holder.is_barrier, holder);
         for lock in locks {
             if let Some(holders) = self.keys.get_mut(&lock.key) {

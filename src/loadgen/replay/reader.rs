@@ -9,15 +9,17 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use super::chunk::{Chunk, Condition, End, Recorded};
 use super::logged::{Databases, Sending};
 use super::{Asked, Batching, DELETE, INCREMENT, READ, READ_ALIVE, Replay, WRITE, place_of};
-use crate::load::loadgen::job::Job;
-use crate::model::plan::{Effect, Load, RecordedTrace, Speed, Ttl};
-use crate::requests::phase::encode::append_command;
-use crate::requests::reactions::{Cue, Outcomes, Reactions, Script};
-use crate::requests::trace::replayed::{Commands, Coverage, Reason, Replayed, recorded_ttl_ms};
-use crate::requests::trace::timestamps::spread;
-use crate::requests::trace::{Access, Action, Format, Key, Kind, Trace};
-use crate::requests::traffic::{NumberedText, ValueGenerator};
-use crate::support::system;
+use crate::AccessWireExt as _;
+use crate::job::Job;
+use cachebench_model::plan::{Effect, Load, RecordedTrace, Speed, Ttl};
+use cachebench_support::system;
+use cachebench_traces::TraceExt as _;
+use cachebench_traces::reactions::{Cue, Outcomes, Reactions, Script};
+use cachebench_traces::trace::replayed::{Commands, Coverage, Reason, Replayed, recorded_ttl_ms};
+use cachebench_traces::trace::timestamps::spread;
+use cachebench_traces::trace::{Access, Action, Format, Key, Kind, Trace};
+use cachebench_traffic::phase::encode::append_command;
+use cachebench_traffic::{NumberedText, ValueGenerator};
 
 /// Maximum number of chunks of requests that are read in advance for each worker.
 const CHUNKS: usize = 3;
@@ -109,10 +111,102 @@ struct WorkerQueue {
 }
 
 impl TraceReplay {
+    /// Whether the virtual clock advances by a fixed time per request, because the trace has no times.
+    #[must_use]
+    pub fn counts_time(&self) -> bool {
+        matches!(self.clock, Clock::Counted(_))
+    }
+
+    /// Whether keys live longer than in the recorded traffic, because the replay is faster and the server has a real
+    /// clock.
+    #[must_use]
+    pub fn has_unscaled_ttls(&self) -> bool {
+        self.has_unscaled_ttls.load(Ordering::Relaxed)
+    }
+
+    /// Reads the first requests of the trace, so that they are available when the phase starts.
+    pub fn read_ahead(&self) {
+        self.distribute_next(ROUND.start);
+    }
+
+    /// Reads up to `requests` requests and distributes them to the workers. Returns false at the end of the trace.
+    ///
+    /// If a worker still has three earlier groups that it has not started, waits for this worker.
+    pub(crate) fn distribute_next(&self, requests: usize) -> bool {
+        let mut place = self.reader.lock().unwrap_or_else(PoisonError::into_inner);
+        let Some(reader) = place.as_mut() else {
+            return false;
+        };
+        reader.round_min = requests.clamp(1, ROUND.end);
+        let more = reader.distribute_group();
+        self.note(reader);
+        if !more {
+            *place = None;
+        }
+        more
+    }
+
+    /// Returns the requests that worker `number` has to replay. Returns `None` if they were already returned.
+    pub(crate) fn worker(&self, number: u64) -> Option<Replay> {
+        let mut workers = self.workers.lock().unwrap_or_else(PoisonError::into_inner);
+        workers.get_mut(usize::try_from(number).ok()?)?.take()
+    }
+
+    /// Drops the channels of all workers except `own`, because the others run in other processes. Their requests are read
+    /// and skipped.
+    pub(crate) fn keep_workers(&self, own: &[u64]) {
+        let mut workers = self.workers.lock().unwrap_or_else(PoisonError::into_inner);
+        for (number, worker) in (0..).zip(workers.iter_mut()) {
+            if !own.contains(&number) {
+                *worker = None;
+            }
+        }
+    }
+
+    /// Drops the channels of workers that have not started, so that the thread that reads the trace does not wait for
+    /// these workers.
+    pub(crate) fn release_workers(&self) {
+        let mut workers = self.workers.lock().unwrap_or_else(PoisonError::into_inner);
+        workers.clear();
+    }
+
+    /// Reads requests and distributes them to the workers, until the trace ends or all workers have ended.
+    pub(crate) fn read(&self) {
+        self.cores.get().inspect(|cores| system::run_on(cores));
+        let reader = self
+            .reader
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .take();
+        if let Some(mut reader) = reader {
+            reader.round_min = ROUND.start;
+            while reader.distribute_group() {}
+            self.note(&reader);
+        }
+    }
+
+    fn note(&self, reader: &Reader) {
+        let is_unscaled = reader.clock == Clock::Unread && reader.round.has_ttls;
+        (self.has_unscaled_ttls).fetch_or(is_unscaled, Ordering::Relaxed);
+        let mut coverage = self.coverage.lock().unwrap_or_else(PoisonError::into_inner);
+        coverage.clone_from(reader.commands.coverage());
+        if let Some(gaps) = reader.trace.gaps() {
+            self.gaps.get_or_init(|| gaps);
+        }
+    }
+
+    /// Returns for each name of a command that cannot be replayed how often the command was skipped.
+    #[must_use]
+    pub fn left_out(&self) -> BTreeMap<String, u64> {
+        self.coverage().left_out()
+    }
+}
+
+#[easy_ext::ext(TraceReplayExt)]
+pub impl TraceReplay {
     /// Creates a replay of `trace` for `job`. `has_times` tells whether the trace has different timestamps; it is only
     /// used with a virtual clock.
-    #[must_use]
-    pub(crate) fn of(
+    fn of(
         (trace, reactions): (Trace, Arc<Reactions>),
         recording: &RecordedTrace,
         job: &Job<'_>,
@@ -177,7 +271,7 @@ impl TraceReplay {
     }
 
     /// Lets a FLUSHDB in the log also delete the keys that other replays with these `databases` have written.
-    pub(crate) fn share(&self, databases: &Arc<Mutex<Databases>>) {
+    fn share(&self, databases: &Arc<Mutex<Databases>>) {
         let mut reader = self.reader.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(reader) = reader.as_mut() {
             reader.databases = Arc::clone(databases);
@@ -185,7 +279,7 @@ impl TraceReplay {
     }
 
     /// Has no effect unless the trace is a log of commands.
-    pub(crate) fn send_in_batches(&self, batching: Batching) {
+    fn send_in_batches(&self, batching: Batching) {
         let mut workers = self.workers.lock().unwrap_or_else(PoisonError::into_inner);
         for worker in workers.iter_mut().flatten().filter(|worker| worker.is_log) {
             worker.batching = Some(batching);
@@ -193,14 +287,14 @@ impl TraceReplay {
     }
 
     /// Moves the thread that reads the trace to these cores, if there are any.
-    pub(crate) fn read_on(&self, cores: &[usize]) {
+    fn read_on(&self, cores: &[usize]) {
         if !cores.is_empty() {
             self.cores.get_or_init(|| cores.to_vec());
         }
     }
 
     /// Makes it write the keys that existed before the log, as fast as possible and without moving a virtual clock.
-    pub(crate) fn keep_only_initial_keys(&self) {
+    fn keep_only_initial_keys(&self) {
         let mut reader = self.reader.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(reader) = reader.as_mut() {
             (reader.is_loading, reader.clock) = (true, Clock::Recorded);
@@ -212,104 +306,14 @@ impl TraceReplay {
             .for_each(|worker| worker.speed = None);
     }
 
-    /// Whether the virtual clock advances by a fixed time per request, because the trace has no times.
-    #[must_use]
-    pub fn counts_time(&self) -> bool {
-        matches!(self.clock, Clock::Counted(_))
-    }
-
-    /// Whether keys live longer than in the recorded traffic, because the replay is faster and the server has a real
-    /// clock.
-    #[must_use]
-    pub fn has_unscaled_ttls(&self) -> bool {
-        self.has_unscaled_ttls.load(Ordering::Relaxed)
-    }
-
-    /// Reads the first requests of the trace, so that they are available when the phase starts.
-    pub fn read_ahead(&self) {
-        self.distribute_next(ROUND.start);
-    }
-
-    /// Reads up to `requests` requests and distributes them to the workers. Returns false at the end of the trace.
-    ///
-    /// If a worker still has three earlier groups that it has not started, waits for this worker.
-    pub(in crate::load::loadgen) fn distribute_next(&self, requests: usize) -> bool {
-        let mut place = self.reader.lock().unwrap_or_else(PoisonError::into_inner);
-        let Some(reader) = place.as_mut() else {
-            return false;
-        };
-        reader.round_min = requests.clamp(1, ROUND.end);
-        let more = reader.distribute_group();
-        self.note(reader);
-        if !more {
-            *place = None;
-        }
-        more
-    }
-
-    /// Returns the requests that worker `number` has to replay. Returns `None` if they were already returned.
-    pub(in crate::load::loadgen) fn worker(&self, number: u64) -> Option<Replay> {
-        let mut workers = self.workers.lock().unwrap_or_else(PoisonError::into_inner);
-        workers.get_mut(usize::try_from(number).ok()?)?.take()
-    }
-
-    /// Drops the channels of all workers except `own`, because the others run in other processes. Their requests are read
-    /// and skipped.
-    pub(in crate::load::loadgen) fn keep_workers(&self, own: &[u64]) {
-        let mut workers = self.workers.lock().unwrap_or_else(PoisonError::into_inner);
-        for (number, worker) in (0..).zip(workers.iter_mut()) {
-            if !own.contains(&number) {
-                *worker = None;
-            }
-        }
-    }
-
-    /// Drops the channels of workers that have not started, so that the thread that reads the trace does not wait for
-    /// these workers.
-    pub(in crate::load::loadgen) fn release_workers(&self) {
-        let mut workers = self.workers.lock().unwrap_or_else(PoisonError::into_inner);
-        workers.clear();
-    }
-
-    /// Reads requests and distributes them to the workers, until the trace ends or all workers have ended.
-    pub(in crate::load::loadgen) fn read(&self) {
-        self.cores.get().inspect(|cores| system::run_on(cores));
-        let reader = self
-            .reader
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .take();
-        if let Some(mut reader) = reader {
-            reader.round_min = ROUND.start;
-            while reader.distribute_group() {}
-            self.note(&reader);
-        }
-    }
-
-    fn note(&self, reader: &Reader) {
-        let is_unscaled = reader.clock == Clock::Unread && reader.round.has_ttls;
-        (self.has_unscaled_ttls).fetch_or(is_unscaled, Ordering::Relaxed);
-        let mut coverage = self.coverage.lock().unwrap_or_else(PoisonError::into_inner);
-        coverage.clone_from(reader.commands.coverage());
-        if let Some(gaps) = reader.trace.gaps() {
-            self.gaps.get_or_init(|| gaps);
-        }
-    }
-
-    pub(crate) fn gaps(&self) -> Option<String> {
+    fn gaps(&self) -> Option<String> {
         self.gaps.get().cloned()
     }
 
     /// Returns what was done with the records that were read so far.
-    pub(crate) fn coverage(&self) -> Coverage {
+    fn coverage(&self) -> Coverage {
         let coverage = self.coverage.lock();
         coverage.unwrap_or_else(PoisonError::into_inner).clone()
-    }
-
-    /// Returns for each name of a command that cannot be replayed how often the command was skipped.
-    #[must_use]
-    pub fn left_out(&self) -> BTreeMap<String, u64> {
-        self.coverage().left_out()
     }
 }
 

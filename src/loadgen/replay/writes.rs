@@ -4,23 +4,24 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use super::logged::{Databases, Sending};
-use crate::load::loadgen::resp::value::Value;
-use crate::model::command_table::{Command, Flag, Growth};
-use crate::model::plan::Effect;
-use crate::requests::key_uses::number;
-use crate::requests::phase::phase_traffic::PhaseTraffic;
-use crate::requests::reactions::{Cue, Reactions, Script};
-use crate::requests::trace::replayed::{Commands, Replayed};
-use crate::requests::trace::{Access, Action, Key, Kind, Trace, TraceError};
-use crate::requests::traffic::{NumberedText, ValueGenerator};
+use crate::resp::value::Value;
+use cachebench_model::command_table::{Command, Flag, Growth};
+use cachebench_model::plan::Effect;
+use cachebench_traces::TraceExt as _;
+use cachebench_traces::key_uses::number;
+use cachebench_traces::reactions::{Cue, Reactions, Script};
+use cachebench_traces::trace::replayed::{Commands, Replayed};
+use cachebench_traces::trace::{Access, Action, Key, Kind, Trace, TraceError};
+use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
+use cachebench_traffic::{NumberedText, ValueGenerator};
 
 /// What a request stores under a key.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Stored {
+pub struct Stored {
     /// The length of its data, or `u64::MAX` if the request does not show it.
-    pub(crate) bytes: u64,
+    pub bytes: u64,
     /// Whether it takes the place of the old value.
-    pub(crate) replaces: bool,
+    pub replaces: bool,
 }
 
 impl Stored {
@@ -46,10 +47,10 @@ impl Stored {
 }
 
 /// Receives the name of a key on the server, and what is stored there.
-pub(crate) type Tell<'t> = dyn FnMut(&[u8], Stored) -> ControlFlow<()> + 't;
+pub type Tell<'t> = dyn FnMut(&[u8], Stored) -> ControlFlow<()> + 't;
 
 /// Calls `tell` for every write of the phase `traffic`, as if all reads missed. `databases` is shared by the phases of a run.
-pub(crate) fn for_each_write(
+pub fn for_each_write(
     (mut trace, reactions): (Trace, Arc<Reactions>),
     traffic: &PhaseTraffic<'_>,
     databases: &mut Databases,

@@ -1,4 +1,4 @@
 //! Encodes requests, and scans or parses replies in the Redis protocol.
 
-pub(crate) mod scan;
-pub(crate) mod value;
+pub mod scan;
+pub mod value;

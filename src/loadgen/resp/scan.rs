@@ -71,11 +71,11 @@ pub struct Scanner {
 }
 
 /// The first line of a RESP value, such as `$5` or `:17`, split into its parts.
-pub(crate) struct Head<'a> {
-    pub(crate) kind: u8,
-    pub(crate) text: &'a [u8],
+pub struct Head<'a> {
+    pub kind: u8,
+    pub text: &'a [u8],
     /// Length of the line in bytes, including the type and the line break.
-    pub(crate) length: usize,
+    pub length: usize,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -335,7 +335,7 @@ fn whole(bytes: &[u8]) -> Option<(usize, Reply)> {
 /// multiplications. (Both methods are well known; see H. Warren, "Hacker's Delight", 6-1, and D. Lemire, "Quickly
 /// parsing eight digits", 2018.)
 #[inline(always)]
-pub(crate) fn short_number(bytes: &[u8]) -> Option<(u64, usize)> {
+pub fn short_number(bytes: &[u8]) -> Option<(u64, usize)> {
     const EACH: u64 = 0x0101_0101_0101_0101;
     let word = u64::from_le_bytes(*bytes.get(1..)?.first_chunk::<8>()?);
     let return_is_zero = word ^ (EACH * u64::from(b'\r'));
@@ -359,7 +359,7 @@ pub(crate) fn short_number(bytes: &[u8]) -> Option<(u64, usize)> {
 
 /// Returns the RESP line at the start of `bytes`, or `None` if it is incomplete.
 #[inline]
-pub(crate) fn head(bytes: &[u8]) -> Result<Option<Head<'_>>, Malformed> {
+pub fn head(bytes: &[u8]) -> Result<Option<Head<'_>>, Malformed> {
     let Some((&kind, line)) = bytes.split_first() else {
         return Ok(None);
     };
@@ -386,7 +386,7 @@ pub(crate) fn head(bytes: &[u8]) -> Result<Option<Head<'_>>, Malformed> {
 
 /// Returns the number of elements that follow the line `head`, if it starts an aggregate.
 #[inline]
-pub(crate) fn elements(head: &Head<'_>) -> Result<u64, Malformed> {
+pub fn elements(head: &Head<'_>) -> Result<u64, Malformed> {
     match head.kind {
         b'*' | b'~' | b'>' if head.text != b"-1" => number(head.text),
         b'%' | b'|' => Ok(2 * number(head.text)?),
@@ -396,7 +396,7 @@ pub(crate) fn elements(head: &Head<'_>) -> Result<u64, Malformed> {
 
 /// Returns the meaning of a reply, such as nil or an error, whose first line is `head`.
 #[inline]
-pub(crate) fn says(head: &Head<'_>) -> Reply {
+pub fn says(head: &Head<'_>) -> Reply {
     match (head.kind, head.text) {
         (b'-' | b'!', _) => Reply::Error,
         (b'_', _) | (b'$' | b'*', b"-1") => Reply::Nil,
@@ -407,7 +407,7 @@ pub(crate) fn says(head: &Head<'_>) -> Reply {
 
 /// Parses the length of a bulk string or the element count of an aggregate.
 #[inline]
-pub(crate) fn number(text: &[u8]) -> Result<u64, Malformed> {
+pub fn number(text: &[u8]) -> Result<u64, Malformed> {
     if text.is_empty() || text.len() > DIGITS_LIMIT || !text.iter().all(u8::is_ascii_digit) {
         return Err(Malformed);
     }

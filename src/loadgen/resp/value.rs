@@ -83,9 +83,9 @@ fn next(rest: &mut &[u8], depth: usize) -> Result<Value, Malformed> {
         b'-' => Value::Error(text()),
         b':' => Value::Integer(text().parse().map_err(|_| Malformed)?),
         b'$' => Value::Text(body(rest, head.text)?.to_vec()),
-        b'!' => Value::Error(crate::support::mask::one_line(&String::from_utf8_lossy(
-            body(rest, head.text)?,
-        ))),
+        b'!' => Value::Error(cachebench_support::mask::one_line(
+            &String::from_utf8_lossy(body(rest, head.text)?),
+        )),
         b'=' => {
             // A verbatim string starts with its format, as in `txt:`.
             let body = body(rest, head.text)?;

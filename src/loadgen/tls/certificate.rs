@@ -71,7 +71,7 @@ fn bits(value: Value<'_>) -> Option<&[u8]> {
 
 /// The parts of a certificate, still encoded.
 #[derive(Debug)]
-pub(crate) struct Certificate<'a> {
+pub struct Certificate<'a> {
     whole: &'a [u8],
     /// The part that the issuer has signed.
     pub(super) signed: &'a [u8],
@@ -87,7 +87,7 @@ pub(crate) struct Certificate<'a> {
 }
 
 impl<'a> Certificate<'a> {
-    pub(crate) fn parse(whole: &'a [u8]) -> Option<Self> {
+    pub fn parse(whole: &'a [u8]) -> Option<Self> {
         let mut outer = values(values(whole).next()?.content);
         let (signed, algorithm, signature) = (outer.next()?, outer.next()?, outer.next()?);
         let mut fields = values(signed.content).peekable();
@@ -155,7 +155,7 @@ impl<'a> Certificate<'a> {
 
     /// The hash for the channel binding `tls-server-end-point` (RFC 5929): by the function of the signature, and at least
     /// SHA-256.
-    pub(crate) fn binding(&self) -> Option<Vec<u8>> {
+    pub fn binding(&self) -> Option<Vec<u8>> {
         let name = values(self.signature_algorithm).next()?.content;
         let function = match (name.strip_prefix(RSA), name.strip_prefix(ECDSA)) {
             (Some([4 | 5 | 11]), _) | (_, Some([1] | [3, 2])) => &digest::SHA256,

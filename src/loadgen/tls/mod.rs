@@ -1,7 +1,7 @@
 //! TLS connections. Without the feature `tls`, using them gives an error message.
 
 #[cfg(feature = "tls")]
-pub(crate) mod certificate;
+pub mod certificate;
 #[cfg(feature = "tls")]
 mod verifier;
 
@@ -45,11 +45,11 @@ mod with {
         InconsistentKeys, RootCertStore, StreamOwned,
     };
 
-    use crate::load::loadgen::error::LoadError;
-    use crate::load::loadgen::server_address::Peer;
-    use crate::load::loadgen::tls::certificate::Certificate;
-    use crate::load::loadgen::tls::verifier::{Proof, Verifier};
-    use crate::model::plan::{Authority, Identity, TlsSettings, Verification};
+    use crate::error::LoadError;
+    use crate::server_address::Peer;
+    use crate::tls::certificate::Certificate;
+    use crate::tls::verifier::{Proof, Verifier};
+    use cachebench_model::plan::{Authority, Identity, TlsSettings, Verification};
 
     /// The cryptography of TLS.
     #[allow(
@@ -147,7 +147,7 @@ mod with {
         }
 
         /// The connector whose connections each make a full handshake, as those of separate programs do.
-        pub(in crate::load::loadgen) fn without_resumption(&self) -> Self {
+        pub(crate) fn without_resumption(&self) -> Self {
             let mut config = ClientConfig::clone(self.connector.config());
             config.resumption = tokio_rustls::rustls::client::Resumption::disabled();
             Self {
@@ -157,7 +157,7 @@ mod with {
         }
 
         /// The connector with the rules of libpq for the server's certificate. Without `authority`, any issuer is accepted.
-        pub(crate) fn with_rules_of_libpq(
+        pub fn with_rules_of_libpq(
             mut self,
             authority: Option<&Authority>,
             checks_host: bool,
@@ -188,7 +188,7 @@ mod with {
 
         /// Encrypts a connection to `peer`. The certificate of a cluster node must contain the name announced by its
         /// cluster.
-        pub(in crate::load::loadgen) async fn connect(
+        pub(crate) async fn connect(
             &self,
             stream: TcpStream,
             peer: &Peer,
@@ -321,9 +321,9 @@ mod without {
 
     use tokio::net::TcpStream;
 
-    use crate::load::loadgen::error::LoadError;
-    use crate::load::loadgen::server_address::Peer;
-    use crate::model::plan::TlsSettings;
+    use crate::error::LoadError;
+    use crate::server_address::Peer;
+    use cachebench_model::plan::TlsSettings;
 
     /// Stands for a TLS connection in a build without TLS, in which no such connection exists.
     pub type Encrypted = TcpStream;
@@ -348,7 +348,7 @@ mod without {
             ))
         }
 
-        pub(in crate::load::loadgen) fn without_resumption(&self) -> Self {
+        pub(crate) fn without_resumption(&self) -> Self {
             match *self {}
         }
 
@@ -361,7 +361,7 @@ mod without {
             match *self {}
         }
 
-        pub(in crate::load::loadgen) async fn connect(
+        pub(crate) async fn connect(
             &self,
             _stream: TcpStream,
             _peer: &Peer,

@@ -18,7 +18,7 @@ use super::{Command, Flag};
 
 /// What an argument is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Role {
+pub enum Role {
     /// The name of a key or a channel, or a glob pattern for such names.
     Name,
     /// Data of which only the size matters to a cache.
@@ -37,7 +37,7 @@ pub(crate) enum Role {
 
 /// What the reply to a command contains.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) enum Returns {
+pub enum Returns {
     /// If it is an integer, that is a count, a position or a time.
     #[default]
     Count,
@@ -49,11 +49,11 @@ pub(crate) enum Returns {
 
 /// The parsed `args=` of a command.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct ArgumentRoles {
+pub struct ArgumentRoles {
     signs: &'static str,
     /// Pieces such as `FIELDS:-(m)`, separated by commas.
     clauses: &'static str,
-    pub(crate) returns: Returns,
+    pub returns: Returns,
 }
 
 impl ArgumentRoles {
@@ -93,7 +93,7 @@ STOREDIST STREAM STREAMS STRING SUM SYNC TIME TYPE UBOUND USED VERSION WEIGHTS W
 WITHSCORES WITHVALUES WRAP XOR XX YES ZSET";
 
 /// Whether `word` is an option of some command, such as `NX`. Upper and lower case are equal.
-pub(crate) fn is_keyword(word: &[u8]) -> bool {
+pub fn is_keyword(word: &[u8]) -> bool {
     fn packed(word: &[u8]) -> u128 {
         let add = |packed: u128, byte: &u8| packed << 8 | u128::from(byte.to_ascii_uppercase());
         word.iter().fold(1, add)
@@ -122,12 +122,7 @@ pub(crate) fn is_keyword(word: &[u8]) -> bool {
 impl Command {
     /// Sets `roles` to the role of each of the `count` words of a call of this command, with its name. `word` returns one of them, and
     /// is called only if a role depends on it.
-    pub(crate) fn roles<'a>(
-        &self,
-        count: usize,
-        word: impl Fn(usize) -> &'a [u8],
-        roles: &mut Vec<Role>,
-    ) {
+    pub fn roles<'a>(&self, count: usize, word: impl Fn(usize) -> &'a [u8], roles: &mut Vec<Role>) {
         let is_subcommand = self.name.bytes().any(|byte| byte == b'|');
         roles.clear();
         roles.resize(count.min(1 + usize::from(is_subcommand)), Role::Public);

@@ -1,6 +1,6 @@
 //! Finds the keys among the arguments of a command, by the key specifications that servers report in their replies to COMMAND.
 
-use crate::model::plan::{Argument, ArgumentPart};
+use crate::plan::{Argument, ArgumentPart};
 
 /// The positions of keys among the arguments of a command: a key specification of COMMAND INFO.
 #[derive(Debug, PartialEq, Eq)]
@@ -42,7 +42,7 @@ enum Find {
 
 /// The part of an argument that is known before the request is sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum KnownArgument<'a> {
+pub enum KnownArgument<'a> {
     /// The argument is this constant text.
     Text(&'a str),
     /// The argument is the unchanged name of a key of the workload.
@@ -53,11 +53,11 @@ pub(crate) enum KnownArgument<'a> {
 
 /// The error if it is unknown which arguments of a command are keys.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct UnknownKeys;
+pub struct UnknownKeys;
 
 /// Where the first key of a command is, which decides the node of a cluster that gets the command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum FirstKey {
+pub enum FirstKey {
     /// The command has no key.
     None,
     /// The argument with this index. The name of the command has the index 0.
@@ -224,7 +224,7 @@ fn keys_in_sort_options(arguments: &[KnownArgument<'_>]) -> Vec<usize> {
 }
 
 /// The arguments of a command template, each with the index of its word in `words`.
-pub(crate) fn arguments(words: &[Argument]) -> Vec<(usize, KnownArgument<'_>)> {
+pub fn arguments(words: &[Argument]) -> Vec<(usize, KnownArgument<'_>)> {
     let mut list = Vec::new();
     for (place, word) in words.iter().enumerate() {
         match word {
@@ -250,14 +250,14 @@ pub(crate) fn arguments(words: &[Argument]) -> Vec<(usize, KnownArgument<'_>)> {
 }
 
 /// The arguments of a command template.
-pub(crate) fn known_arguments(words: &[Argument]) -> Vec<KnownArgument<'_>> {
+pub fn known_arguments(words: &[Argument]) -> Vec<KnownArgument<'_>> {
     arguments(words).into_iter().map(|(_, word)| word).collect()
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::command_table::Command;
+    use crate::command_table::Command;
 
     /// The indices of the keys in a command whose arguments are separated by spaces.
     fn indices(line: &str) -> Result<Vec<usize>, UnknownKeys> {

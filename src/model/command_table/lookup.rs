@@ -8,26 +8,26 @@ use serde::de::value::{Error, StrDeserializer};
 
 use super::key_type::KeyType;
 use super::{Command, Flag};
-use crate::model::command_table::command_keys::{KnownArgument, known_arguments};
-use crate::model::plan::{Effect, Operation};
+use crate::command_table::command_keys::{KnownArgument, known_arguments};
+use crate::plan::{Effect, Operation};
 
 /// The lookups of a command.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct Lookup {
+pub struct Lookup {
     /// `miss=`
-    pub(crate) miss: Miss,
+    pub miss: Miss,
     /// `looks_up=`
     keys: LookedUp,
     /// `no_field=`: if the arguments after the key are fields or members, the reply for one that does not exist.
-    pub(crate) no_field: Option<NoField>,
+    pub no_field: Option<NoField>,
     /// `fill=`: the type of the key that an application would write after a miss.
-    pub(crate) fill: Option<KeyType>,
+    pub fill: Option<KeyType>,
 }
 
 /// How a reply shows that a key does not exist.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Miss {
+pub enum Miss {
     /// The command looks up no key.
     #[default]
     Uncounted,
@@ -67,7 +67,7 @@ enum LookedUp {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum NoField {
+pub enum NoField {
     Nil,
     Zero,
 }
@@ -104,13 +104,13 @@ impl Lookup {
     }
 
     /// Whether a reply can leave open whether the keys exist.
-    pub(crate) fn may_be_unclear(self) -> bool {
+    pub fn may_be_unclear(self) -> bool {
         use Miss::{Count, EachNil, Empty, Marker, Nil};
         !matches!(self.miss, Nil | Empty | Marker | Count | EachNil)
     }
 
     /// The keys that are looked up, out of all `keys` of the command.
-    pub(crate) fn among<T>(self, keys: &[T]) -> &[T] {
+    pub fn among<T>(self, keys: &[T]) -> &[T] {
         match self.keys {
             LookedUp::All | LookedUp::Twice => keys,
             LookedUp::First => keys.get(..1).unwrap_or_default(),
@@ -119,14 +119,14 @@ impl Lookup {
     }
 
     /// How often the server counts each of these keys.
-    pub(crate) fn times(self) -> u64 {
+    pub fn times(self) -> u64 {
         1 + u64::from(self.keys == LookedUp::Twice)
     }
 }
 
 impl Command {
     /// Whether a hit returns about all that its key holds, so that the size of the key tells that of the reply.
-    pub(crate) fn returns_whole_value(&self, words: &[Vec<u8>]) -> bool {
+    pub fn returns_whole_value(&self, words: &[Vec<u8>]) -> bool {
         let ends = words.get(2).zip(words.get(3));
         let is_whole_range = ends.is_some_and(|(start, stop)| {
             matches!(
@@ -157,7 +157,7 @@ impl Command {
     }
 
     /// Whether it writes only if its key is missing, as a command that takes a lock does.
-    pub(crate) fn is_conditional(&self, words: &[Vec<u8>]) -> bool {
+    pub fn is_conditional(&self, words: &[Vec<u8>]) -> bool {
         self.has(Flag::IfAbsent)
             || words
                 .iter()
@@ -166,7 +166,7 @@ impl Command {
     }
 
     /// The lookups of this command with the arguments `words`, which begin with its name. The result is none if it has none.
-    pub(crate) fn lookup(&self, words: &[impl AsRef<[u8]>]) -> Option<Lookup> {
+    pub fn lookup(&self, words: &[impl AsRef<[u8]>]) -> Option<Lookup> {
         if self.lookup.miss == Miss::Uncounted {
             return None;
         }
@@ -185,9 +185,10 @@ impl Command {
     }
 }
 
-impl Operation {
+#[easy_ext::ext(OperationLookupExt)]
+pub impl Operation {
     /// The operation `set` as it is for keys that do not expire. Others stay as they are.
-    pub(crate) fn without_ttl(&self) -> Self {
+    fn without_ttl(&self) -> Self {
         let mut plain = self.clone();
         if self.words == Self::set(true).words {
             plain.words = Self::set(false).words;
@@ -197,7 +198,7 @@ impl Operation {
 
     /// The lookups of a request, and how many keys it looks up. The result is none if the table knows of none, or if the workload has
     /// given a read another effect.
-    pub(crate) fn lookups(&self) -> Option<(Lookup, u64)> {
+    fn lookups(&self) -> Option<(Lookup, u64)> {
         let arguments = known_arguments(&self.words);
         let command = Command::find(&arguments)?;
         let texts = arguments.iter().map(|argument| match argument {
@@ -214,7 +215,7 @@ impl Operation {
     }
 
     /// The result of [`Self::lookups`], unless the effect of the operation already says how the server counts it.
-    pub(crate) fn special_lookups(&self) -> Option<(Lookup, u64)> {
+    fn special_lookups(&self) -> Option<(Lookup, u64)> {
         self.lookups().filter(|(lookup, keys)| {
             !matches!(
                 (lookup.miss, self.effect, keys),
@@ -226,7 +227,7 @@ impl Operation {
         })
     }
 
-    pub(crate) fn has_unclear_misses(&self) -> bool {
+    fn has_unclear_misses(&self) -> bool {
         self.lookups()
             .is_some_and(|(lookup, _)| lookup.may_be_unclear())
     }

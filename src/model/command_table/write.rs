@@ -7,7 +7,7 @@ use super::key_type::KeyType;
 /// The word `writes=` of the table, as in `writes=delete` or `writes=put:hash`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Write {
+pub enum Write {
     /// Replaces keys by strings.
     Store,
     Delete,

@@ -6,7 +6,7 @@ use serde::Deserialize;
 /// When the keys with the prefix of the workload are deleted from a server that was already running.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize, JsonSchema)]
 #[serde(rename = "clean_up", rename_all = "snake_case")]
-pub(crate) enum CleanUp {
+pub enum CleanUp {
     /// Before and after each repetition.
     #[default]
     Always,

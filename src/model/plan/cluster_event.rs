@@ -8,26 +8,25 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-
 /// The number of hash slots in a cluster.
-pub(crate) const SLOTS: u16 = 16_384;
+pub const SLOTS: u16 = 16_384;
 
 /// An action on a cluster at a given time in a phase.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub(crate) struct Event {
+pub struct Event {
     /// The index of the phase in which the action starts. An action that is still in progress at the end of the phase
     /// ends with it.
-    pub(crate) phase: usize,
+    pub phase: usize,
     /// The time at which the action starts, counted from the start of the phase.
-    pub(crate) at: Duration,
+    pub at: Duration,
     /// The action, such as stopping a master.
-    pub(crate) deed: ClusterAction,
+    pub deed: ClusterAction,
 }
 
 /// An action on the nodes of a cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum ClusterAction {
+pub enum ClusterAction {
     /// Stops a node at once, as in a crash.
     Kill(ClusterNode),
     /// Starts a node again at the same address, without data.
@@ -79,19 +78,19 @@ pub enum ClusterNode {
 
 /// The action that adds a server to those that have keys, or removes one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-pub(crate) struct Resize {
+pub struct Resize {
     /// The number of the server, from 1.
-    pub(crate) server: u32,
-    pub(crate) adds: bool,
+    pub server: u32,
+    pub adds: bool,
 }
 
 impl Resize {
-    pub(crate) fn index(self) -> u16 {
+    pub fn index(self) -> u16 {
         u16::try_from(self.server.saturating_sub(1)).unwrap_or(u16::MAX)
     }
 
     /// The numbers of the servers that get no keys at first, because the first of `events` that concerns them adds them.
-    pub(crate) fn absent_at_start(events: &[Event]) -> impl Iterator<Item = u32> {
+    pub fn absent_at_start(events: &[Event]) -> impl Iterator<Item = u32> {
         let mut first: Vec<Self> = events
             .iter()
             .filter_map(|event| event.deed.resize())
@@ -106,7 +105,7 @@ impl Resize {
 }
 
 impl ClusterAction {
-    pub(crate) fn resize(&self) -> Option<Resize> {
+    pub fn resize(&self) -> Option<Resize> {
         match self {
             Self::Resize(resize) => Some(*resize),
             _ => None,
@@ -116,7 +115,7 @@ impl ClusterAction {
     /// Whether the action lasts for some time, as a partition does. Other actions, such as stopping a node, are
     /// complete at once.
     #[must_use]
-    pub(crate) fn has_duration(&self) -> bool {
+    pub fn has_duration(&self) -> bool {
         match self {
             Self::Kill(_) | Self::Restart(_) | Self::Failover(_) => false,
             Self::Pause { .. }
@@ -128,7 +127,7 @@ impl ClusterAction {
 
     /// Returns the nodes that the action stops or isolates from others.
     #[must_use]
-    pub(crate) fn stopped(&self) -> &[ClusterNode] {
+    pub fn stopped(&self) -> &[ClusterNode] {
         match self {
             Self::Kill(node) | Self::Pause { node, .. } => slice::from_ref(node),
             Self::Partition { nodes, .. } => nodes,

@@ -9,30 +9,30 @@ use serde::{Deserialize, Serialize};
 use super::Plan;
 
 /// The text between the parts of a variant's label, as in `masters 3 / allkeys-lru`.
-pub(crate) const SEPARATOR: &str = " / ";
+pub const SEPARATOR: &str = " / ";
 
 /// One entry of `compare`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Dimension {
+pub struct Dimension {
     /// Such as `clients` or `maxmemory-policy`.
-    pub(crate) name: String,
+    pub name: String,
     /// The part of a variant's label for each value, such as `clients 4`.
-    pub(crate) labels: Vec<String>,
+    pub labels: Vec<String>,
     /// The values in their base unit. Empty unless all are numbers of one unit.
-    pub(crate) numbers: Vec<f64>,
+    pub numbers: Vec<f64>,
 }
 
 impl Dimension {
-    pub(crate) const CLIENTS: &'static str = "clients";
-    pub(crate) const PIPELINE: &'static str = "pipeline";
-    pub(crate) const RATE: &'static str = "rate";
-    pub(crate) const VALUES: &'static str = "values";
-    pub(crate) const TTL: &'static str = "ttl";
-    pub(crate) const CAPACITY: &'static str = "capacity";
-    pub(crate) const TARGET: &'static str = "target";
+    pub const CLIENTS: &'static str = "clients";
+    pub const PIPELINE: &'static str = "pipeline";
+    pub const RATE: &'static str = "rate";
+    pub const VALUES: &'static str = "values";
+    pub const TTL: &'static str = "ttl";
+    pub const CAPACITY: &'static str = "capacity";
+    pub const TARGET: &'static str = "target";
 
     /// The settings whose values need plans of their own.
-    pub(crate) const OF_THE_PLAN: [&'static str; 7] = [
+    pub const OF_THE_PLAN: [&'static str; 7] = [
         Self::CLIENTS,
         Self::PIPELINE,
         Self::RATE,
@@ -43,7 +43,7 @@ impl Dimension {
     ];
 
     /// Whether the values are different tasks for a cache, and not different ways to do one task. None of them is the best then.
-    pub(crate) fn is_load(&self) -> bool {
+    pub fn is_load(&self) -> bool {
         let name = self.name.as_str();
         name == "maxmemory" || name != Self::TARGET && Self::OF_THE_PLAN.contains(&name)
     }
@@ -51,30 +51,30 @@ impl Dimension {
 
 /// The place of a variant in the comparison.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Position {
+pub struct Position {
     /// The index of its value in each dimension.
-    pub(crate) values: Vec<usize>,
+    pub values: Vec<usize>,
     /// Its index in [`Plan::own_plans`]. Variants that differ only in directives share a plan.
-    pub(crate) plan: usize,
+    pub plan: usize,
 }
 
 /// What `compare` varies, if it has a setting of [`Dimension::OF_THE_PLAN`]. Otherwise both lists are empty.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub(crate) struct Matrix {
-    pub(crate) dimensions: Vec<Dimension>,
+pub struct Matrix {
+    pub dimensions: Vec<Dimension>,
     /// One for each variant.
-    pub(crate) positions: Vec<Position>,
+    pub positions: Vec<Position>,
 }
 
 impl Matrix {
     /// The index of the value that a variant has in the dimension called `name`.
-    pub(crate) fn value(&self, variant: usize, name: &str) -> Option<usize> {
+    pub fn value(&self, variant: usize, name: &str) -> Option<usize> {
         let dimension = self.dimensions.iter().position(|one| one.name == name)?;
         self.positions.get(variant)?.values.get(dimension).copied()
     }
 
     /// The label of a variant with only the dimensions that `is_wanted`.
-    pub(crate) fn label(&self, variant: usize, is_wanted: impl Fn(&Dimension) -> bool) -> String {
+    pub fn label(&self, variant: usize, is_wanted: impl Fn(&Dimension) -> bool) -> String {
         let values = self.positions.get(variant).into_iter();
         let parts = (self.dimensions.iter())
             .zip(values.flat_map(|position| &position.values))
@@ -84,7 +84,7 @@ impl Matrix {
     }
 
     /// Whether `compare` lists more than one value for the setting `name`.
-    pub(crate) fn varies(&self, name: &str) -> bool {
+    pub fn varies(&self, name: &str) -> bool {
         let mut dimensions = self.dimensions.iter();
         dimensions.any(|one| one.name == name && one.labels.len() > 1)
     }
@@ -92,10 +92,10 @@ impl Matrix {
 
 /// The plans of a workload that compares loads or targets.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Compared {
-    pub(crate) matrix: Matrix,
+pub struct Compared {
+    pub matrix: Matrix,
     /// The plans to which the positions of the matrix refer. None of them compares anything itself.
-    pub(crate) plans: Vec<Plan>,
+    pub plans: Vec<Plan>,
 }
 
 static NO_MATRIX: Matrix = Matrix {
@@ -105,7 +105,7 @@ static NO_MATRIX: Matrix = Matrix {
 
 impl Plan {
     /// Combines the `plans` to which the positions of `matrix` refer. `None` without a plan.
-    pub(crate) fn of_matrix(matrix: Matrix, mut plans: Vec<Self>) -> Option<Self> {
+    pub fn of_matrix(matrix: Matrix, mut plans: Vec<Self>) -> Option<Self> {
         let mut whole = plans.first()?.clone();
         let variants = whole.variants.iter_mut().zip(&matrix.positions);
         for (index, (variant, position)) in variants.enumerate() {
@@ -124,16 +124,16 @@ impl Plan {
     }
 
     /// Whether `compare` has a setting of the load or the target.
-    pub(crate) fn has_own_plans(&self) -> bool {
+    pub fn has_own_plans(&self) -> bool {
         self.compared.is_some()
     }
 
-    pub(crate) fn matrix(&self) -> &Matrix {
+    pub fn matrix(&self) -> &Matrix {
         self.compared.as_ref().map_or(&NO_MATRIX, |one| &one.matrix)
     }
 
     /// The plan by which the variant with this index runs.
-    pub(crate) fn of_variant(&self, variant: usize) -> &Self {
+    pub fn of_variant(&self, variant: usize) -> &Self {
         let position = self.matrix().positions.get(variant);
         position
             .and_then(|position| self.own_plans().get(position.plan))
@@ -141,7 +141,7 @@ impl Plan {
     }
 
     /// The plan without the other variants and their expectations.
-    pub(crate) fn only_variant(&self, variant: usize) -> Self {
+    pub fn only_variant(&self, variant: usize) -> Self {
         let mut plan = self.of_variant(variant).clone();
         plan.variants = plan.variants.get(variant).cloned().into_iter().collect();
         plan.expect.retain(|one| one.variants.contains(&variant));
@@ -151,13 +151,13 @@ impl Plan {
         plan
     }
 
-    pub(crate) fn of_label(&self, label: &str) -> &Self {
+    pub fn of_label(&self, label: &str) -> &Self {
         let index = self.variants.iter().position(|one| one.label == label);
         index.map_or(self, |index| self.of_variant(index))
     }
 
     /// One plan for each combination of compared loads and targets, or only this plan if it compares none.
-    pub(crate) fn own_plans(&self) -> &[Self] {
+    pub fn own_plans(&self) -> &[Self] {
         (self.compared.as_ref()).map_or(std::slice::from_ref(self), |one| &one.plans)
     }
 
@@ -166,7 +166,7 @@ impl Plan {
     /// # Errors
     ///
     /// The first error of `change`.
-    pub(crate) fn try_change_all<E>(
+    pub fn try_change_all<E>(
         &mut self,
         mut change: impl FnMut(&mut Self) -> Result<(), E>,
     ) -> Result<(), E> {
@@ -181,7 +181,7 @@ impl Plan {
     }
 
     /// Like [`Self::try_change_all`], for a change that cannot fail.
-    pub(crate) fn change_all(&mut self, mut change: impl FnMut(&mut Self)) {
+    pub fn change_all(&mut self, mut change: impl FnMut(&mut Self)) {
         let Ok(()) = self.try_change_all(|plan| {
             change(plan);
             Ok::<(), std::convert::Infallible>(())

@@ -7,21 +7,21 @@ use serde::{Deserialize, Serialize};
 use super::KeyDistribution;
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Cycle {
+pub struct Cycle {
     /// The index of an operation, and how often it is sent in a row.
-    pub(crate) steps: Vec<(usize, u64)>,
+    pub steps: Vec<(usize, u64)>,
     /// Operations that do not take the keys of the phase.
-    pub(crate) separate: Vec<SeparateKeys>,
+    pub separate: Vec<SeparateKeys>,
     /// Whether each client has a part of the range for its sequential and uniform keys.
-    pub(crate) splits_keys: bool,
+    pub splits_keys: bool,
     /// Whether all clients draw the same random keys.
-    pub(crate) has_same_keys: bool,
+    pub has_same_keys: bool,
 }
 
 /// The keys of some operations of a cycle.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub(crate) struct SeparateKeys {
-    pub(crate) operations: Vec<usize>,
-    pub(crate) keys: Range<u64>,
-    pub(crate) order: KeyDistribution,
+pub struct SeparateKeys {
+    pub operations: Vec<usize>,
+    pub keys: Range<u64>,
+    pub order: KeyDistribution,
 }

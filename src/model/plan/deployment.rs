@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// The directives of a workload that go to the Sentinels which cachebench starts, and not to the servers.
-pub(crate) const SENTINEL_DIRECTIVES: [&str; 3] = [
+pub const SENTINEL_DIRECTIVES: [&str; 3] = [
     "down-after-milliseconds",
     "failover-timeout",
     "parallel-syncs",
@@ -14,15 +14,15 @@ pub(crate) const SENTINEL_DIRECTIVES: [&str; 3] = [
 
 /// The protocol and the arrangement of the servers of a target.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Deployment {
-    pub(crate) wire: Wire,
-    pub(crate) servers: Servers,
+pub struct Deployment {
+    pub wire: Wire,
+    pub servers: Servers,
 }
 
 /// The protocol that the servers speak.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Wire {
+pub enum Wire {
     /// The Redis protocol, in the version that the endpoint names.
     #[default]
     Resp,
@@ -37,7 +37,7 @@ pub(crate) enum Wire {
 }
 
 impl Wire {
-    pub(crate) fn is_memcached(self) -> bool {
+    pub fn is_memcached(self) -> bool {
         self != Self::Resp
     }
 }
@@ -45,7 +45,7 @@ impl Wire {
 /// How the servers of a target work together.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Servers {
+pub enum Servers {
     /// One server, or a Redis Cluster.
     #[default]
     Plain,
@@ -59,14 +59,14 @@ pub(crate) enum Servers {
 
 /// How a client finds the server of a key.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Sharding {
-    pub(crate) hashing: Hashing,
-    pub(crate) hash: KeyHash,
+pub struct Sharding {
+    pub hashing: Hashing,
+    pub hash: KeyHash,
 }
 
 impl Sharding {
     /// Without a `hash`, each hashing has the one that client libraries use with it.
-    pub(crate) fn new(hashing: Hashing, hash: Option<KeyHash>) -> Self {
+    pub fn new(hashing: Hashing, hash: Option<KeyHash>) -> Self {
         let usual = match hashing {
             Hashing::Ketama => KeyHash::Md5,
             Hashing::Modulo => KeyHash::Crc32a,
@@ -81,7 +81,7 @@ impl Sharding {
 /// How the hash of a key selects a server.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "hashing", rename_all = "snake_case")]
-pub(crate) enum Hashing {
+pub enum Hashing {
     /// Consistent hashing, with the ring of libmemcached and twemproxy.
     #[default]
     Ketama,
@@ -101,7 +101,7 @@ impl fmt::Display for Hashing {
 /// The hash function for keys, with its name in twemproxy.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "key_hash", rename_all = "snake_case")]
-pub(crate) enum KeyHash {
+pub enum KeyHash {
     /// The first four bytes of MD5.
     #[default]
     Md5,
@@ -124,12 +124,12 @@ impl fmt::Display for KeyHash {
 
 /// What a client needs to ask Sentinels for a master.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Sentinels {
+pub struct Sentinels {
     /// The name under which the Sentinels monitor the master.
-    pub(crate) name: String,
+    pub name: String,
     /// The ACL user on the Sentinels, or an empty text.
-    pub(crate) user: String,
+    pub user: String,
     /// The password of the Sentinels. If it is empty, a Sentinel that needs one gets that of the master.
     #[serde(skip)]
-    pub(crate) password: String,
+    pub password: String,
 }

@@ -10,14 +10,14 @@ use serde::de::value::{Error, StrDeserializer};
 use super::deployment::{Deployment, Sentinels, Servers, Sharding, Wire};
 use super::memcached_options::{name_of, wire_named};
 use super::target::{Address, Endpoint, Tls};
-use crate::support::url::{self, Url, decoded, decoded_or_literal};
+use cachebench_support::url::{self, Url, decoded, decoded_or_literal};
 
 const REDIS_PORT: u16 = 6379;
 const SENTINEL_PORT: u16 = 26_379;
 const MEMCACHED_PORT: u16 = 11_211;
 
 /// The maximum number of addresses in a URL.
-pub(crate) const ADDRESSES_MAX: usize = 100;
+pub const ADDRESSES_MAX: usize = 100;
 
 /// The error message for an invalid port. The text is not shown, because it can be a part of a password with a slash.
 const WRONG_PORT: &str = "the port in the address is not a number from 1 to 65535; write host:port, and %2F for a slash in the password";
@@ -27,15 +27,15 @@ const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'
 
 /// The servers that a URL names.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Listed {
-    pub(crate) deployment: Deployment,
+pub struct Listed {
+    pub deployment: Deployment,
     /// The servers, or the Sentinels. There is at least one.
-    pub(crate) addresses: Vec<Address>,
+    pub addresses: Vec<Address>,
 }
 
 impl Listed {
     /// Reads the hosts of `url` and the settings of its deployment. The second result is the part of the path with the database.
-    pub(crate) fn of<'a>(url: &Url<'a>) -> Result<(Self, &'a str), String> {
+    pub fn of<'a>(url: &Url<'a>) -> Result<(Self, &'a str), String> {
         let mut path = url.path.trim_matches('/');
         let mut deployment = Deployment::default();
         let mut port = REDIS_PORT;
@@ -58,7 +58,7 @@ impl Listed {
     }
 
     /// Whether the setting `name` in the query of the URL belongs to the deployment.
-    pub(crate) fn has_setting(&self, name: &str) -> bool {
+    pub fn has_setting(&self, name: &str) -> bool {
         match (name, &self.deployment.servers) {
             ("hashing" | "hash", Servers::Sharded(_))
             | ("sentinel_username" | "sentinel_password", Servers::Sentinel(_)) => true,
@@ -68,7 +68,7 @@ impl Listed {
     }
 
     /// The URL with the login on the Sentinels, but without that on the servers, the database and the settings for TLS.
-    pub(crate) fn bare_url(&self) -> String {
+    pub fn bare_url(&self) -> String {
         let mut settings = self.settings();
         if let Servers::Sentinel(Sentinels { user, password, .. }) = &self.deployment.servers {
             let login = [("sentinel_username", user), ("sentinel_password", password)];
@@ -121,7 +121,7 @@ impl Listed {
 
 impl Endpoint {
     /// Like [`Self::at`], for several servers or another protocol.
-    pub(crate) fn of_list(listed: Listed) -> Option<Self> {
+    pub fn of_list(listed: Listed) -> Option<Self> {
         let mut addresses = listed.addresses.into_iter();
         let first = Self::at(addresses.next()?);
         Some(Self {
@@ -131,7 +131,7 @@ impl Endpoint {
         })
     }
 
-    pub(crate) fn listed(&self) -> Listed {
+    pub fn listed(&self) -> Listed {
         Listed {
             deployment: self.deployment.clone(),
             addresses: self.addresses(),
@@ -139,12 +139,12 @@ impl Endpoint {
     }
 
     /// The addresses of the servers, or of the Sentinels.
-    pub(crate) fn addresses(&self) -> Vec<Address> {
+    pub fn addresses(&self) -> Vec<Address> {
         [std::slice::from_ref(&self.address), &self.further_addresses].concat()
     }
 
     /// The one server at `address`, with the protocol and the login of this endpoint.
-    pub(crate) fn only(&self, address: Address) -> Self {
+    pub fn only(&self, address: Address) -> Self {
         Self {
             address,
             further_addresses: Vec::new(),
@@ -157,7 +157,7 @@ impl Endpoint {
     }
 
     /// An endpoint for each of several sharded servers. Any other endpoint stays one.
-    pub(crate) fn each_server(&self) -> Vec<Self> {
+    pub fn each_server(&self) -> Vec<Self> {
         match self.deployment.servers {
             Servers::Sharded(_) => self
                 .addresses()
@@ -180,7 +180,7 @@ impl Endpoint {
 }
 
 /// Writes `host:port`, with brackets around an IPv6 address.
-pub(crate) fn host_with_port(address: &Address) -> String {
+pub fn host_with_port(address: &Address) -> String {
     match address {
         Address::Tcp { host, port } if host.contains(':') => format!("[{host}]:{port}"),
         Address::Tcp { host, port } => format!("{host}:{port}"),

@@ -6,7 +6,7 @@ use super::{Action, PhaseEnd, Plan};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum ExistingKeys {
+pub enum ExistingKeys {
     /// The keys have the names that the plan gives them.
     Named,
     /// SCAN finds their names before the run.
@@ -14,25 +14,21 @@ pub(crate) enum ExistingKeys {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct KeySearch {
+pub struct KeySearch {
     /// The options MATCH and TYPE of SCAN.
-    pub(crate) pattern: String,
-    pub(crate) key_type: Option<String>,
+    pub pattern: String,
+    pub key_type: Option<String>,
     /// The names of the phases that request each key once, because they have no end of their own.
-    pub(crate) each_once: Vec<String>,
+    pub each_once: Vec<String>,
 }
 
 impl Plan {
-    pub(crate) fn reads_existing_keys(&self) -> bool {
+    pub fn reads_existing_keys(&self) -> bool {
         self.existing_keys.is_some()
     }
 
     /// Makes `names`, which `search` has found, the keys of the plan. The error is the name of a phase that needs more keys.
-    pub(crate) fn use_found_keys(
-        &mut self,
-        search: &KeySearch,
-        names: &[Vec<u8>],
-    ) -> Result<(), String> {
+    pub fn use_found_keys(&mut self, search: &KeySearch, names: &[Vec<u8>]) -> Result<(), String> {
         let (most, found) = (self.keys.count, names.len() as u64);
         self.keys.count = found;
         for phase in &mut self.phases {

@@ -12,56 +12,56 @@ use super::{KeyDistribution, Ttl};
 
 /// The traffic of all key spaces.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-pub(crate) struct KeyTraffic {
+pub struct KeyTraffic {
     /// One entry for each key space of the plan, in the same order.
-    pub(crate) spaces: Vec<SpaceTraffic>,
+    pub spaces: Vec<SpaceTraffic>,
     /// What the operations mean with which requests begin.
-    pub(crate) meanings: Vec<Meaning>,
+    pub meanings: Vec<Meaning>,
     /// For each phase that sends the traffic, its index and the number of requests in earlier such phases.
-    pub(crate) phases: Vec<(usize, u64)>,
+    pub phases: Vec<(usize, u64)>,
     /// Those of the phases that only write keys.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) fills: Vec<KeyFill>,
+    pub fills: Vec<KeyFill>,
 }
 
 /// A phase that writes random living keys, in place of the long traffic that would leave them in the cache.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub(crate) struct KeyFill {
-    pub(crate) phase: usize,
+pub struct KeyFill {
+    pub phase: usize,
     /// The place of a class among those of all key spaces, the index of an operation, and how often it is sent.
-    pub(crate) writes: Vec<(usize, u16, f64)>,
+    pub writes: Vec<(usize, u16, f64)>,
     /// Writes per second of a virtual clock.
-    pub(crate) nominal_rate: f64,
+    pub nominal_rate: f64,
 }
 
 /// The data and the traffic of one key space.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-pub(crate) struct SpaceTraffic {
-    pub(crate) key_type: KeyType,
+pub struct SpaceTraffic {
+    pub key_type: KeyType,
     /// The number of values in each key.
-    pub(crate) elements: u32,
+    pub elements: u32,
     /// None, one time, or a uniform distribution.
-    pub(crate) ttl: Ttl,
+    pub ttl: Ttl,
     /// The share of the reads that restart the TTL.
-    pub(crate) sliding: f64,
-    pub(crate) classes: Vec<KeyClass>,
+    pub sliding: f64,
+    pub classes: Vec<KeyClass>,
 }
 
 /// Keys of a key space that are used in the same way.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub(crate) struct KeyClass {
+pub struct KeyClass {
     /// The numbers of all keys that the class has during the run.
-    pub(crate) keys: Range<u64>,
-    pub(crate) members: Members,
+    pub keys: Range<u64>,
+    pub members: Members,
     /// Requests per second for living keys, by the index of their operation.
-    pub(crate) later: Vec<(u16, f64)>,
+    pub later: Vec<(u16, f64)>,
     /// First requests of new keys per second, by the index of their operation.
-    pub(crate) first: Vec<(u16, f64)>,
+    pub first: Vec<(u16, f64)>,
 }
 
 /// Which keys of a class get requests.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub(crate) enum Members {
+pub enum Members {
     /// The same keys at all times.
     Lasting {
         order: KeyDistribution,
@@ -73,22 +73,22 @@ pub(crate) enum Members {
 
 /// The request with which an operation begins.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Meaning {
+pub struct Meaning {
     /// The index of the operation in the phase.
-    pub(crate) operation: u16,
-    pub(crate) space: usize,
-    pub(crate) request: KeyRequest,
+    pub operation: u16,
+    pub space: usize,
+    pub request: KeyRequest,
     /// Whether a read restarts the TTL.
-    pub(crate) slides: bool,
+    pub slides: bool,
     /// Whether a write sets the [`SpaceTraffic::aged_ttl`].
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) is_aged: bool,
+    pub is_aged: bool,
 }
 
 /// What a request of a key space does with its key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "key_request", rename_all = "snake_case")]
-pub(crate) enum KeyRequest {
+pub enum KeyRequest {
     /// Reads the key, and writes it after a miss (cache-aside).
     Read,
     /// Reads the key, and writes nothing after a miss.
@@ -104,7 +104,7 @@ pub(crate) enum KeyRequest {
 }
 
 impl KeyRequest {
-    pub(crate) const ALL: [Self; 6] = [
+    pub const ALL: [Self; 6] = [
         Self::Read,
         Self::Lookup,
         Self::Modify,
@@ -114,7 +114,7 @@ impl KeyRequest {
     ];
 
     /// The word in a workload file.
-    pub(crate) fn name(self) -> &'static str {
+    pub fn name(self) -> &'static str {
         match self {
             Self::Read => "read",
             Self::Lookup => "lookup",
@@ -126,7 +126,7 @@ impl KeyRequest {
     }
 
     /// Whether `sliding` decides if the request restarts the TTL.
-    pub(crate) fn may_slide(self) -> bool {
+    pub fn may_slide(self) -> bool {
         matches!(self, Self::Read | Self::Lookup)
     }
 }
@@ -134,7 +134,7 @@ impl KeyRequest {
 /// The data type of the keys in a key space.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "key_type", rename_all = "snake_case")]
-pub(crate) enum KeyType {
+pub enum KeyType {
     /// A value, which SET writes and GET reads.
     #[default]
     String,
@@ -152,7 +152,7 @@ pub(crate) enum KeyType {
 
 impl KeyType {
     /// The word in a workload file.
-    pub(crate) fn name(self) -> &'static str {
+    pub fn name(self) -> &'static str {
         match self {
             Self::String => "string",
             Self::Counter => "counter",
@@ -163,13 +163,13 @@ impl KeyType {
         }
     }
 
-    pub(crate) fn is_collection(self) -> bool {
+    pub fn is_collection(self) -> bool {
         !matches!(self, Self::String | Self::Counter)
     }
 }
 
 impl SpaceTraffic {
-    pub(crate) fn mean_ttl(&self) -> Option<Duration> {
+    pub fn mean_ttl(&self) -> Option<Duration> {
         match self.ttl {
             Ttl::After(time) => Some(time),
             Ttl::Uniform { min, max } => Some((min + max) / 2),
@@ -178,7 +178,7 @@ impl SpaceTraffic {
     }
 
     /// What is left of the TTL of a key that was written at a random time.
-    pub(crate) fn aged_ttl(&self) -> Ttl {
+    pub fn aged_ttl(&self) -> Ttl {
         let min = Duration::from_millis(1);
         self.mean_ttl().map_or(Ttl::None, |max| Ttl::Uniform {
             min,
@@ -187,7 +187,7 @@ impl SpaceTraffic {
     }
 
     /// The bytes that a key takes without its name if each of its values has `value` bytes. A collection counts as one listpack.
-    pub(crate) fn data_bytes(&self, value: u64) -> u64 {
+    pub fn data_bytes(&self, value: u64) -> u64 {
         // A listpack stores a length before and after each text. A hash adds `field0` to each value, a set `0:`, and a sorted set also
         // a score.
         let overhead = match self.key_type {
@@ -208,37 +208,37 @@ impl KeyClass {
     const HISTORY: f64 = 5.5;
 
     /// The number of keys that are born before the run, so that `alive` keys of all ages exist at its start.
-    pub(crate) fn born_before(alive: f64) -> u64 {
+    pub fn born_before(alive: f64) -> u64 {
         (alive * Self::HISTORY).ceil() as u64
     }
 
     /// New keys per second.
-    pub(crate) fn births(&self) -> f64 {
+    pub fn births(&self) -> f64 {
         self.first.iter().map(|(_, rate)| rate).sum()
     }
 
     /// Requests per second.
-    pub(crate) fn rate(&self) -> f64 {
+    pub fn rate(&self) -> f64 {
         self.births() + self.later.iter().map(|(_, rate)| rate).sum::<f64>()
     }
 }
 
 impl KeyTraffic {
-    pub(crate) fn fill(&self, phase: usize) -> Option<&KeyFill> {
+    pub fn fill(&self, phase: usize) -> Option<&KeyFill> {
         self.fills.iter().find(|fill| fill.phase == phase)
     }
 
-    pub(crate) fn classes(&self) -> impl Iterator<Item = &KeyClass> {
+    pub fn classes(&self) -> impl Iterator<Item = &KeyClass> {
         self.spaces.iter().flat_map(|space| &space.classes)
     }
 
     /// Requests per second, without those that follow a reply.
-    pub(crate) fn rate(&self) -> f64 {
+    pub fn rate(&self) -> f64 {
         self.classes().map(KeyClass::rate).sum()
     }
 
     /// The key space of the key with this number. It is none if that key space has no traffic.
-    pub(crate) fn space_of(&self, key: u64) -> Option<&SpaceTraffic> {
+    pub fn space_of(&self, key: u64) -> Option<&SpaceTraffic> {
         self.spaces.iter().find(|space| {
             let ends = space.classes.first().zip(space.classes.last());
             ends.is_some_and(|(first, last)| (first.keys.start..last.keys.end).contains(&key))
@@ -246,7 +246,7 @@ impl KeyTraffic {
     }
 
     /// The number of requests before the phase with the index `phase`. It is none if that phase does not send this traffic.
-    pub(crate) fn requests_before(&self, phase: usize) -> Option<u64> {
+    pub fn requests_before(&self, phase: usize) -> Option<u64> {
         let found = self.phases.iter().find(|(index, _)| *index == phase);
         found.map(|(_, before)| *before)
     }

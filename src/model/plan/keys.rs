@@ -94,15 +94,18 @@ pub enum Values {
 }
 
 impl Values {
-    /// The plan for a trace without a workload has the template `{i}`, which stands for unknown sizes.
-    pub(crate) fn have_sizes(&self) -> bool {
-        !matches!(self, Self::Template(text) if text.before.is_empty() && text.after.is_empty())
-    }
-
     /// Whether every value that is read is checked against its checksum.
     #[must_use]
     pub fn are_verified(&self) -> bool {
         matches!(self, Self::Sized(filler) if filler.verify)
+    }
+}
+
+#[easy_ext::ext(ValuesExt)]
+pub impl Values {
+    /// The plan for a trace without a workload has the template `{i}`, which stands for unknown sizes.
+    fn have_sizes(&self) -> bool {
+        !matches!(self, Self::Template(text) if text.before.is_empty() && text.after.is_empty())
     }
 }
 
@@ -125,8 +128,6 @@ impl GeneratedValues {
     /// The number of bytes that the key, the version and the checksum take in a verified value. No verified value is
     /// shorter.
     pub const CHECKSUM_BYTES: u64 = 24;
-    /// The size of a value if a workload does not set `values`.
-    pub(crate) const USUAL_BYTES: u64 = 100;
 
     /// Values with these sizes that consist of random text and contain no checksums.
     #[must_use]
@@ -137,6 +138,12 @@ impl GeneratedValues {
             verify: false,
         }
     }
+}
+
+#[easy_ext::ext(GeneratedValuesExt)]
+pub impl GeneratedValues {
+    /// The size of a value if a workload does not set `values`.
+    const USUAL_BYTES: u64 = 100;
 }
 
 /// The kind of bytes in generated values.

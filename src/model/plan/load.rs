@@ -15,25 +15,26 @@ use super::masked::mask_arguments;
 use super::operation::{Effect, Operation};
 use super::search::Search;
 use super::{Cycle, PhaseOptions, TimeNotation};
+use crate::OperationLookupExt as _;
 
 /// One step of a workload, which sends requests or pauses.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Phase {
+pub struct Phase {
     /// The name of the phase in expectations and plots, which is unique in the workload.
-    pub(crate) name: String,
+    pub name: String,
     /// Whether the phase starts together with the phase before it, as in `parallel`, and not after it.
-    pub(crate) beside: bool,
+    pub beside: bool,
     /// The requests that the phase sends, or the length of its pause.
-    pub(crate) action: Action,
+    pub action: Action,
     /// Whether the answer of a report leaves the phase out.
-    pub(crate) is_warm_up: bool,
+    pub is_warm_up: bool,
     /// Whether it is a `flood` with a name from the workload, instead of the usual one.
-    pub(crate) is_named_flood: bool,
-    pub(crate) search: Option<Search>,
+    pub is_named_flood: bool,
+    pub search: Option<Search>,
 }
 
 impl Phase {
-    pub(crate) fn new(name: String, beside: bool, action: Action) -> Self {
+    pub fn new(name: String, beside: bool, action: Action) -> Self {
         Self {
             name,
             beside,
@@ -95,7 +96,7 @@ impl Phase {
     }
 
     /// A pause has the defaults.
-    pub(crate) fn options(&self) -> &PhaseOptions {
+    pub fn options(&self) -> &PhaseOptions {
         static NONE: PhaseOptions = PhaseOptions {
             space_ttls: Vec::new(),
             chosen_by_key: Vec::new(),
@@ -105,7 +106,7 @@ impl Phase {
         self.load().map_or(&NONE, |load| &load.options)
     }
 
-    pub(crate) fn is_flood(&self) -> bool {
+    pub fn is_flood(&self) -> bool {
         // Floods without a name are `flood`, `flood-2` and so on.
         self.is_named_flood
             || self
@@ -114,7 +115,7 @@ impl Phase {
                 == "flood"
     }
 
-    pub(crate) fn load_mut(&mut self) -> Option<&mut Load> {
+    pub fn load_mut(&mut self) -> Option<&mut Load> {
         match &mut self.action {
             Action::Load(load) => Some(load),
             Action::Pause(_) => None,
@@ -123,7 +124,7 @@ impl Phase {
 
     /// The settings of the requests that the phase sends. The result is none for a pause.
     #[must_use]
-    pub(crate) fn load(&self) -> Option<&Load> {
+    pub fn load(&self) -> Option<&Load> {
         match &self.action {
             Action::Load(load) => Some(load),
             Action::Pause(_) => None,
@@ -132,7 +133,7 @@ impl Phase {
 
     /// Whether the phase publishes messages to subscribers.
     #[must_use]
-    pub(crate) fn publishes(&self) -> bool {
+    pub fn publishes(&self) -> bool {
         self.load().is_some_and(|load| load.fan_out.is_some())
     }
 }
@@ -141,7 +142,7 @@ impl Phase {
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[serde(rename_all = "snake_case")]
 #[expect(clippy::large_enum_variant, reason = "nearly all phases are loads")]
-pub(crate) enum Action {
+pub enum Action {
     /// The phase sends requests.
     Load(Load),
     /// The phase sends nothing for this time. On a virtual clock, the clock advances at once.
@@ -150,38 +151,38 @@ pub(crate) enum Action {
 
 /// The requests of a phase.
 #[derive(Debug, Clone, PartialEq, Serialize)]
-pub(crate) struct Load {
+pub struct Load {
     /// The operations of the phase. The shares of those that are chosen at random add up to 1. The others have the
     /// share 0, because they follow another operation or come from a trace.
-    pub(crate) operations: Vec<Operation>,
+    pub operations: Vec<Operation>,
     /// The numbers of the keys that requests use.
-    pub(crate) keys: Range<u64>,
+    pub keys: Range<u64>,
     /// The distribution of requests over the range in `keys`.
-    pub(crate) order: KeyDistribution,
+    pub order: KeyDistribution,
     /// Whether a permutation spreads the popular keys over the range, so that they are not neighbours. Phases with the
     /// same range use the same permutation.
-    pub(crate) scattered: bool,
+    pub scattered: bool,
     /// When the phase ends: after a number of requests, after a time, or both.
-    pub(crate) until: PhaseEnd,
+    pub until: PhaseEnd,
     /// The number of connections that send requests.
-    pub(crate) clients: u32,
+    pub clients: u32,
     /// The maximum number of requests in flight per connection.
-    pub(crate) pipeline: u32,
+    pub pipeline: u32,
     /// When requests are sent: at a given rate, or after earlier replies.
-    pub(crate) pace: Rate,
+    pub pace: Rate,
     /// The time to live of written keys, for the operations that set one.
-    pub(crate) ttl: Ttl,
+    pub ttl: Ttl,
     /// The cluster nodes that receive read-only commands.
-    pub(crate) read_from: ReadFrom,
+    pub read_from: ReadFrom,
     /// Which replies get lost, as if the network failed after the server had executed the request.
-    pub(crate) lost_replies: LostReplies,
+    pub lost_replies: LostReplies,
     /// The trace that the phase replays. It then determines the requests, and `keys`, `order` and `pace` have no
     /// effect.
-    pub(crate) recorded: Option<Box<RecordedTrace>>,
+    pub recorded: Option<Box<RecordedTrace>>,
     /// The channels and subscribers of a phase that publishes messages.
-    pub(crate) fan_out: Option<Box<FanOut>>,
-    pub(crate) options: PhaseOptions,
-    pub(crate) cycle: Option<Cycle>,
+    pub fan_out: Option<Box<FanOut>>,
+    pub options: PhaseOptions,
+    pub cycle: Option<Cycle>,
 }
 
 /// The channels, messages and subscribers of a phase that publishes. The channels replace the keys of its load.
@@ -223,14 +224,14 @@ impl FanOut {
 
 impl Load {
     /// Whether a replay may write a key after its miss although the trace shows no such write.
-    pub(crate) fn fills(&self) -> bool {
+    pub fn fills(&self) -> bool {
         self.operations
             .first()
             .is_some_and(|read| read.follow.is_some())
     }
 
     /// Whether it replays a log, and what it sends depends on what its lookups find.
-    pub(crate) fn reacts(&self) -> bool {
+    pub fn reacts(&self) -> bool {
         self.recorded
             .as_ref()
             .is_some_and(|trace| trace.is_log() && self.fills())
@@ -238,7 +239,7 @@ impl Load {
 
     /// A load that requests each of `keys` once in order, over one connection that waits for each reply.
     #[must_use]
-    pub(crate) fn of(operations: Vec<Operation>, keys: Range<u64>) -> Self {
+    pub fn of(operations: Vec<Operation>, keys: Range<u64>) -> Self {
         Self {
             operations,
             until: PhaseEnd::Count(keys.end.saturating_sub(keys.start)),
@@ -260,28 +261,28 @@ impl Load {
 
     /// Whether an operation of the load creates or changes keys.
     #[must_use]
-    pub(crate) fn writes(&self) -> bool {
+    pub fn writes(&self) -> bool {
         let mut effects = self.operations.iter().map(|operation| operation.effect);
         effects.any(|effect| effect == Effect::Write)
     }
 
     /// Whether the load contains an operation that reads keys, so that its replies count as hits or misses.
     #[must_use]
-    pub(crate) fn reads(&self) -> bool {
+    pub fn reads(&self) -> bool {
         let mut operations = self.operations.iter();
         operations.any(|operation| operation.effect.may_miss() || operation.lookups().is_some())
     }
 
     /// Whether the load reads whole values that cachebench generated, so that they can be verified.
     #[must_use]
-    pub(crate) fn reads_values(&self) -> bool {
+    pub fn reads_values(&self) -> bool {
         self.recorded.is_none() && self.operations.iter().any(Operation::reads_value)
     }
 
     /// The key spaces from which the load chooses by weight before it draws a key. The result is empty unless the load
     /// draws from all keys at random.
     #[must_use]
-    pub(crate) fn weighted_spaces<'a>(&self, keys: &'a KeySpace) -> &'a [Space] {
+    pub fn weighted_spaces<'a>(&self, keys: &'a KeySpace) -> &'a [Space] {
         if self.order != KeyDistribution::Sequential && self.keys == (0..keys.count) {
             &keys.spaces
         } else {
@@ -291,7 +292,7 @@ impl Load {
 
     /// Whether requests have scheduled times and are sent without waiting for earlier replies (open loop).
     #[must_use]
-    pub(crate) fn is_open_loop(&self) -> bool {
+    pub fn is_open_loop(&self) -> bool {
         match &self.recorded {
             Some(recorded) => recorded.speed != Speed::Unpaced,
             None => self.pace != Rate::Closed,
@@ -314,30 +315,30 @@ pub enum ReadFrom {
 
 /// A trace that a phase replays.
 #[derive(Debug, Clone, PartialEq, Serialize)]
-pub(crate) struct RecordedTrace {
+pub struct RecordedTrace {
     /// The path of the trace file, or those of several logs that are merged by their times. `-` is the standard input.
-    pub(crate) files: Vec<PathBuf>,
+    pub files: Vec<PathBuf>,
     /// The format of the trace file.
-    pub(crate) format: TraceFormat,
+    pub format: TraceFormat,
     /// How fast the trace is replayed.
-    pub(crate) speed: Speed,
+    pub speed: Speed,
     /// The text that is put before every key of the trace.
-    pub(crate) prefix: String,
+    pub prefix: String,
     /// The size and hash of the trace file. They are absent in a plan that was not run.
-    pub(crate) content: Option<TraceContent>,
+    pub content: Option<TraceContent>,
     /// Whether the trace itself decides what follows a miss. That is not compared, so that baselines of releases without it fit.
     #[serde(skip)]
-    pub(crate) learns: bool,
+    pub learns: bool,
 }
 
 impl RecordedTrace {
     /// Whether it is replayed as whole commands.
-    pub(crate) fn is_log(&self) -> bool {
+    pub fn is_log(&self) -> bool {
         self.format == TraceFormat::Monitor || self.learns
     }
 
     /// Says why nothing can be learned from it, if that is so.
-    pub(crate) fn why_unlearnable(&self) -> Option<&'static str> {
+    pub fn why_unlearnable(&self) -> Option<&'static str> {
         match &self.format {
             TraceFormat::Monitor | TraceFormat::Twitter | TraceFormat::Kvcache => None,
             TraceFormat::Csv(columns) if columns.operation.is_some() => None,
@@ -348,13 +349,13 @@ impl RecordedTrace {
     }
 
     /// The paths for a message.
-    pub(crate) fn name(&self) -> String {
+    pub fn name(&self) -> String {
         let paths = self.files.iter().map(|file| file.display().to_string());
         paths.collect::<Vec<_>>().join(" + ")
     }
 
     /// The name of the last file without its folder.
-    pub(crate) fn file_name(&self) -> &OsStr {
+    pub fn file_name(&self) -> &OsStr {
         self.files
             .last()
             .and_then(|file| file.file_name())
@@ -374,7 +375,7 @@ pub struct TraceContent {
 /// The format of a trace file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum TraceFormat {
+pub enum TraceFormat {
     /// libCacheSim's oracleGeneral: little-endian records of 24 bytes with the time (u32, seconds), the object ID
     /// (u64), the size (u32, bytes) and the next access (i64).
     OracleGeneral,
@@ -396,7 +397,7 @@ pub(crate) enum TraceFormat {
 impl TraceFormat {
     /// Whether the format can record the time of each request.
     #[must_use]
-    pub(crate) fn has_times(&self) -> bool {
+    pub fn has_times(&self) -> bool {
         match self {
             Self::OracleGeneral | Self::Lcs | Self::Twitter | Self::Kvcache | Self::Monitor => true,
             Self::Csv(columns) => columns.time.is_some(),
@@ -408,23 +409,23 @@ impl TraceFormat {
 /// The columns of a CSV trace. Each is given by its name in the first line or by its number, counted from 1. Only the
 /// key column is required.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub(crate) struct TraceColumns {
+pub struct TraceColumns {
     /// The column with the key.
-    pub(crate) key: String,
+    pub key: String,
     /// The column with the time of the request: a number, which may have decimals, or a date.
-    pub(crate) time: Option<String>,
+    pub time: Option<String>,
     /// The column with the size of the value in bytes.
-    pub(crate) size: Option<String>,
+    pub size: Option<String>,
     /// The column with the operation, which is named as in Redis or memcached.
-    pub(crate) operation: Option<String>,
+    pub operation: Option<String>,
     /// The column with the time to live in seconds. The value 0 and an empty field mean that the key does not expire.
-    pub(crate) ttl: Option<String>,
+    pub ttl: Option<String>,
     /// The column that says how many times the request was made.
-    pub(crate) count: Option<String>,
+    pub count: Option<String>,
     /// The unit of the time column. If it is absent, it is derived from the first time.
-    pub(crate) time_unit: Option<TimeNotation>,
+    pub time_unit: Option<TimeNotation>,
     /// The meaning of words in the operation column. Lines whose word has no operation are skipped.
-    pub(crate) operations: Vec<(String, Option<TraceOperation>)>,
+    pub operations: Vec<(String, Option<TraceOperation>)>,
 }
 
 /// The operation of a request in a trace.

@@ -3,14 +3,14 @@
 use super::{
     Application, Argument, ArgumentPart, Database, Directive, Operation, Plan, Servers, Target,
 };
-use crate::support::mask;
+use cachebench_support::mask;
 
 /// The commands whose arguments can be passwords. In others, a word such as `token` is the name of a key or field.
 const WITH_PASSWORDS: [&str; 6] = ["ACL", "AUTH", "CONFIG", "HELLO", "MIGRATE", "SENTINEL"];
 
 impl Plan {
     /// Has the passwords of the plan masked in all messages from now on.
-    pub(crate) fn remember_passwords(&self) {
+    pub fn remember_passwords(&self) {
         let of_variants = self.variants.iter().flat_map(|one| &one.directives);
         for Directive { name, value } in of_variants.chain(&self.directives) {
             mask::remember_in_directive(name, value);

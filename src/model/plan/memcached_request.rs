@@ -6,7 +6,7 @@ const NAME_BYTES_MAX: usize = 12;
 
 /// A command of Redis in the terms of memcached. `I` iterates over keys, or over keys and values in turn.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum MemcachedRequest<'a, I> {
+pub enum MemcachedRequest<'a, I> {
     Get(&'a [u8], Expiry),
     GetMany(I),
     Store(Store<'a>),
@@ -30,18 +30,18 @@ pub(crate) enum MemcachedRequest<'a, I> {
 
 /// A write of a whole value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Store<'a> {
-    pub(crate) key: &'a [u8],
-    pub(crate) value: &'a [u8],
-    pub(crate) mode: StoreMode,
-    pub(crate) expiry: Expiry,
+pub struct Store<'a> {
+    pub key: &'a [u8],
+    pub value: &'a [u8],
+    pub mode: StoreMode,
+    pub expiry: Expiry,
     /// Whether the reply is 1 or 0, as for SETNX, instead of OK or nil.
-    pub(crate) is_counted: bool,
+    pub is_counted: bool,
 }
 
 /// The storage commands of memcached.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum StoreMode {
+pub enum StoreMode {
     Set,
     Add,
     Replace,
@@ -50,7 +50,7 @@ pub(crate) enum StoreMode {
 
 /// When a key expires after a command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Expiry {
+pub enum Expiry {
     Unchanged,
     Never,
     AfterMs(i64),
@@ -61,7 +61,7 @@ pub(crate) enum Expiry {
 impl<'a, I: ExactSizeIterator<Item = &'a [u8]>> MemcachedRequest<'a, I> {
     /// Reads the name and the arguments of a command. The result is none if memcached cannot do what the command does.
     #[inline]
-    pub(crate) fn of(mut words: I) -> Option<Self> {
+    pub fn of(mut words: I) -> Option<Self> {
         let mut lower = [0; NAME_BYTES_MAX];
         let name = lowercase(words.next()?, &mut lower)?;
         match (name, words.len()) {

@@ -10,7 +10,7 @@ mod declare;
 #[cfg(test)]
 mod manual;
 
-pub(crate) use any::{AnyMetric, Part};
+pub use any::{AnyMetric, Part};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -69,7 +69,7 @@ pub enum FigureKind {
 
 /// How the repetitions of a variant give one value.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Combine {
+pub enum Combine {
     /// The mean of the repetitions that have measured the metric.
     Mean,
     /// The largest value of any repetition.
@@ -80,7 +80,7 @@ pub(crate) enum Combine {
 
 /// What a metric is about, and so what a workload needs to measure it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Topic {
+pub enum Topic {
     Requests,
     Latency,
     Reads,
@@ -103,30 +103,30 @@ pub(crate) enum Topic {
 
 impl Topic {
     /// Whether its metrics say how clients get over failures, so that they are rarely useful without events.
-    pub(crate) fn is_of_failures(self) -> bool {
+    pub fn is_of_failures(self) -> bool {
         matches!(self, Self::Recovery | Self::Duplicates | Self::ReadBack)
     }
 }
 
 /// A row of the catalogue.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Definition {
+pub struct Definition {
     /// The name in expressions. `N` stands for a percentile, and `GROUP` for a survival group.
-    pub(crate) name: &'static str,
+    pub name: &'static str,
     /// The name in tables and plots, if it is another one.
     title: Option<&'static str>,
-    pub(crate) unit: Unit,
-    pub(crate) better: Better,
-    pub(crate) combine: Combine,
-    pub(crate) kind: FigureKind,
-    pub(crate) topic: Topic,
+    pub unit: Unit,
+    pub better: Better,
+    pub combine: Combine,
+    pub kind: FigureKind,
+    pub topic: Topic,
     /// The doc comment of the row, which begins with a space.
     meaning: &'static str,
 }
 
 impl Definition {
     /// What the metric means, in one sentence.
-    pub(crate) fn meaning(&self) -> &'static str {
+    pub fn meaning(&self) -> &'static str {
         self.meaning.trim_start()
     }
 
@@ -213,7 +213,7 @@ catalogue! {
 
     /// A value that is measured in one phase: a [`Measure`], or one of the rows that follow.
     #[derive(Debug, Clone, Copy, PartialEq)]
-    pub(crate) enum PhaseMeasure {
+    pub enum PhaseMeasure {
         /// The CPU time (user and system) of the server, or of all nodes of a cluster, divided by the number of replies.
         "cpu_per_request" as "server CPU per request" => CpuPerRequest, Seconds, Lower, Mean, Speed, ServerCpu;
         /// The highest number of scheduled requests per second that meets the objective in `rate: { highest: … }`; 0 if none does.
@@ -270,7 +270,7 @@ catalogue! {
 catalogue! {
     /// A value that is measured in a whole repetition. The number is the index of a survival group.
     #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-    pub(crate) enum RunMeasure {
+    pub enum RunMeasure {
         /// The share of a survival group's keys that are still present after the last phase.
         "survival.GROUP" as "GROUP keys still present" => GroupSurvival(group: usize), Share, Higher, Mean, Keys, Survival;
         /// The share of the surviving keys that exact LRU would have kept too.
@@ -301,7 +301,7 @@ catalogue! {
 const PERCENTILES: [f64; 3] = [50.0, 99.0, 99.9];
 
 /// The measures that `cachebench compare` shows for each phase, in the order of its rows.
-pub(crate) fn compared() -> impl Iterator<Item = PhaseMeasure> {
+pub fn compared() -> impl Iterator<Item = PhaseMeasure> {
     use PhaseMeasure::{Duplicates, Errors, Lost, Recovery, RecoveryOldRate, Unanswered};
     [
         PhaseMeasure::HighestRate,
@@ -329,54 +329,54 @@ pub(crate) fn compared() -> impl Iterator<Item = PhaseMeasure> {
 
 /// A Prometheus counter or histogram from which a metric follows.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Exported {
-    pub(crate) name: &'static str,
-    pub(crate) measure: PhaseMeasure,
+pub struct Exported {
+    pub name: &'static str,
+    pub measure: PhaseMeasure,
     /// How the series differ from the metric.
     detail: &'static str,
 }
 
 impl Exported {
-    pub(crate) const REQUESTS: Self = Self {
+    pub const REQUESTS: Self = Self {
         name: "cachebench_requests_total",
         measure: PhaseMeasure::Operations,
         detail: "One series for each `operation`.",
     };
-    pub(crate) const ERRORS: Self = Self {
+    pub const ERRORS: Self = Self {
         name: "cachebench_errors_total",
         measure: PhaseMeasure::Errors,
         detail: "One series for each `kind`, without the requests that are in flight when the phase ends.",
     };
-    pub(crate) const READS: Self = Self {
+    pub const READS: Self = Self {
         name: "cachebench_reads_total",
         measure: PhaseMeasure::Hits,
         detail: "Their `outcome` is `hit`, that of all other reads `miss`.",
     };
-    pub(crate) const LATENCY: Self = Self {
+    pub const LATENCY: Self = Self {
         name: "cachebench_latency_seconds",
         measure: PhaseMeasure::LatencyPercentile(0.0),
         detail: "Use `histogram_quantile`. The sum is accurate to 3 %.",
     };
-    pub(crate) const DELIVERY: Self = Self {
+    pub const DELIVERY: Self = Self {
         name: "cachebench_delivery_seconds",
         measure: PhaseMeasure::DeliveryPercentile(0.0),
         detail: "The buckets have only the deliveries that arrived. The sum is accurate to 3 %.",
     };
 
     /// The text of the line `# HELP`.
-    pub(crate) fn help(&self) -> String {
+    pub fn help(&self) -> String {
         format!("{} {}", self.measure.definition().meaning(), self.detail)
     }
 }
 
 impl RunMeasure {
     /// Whether expressions can name the measure. The others only the gate against a baseline compares.
-    pub(crate) fn is_in_expressions(self) -> bool {
+    pub fn is_in_expressions(self) -> bool {
         self.definition().name.contains('.')
     }
 
     /// All measures of a run with the survival `groups`, in the order of the catalogue.
-    pub(crate) fn with_groups(groups: &[&str]) -> Vec<Self> {
+    pub fn with_groups(groups: &[&str]) -> Vec<Self> {
         let each = |measure| match measure {
             Self::GroupSurvival(_) => (0..groups.len()).map(Self::GroupSurvival).collect(),
             Self::GroupSurvivors(_) => (0..groups.len()).map(Self::GroupSurvivors).collect(),
@@ -386,12 +386,12 @@ impl RunMeasure {
     }
 
     /// The name in expressions, such as `survival.read`.
-    pub(crate) fn name(self, groups: &[&str]) -> String {
+    pub fn name(self, groups: &[&str]) -> String {
         self.with_group(self.definition().name, groups)
     }
 
     /// The name in tables and plots, such as `read keys still present`.
-    pub(crate) fn title(self, groups: &[&str]) -> String {
+    pub fn title(self, groups: &[&str]) -> String {
         self.with_group(self.definition().title(), groups)
     }
 
@@ -408,13 +408,13 @@ impl RunMeasure {
 impl PhaseMeasure {
     /// The measures that have a fixed name, such as `hit_ratio`. A percentile is written with its number, as in
     /// `latency.p99`.
-    pub(crate) fn named() -> impl Iterator<Item = (&'static str, Self)> {
+    pub fn named() -> impl Iterator<Item = (&'static str, Self)> {
         let named = Self::all().filter(|measure| measure.percentile().is_none());
         named.map(|measure| (measure.definition().name, measure))
     }
 
     /// All measures, with the percentiles that reports show.
-    pub(crate) fn usual() -> impl Iterator<Item = Self> {
+    pub fn usual() -> impl Iterator<Item = Self> {
         let named = Self::named().map(|(_, measure)| measure);
         named
             .chain(PERCENTILES.map(Self::LatencyPercentile))
@@ -424,12 +424,12 @@ impl PhaseMeasure {
     }
 
     /// The name in expressions, such as `latency.p99`.
-    pub(crate) fn name(self) -> String {
+    pub fn name(self) -> String {
         self.with_percentile(self.definition().name)
     }
 
     /// The name in tables and plots, such as `p99`.
-    pub(crate) fn title(self) -> String {
+    pub fn title(self) -> String {
         self.with_percentile(self.definition().title())
     }
 
@@ -450,17 +450,17 @@ impl PhaseMeasure {
         }
     }
 
-    pub(crate) fn topic(self) -> Topic {
+    pub fn topic(self) -> Topic {
         self.definition().topic
     }
 
     /// Whether a single operation has the measure, as in `mix.get.latency.p99`.
-    pub(crate) fn is_of_operation(self) -> bool {
+    pub fn is_of_operation(self) -> bool {
         self == Self::Operations || self.topic() == Topic::Latency
     }
 
     /// Whether a single key space has the measure, as in `mix.sessions.hit_ratio`.
-    pub(crate) fn is_of_space(self) -> bool {
+    pub fn is_of_space(self) -> bool {
         matches!(self, Self::Hits | Self::Misses | Self::HitRatio)
     }
 }

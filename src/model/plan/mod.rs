@@ -3,131 +3,131 @@
 //! The load generator, the targets and the reports all work from a [`Plan`]. `stored/plan/` has the form in
 //! which a recording contains it.
 
-mod released;
 mod application;
-pub(crate) mod clean_up;
+pub mod clean_up;
 mod client;
 mod cluster_event;
-pub(crate) mod compared;
+pub mod compared;
 mod cycle;
 mod deployment;
 mod deployment_url;
 mod existing_keys;
 mod key_traffic;
-mod keys;
+pub(crate) mod keys;
 mod load;
 mod masked;
-pub(crate) mod memcached_options;
+pub mod memcached_options;
 mod memcached_request;
-pub(crate) mod metric;
-pub(crate) mod modes;
-mod operation;
+pub mod metric;
+pub mod modes;
+pub(crate) mod operation;
 mod phase_options;
-mod question;
+pub(crate) mod question;
+mod released;
 mod scaling;
-pub(crate) mod search;
-pub(crate) mod servers;
+pub mod search;
+pub mod servers;
 mod settings;
 mod staggering;
 mod survival_csv;
-mod target;
-pub(crate) mod text_bytes;
+pub(crate) mod target;
+pub mod text_bytes;
 mod time_notation;
 mod value_options;
 
 use std::ops::Range;
 use std::time::Duration;
 
-use crate::model::command_table::Write;
+use crate::command_table::Write;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::OperationExt as _;
 pub use application::{
     Application, ApplicationAction, ApplicationEvent, Balance, CachePlace, Database, LocalCache,
     LocalCapacity, OnWrite, Origin,
 };
 pub use client::{Client, ClientLibrary, LostReplies, Resend, Resubscribe, Resubscriptions};
-pub(crate) use cluster_event::{ClusterAction, Event, Resize, SLOTS};
+pub use cluster_event::{ClusterAction, Event, Resize, SLOTS};
 pub use cluster_event::{ClusterNode, SlotMove};
-pub(crate) use cycle::{Cycle, SeparateKeys};
-pub(crate) use deployment::{
+pub use cycle::{Cycle, SeparateKeys};
+pub use deployment::{
     Deployment, Hashing, KeyHash, SENTINEL_DIRECTIVES, Sentinels, Servers, Sharding, Wire,
 };
-pub(crate) use deployment_url::{ADDRESSES_MAX, Listed, host_with_port};
-pub(crate) use existing_keys::{ExistingKeys, KeySearch};
-pub(crate) use key_traffic::{
+pub use deployment_url::{ADDRESSES_MAX, Listed, host_with_port};
+pub use existing_keys::{ExistingKeys, KeySearch};
+pub use key_traffic::{
     KeyClass, KeyFill, KeyRequest, KeyTraffic, KeyType, Meaning, Members, SpaceTraffic,
 };
 pub use keys::{
     Contents, GeneratedValues, HistogramBucket, KeySpace, SizeDistribution, Space, Template, Values,
 };
-pub(crate) use load::{Action, Load, Phase, RecordedTrace, TraceColumns, TraceFormat};
+pub use load::{Action, Load, Phase, RecordedTrace, TraceColumns, TraceFormat};
 pub use load::{
     FanOut, KeyDistribution, PhaseEnd, PopularityShare, Rate, RateStep, ReadFrom, Speed,
     Subscription, TraceContent, TraceOperation, Ttl,
 };
-pub(crate) use memcached_request::{Expiry, MemcachedRequest, Store, StoreMode};
+pub use memcached_request::{Expiry, MemcachedRequest, Store, StoreMode};
 use metric::AnyMetric;
 pub use metric::{Better, Measure, Metric, Unit};
-pub(crate) use operation::parts;
+pub use operation::parts;
 pub use operation::{
     Argument, ArgumentPart, CountingKey, Effect, FollowUp, FollowUpCondition, KeyChoice, Operation,
 };
-pub(crate) use phase_options::{CommandOptions, PhaseOptions, TransactionCommand, chain};
-pub(crate) use scaling::Scaling;
-pub(crate) use settings::{Plan, RateSource};
-pub(crate) use survival_csv::SurvivalCsv;
-pub(crate) use target::MEMORY_LIKE;
+pub use phase_options::{CommandOptions, PhaseOptions, TransactionCommand, chain};
+pub use scaling::Scaling;
+pub use settings::{Plan, RateSource};
+pub use survival_csv::SurvivalCsv;
+pub use target::MEMORY_LIKE;
 pub use target::{
     Address, Authority, ClockKind, Directive, Identity, Protocol, Tls, TlsSettings, Verification,
 };
-pub(crate) use target::{Endpoint, Target};
-pub(crate) use time_notation::TimeNotation;
-pub(crate) use value_options::{NewEachWrite, RisingSizes, Split, ValueFile, ValueOptions};
+pub use target::{Endpoint, Target};
+pub use time_notation::TimeNotation;
+pub use value_options::{NewEachWrite, RisingSizes, Split, ValueFile, ValueOptions};
 
 impl Plan {
     /// Begins the warning of a plan with events whose writes cannot be read back. Stored plans have only its sentence.
-    pub(crate) const NO_READ_BACK: &str = "the run does not look for lost writes";
+    pub const NO_READ_BACK: &str = "the run does not look for lost writes";
     /// The same for events that the target of the command line cannot have.
-    pub(crate) const NO_EVENTS: [&str; 2] =
-        ["the run ignores the `events`", "the run ignores the events"];
+    pub const NO_EVENTS: [&str; 2] = ["the run ignores the `events`", "the run ignores the events"];
 
     /// The indices of the phase `phase` and of those that run in parallel with it.
-    pub(crate) fn together_with(&self, phase: usize) -> std::ops::Range<usize> {
+    pub fn together_with(&self, phase: usize) -> std::ops::Range<usize> {
         let starts = |index: &usize| self.phases.get(*index).is_none_or(|one| !one.beside);
         let end = self.phases.len();
         (0..=phase).rfind(starts).unwrap_or(0)..(phase + 1..end).find(starts).unwrap_or(end)
     }
 
-    pub(crate) fn has_given_rate(&self) -> bool {
+    pub fn has_given_rate(&self) -> bool {
         self.rate_source != RateSource::Assumed
     }
 
-    pub(crate) fn phase(&self, name: &str) -> Option<&Phase> {
+    pub fn phase(&self, name: &str) -> Option<&Phase> {
         self.phases.iter().find(|phase| phase.name == name)
     }
 
-    pub(crate) fn traces_mut(&mut self) -> impl Iterator<Item = &mut RecordedTrace> {
+    pub fn traces_mut(&mut self) -> impl Iterator<Item = &mut RecordedTrace> {
         let phases = self.phases.iter_mut();
         phases.filter_map(|phase| phase.load_mut()?.recorded.as_deref_mut())
     }
 
-    pub(crate) fn key_fill(&self, index: usize) -> Option<&KeyFill> {
+    pub fn key_fill(&self, index: usize) -> Option<&KeyFill> {
         self.key_traffic.as_ref()?.fill(index)
     }
 
-    pub(crate) fn is_traffic_phase(&self, index: usize) -> bool {
+    pub fn is_traffic_phase(&self, index: usize) -> bool {
         let traffic = self.key_traffic.as_ref();
         traffic.is_some_and(|one| one.requests_before(index).is_some())
     }
 
-    pub(crate) fn is_warm_up(&self, phase: &str) -> bool {
+    pub fn is_warm_up(&self, phase: &str) -> bool {
         self.phase(phase).is_some_and(|phase| phase.is_warm_up)
     }
 
     /// Whether the cache has none of the workload's keys when the phase `index` starts.
-    pub(crate) fn starts_empty(&self, index: usize) -> bool {
+    pub fn starts_empty(&self, index: usize) -> bool {
         let start = self
             .phases
             .iter()
@@ -144,8 +144,14 @@ impl Plan {
             })
     }
 
-    pub(crate) fn answer_metrics(&self) -> impl Iterator<Item = AnyMetric> {
+    pub fn answer_metrics(&self) -> impl Iterator<Item = AnyMetric> {
         self.answer.iter().map(|(_, metric)| *metric)
+    }
+
+    /// Whether the run must measure something about `topic` for its answer.
+    pub fn answers_with(&self, topic: metric::Topic) -> bool {
+        let mut metrics = self.answer_metrics();
+        metrics.any(|metric| metric.definition().topic == topic)
     }
 
     /// Returns the commands of the workload whose effects are not read back, such as `EVAL`. Runs of earlier releases had no journal.
@@ -168,7 +174,7 @@ impl Plan {
 
     /// The keys and values that `load` uses. For a phase that publishes, they are the channels and the messages.
     #[must_use]
-    pub(crate) fn keys_and_values<'a>(&'a self, load: &'a Load) -> (&'a KeySpace, &'a Values) {
+    pub fn keys_and_values<'a>(&'a self, load: &'a Load) -> (&'a KeySpace, &'a Values) {
         match &load.fan_out {
             Some(fan_out) => (&fan_out.channels, &fan_out.messages),
             None => (&self.keys, &self.values),
@@ -178,7 +184,7 @@ impl Plan {
     /// Whether the phases insert the keys in the order of their numbers. Random draws and misses insert them in another
     /// order.
     #[must_use]
-    pub(crate) fn inserts_in_order(&self) -> bool {
+    pub fn inserts_in_order(&self) -> bool {
         let loads = self.loads().filter(|load| load.writes());
         let mut inserted_end = 0;
         for load in loads {
@@ -194,18 +200,18 @@ impl Plan {
     }
 
     /// The [`Load`] of each phase. Pauses are left out.
-    pub(crate) fn loads(&self) -> impl Iterator<Item = &Load> {
+    pub fn loads(&self) -> impl Iterator<Item = &Load> {
         self.phases.iter().filter_map(Phase::load)
     }
 
     /// The operations of all phases.
-    pub(crate) fn operations(&self) -> impl Iterator<Item = &Operation> {
+    pub fn operations(&self) -> impl Iterator<Item = &Operation> {
         self.loads().flat_map(|load| &load.operations)
     }
 
     /// Whether any phase may send reads to replicas.
     #[must_use]
-    pub(crate) fn reads_from_replicas(&self) -> bool {
+    pub fn reads_from_replicas(&self) -> bool {
         let mut loads = self.loads();
         loads.any(|load| load.read_from != ReadFrom::Masters)
     }
@@ -213,7 +219,7 @@ impl Plan {
     /// The minimum duration of one repetition: the sum of all phases that end after a fixed time. Of phases that run in
     /// parallel, only the first counts.
     #[must_use]
-    pub(crate) fn min_duration(&self) -> Duration {
+    pub fn min_duration(&self) -> Duration {
         let in_turn = self.phases.iter().filter(|phase| !phase.beside);
         in_turn
             .map(|phase| match &phase.action {
@@ -229,7 +235,7 @@ impl Plan {
 
     /// Whether the run changes the configuration of the server.
     #[must_use]
-    pub(crate) fn sets_directives(&self) -> bool {
+    pub fn sets_directives(&self) -> bool {
         self.capacity != Capacity::AsConfigured
             || !self.directives.is_empty()
             || self
@@ -240,7 +246,7 @@ impl Plan {
 
     /// The target of a variant, which may have its own number of masters and replicas.
     #[must_use]
-    pub(crate) fn target_of(&self, variant: Option<&Variant>) -> Target {
+    pub fn target_of(&self, variant: Option<&Variant>) -> Target {
         let mut target = self.target.clone();
         if let Some(application) = self.application_of(variant) {
             target = application.cache_target(target);
@@ -256,16 +262,13 @@ impl Plan {
 
     /// The clients that send the requests in a variant.
     #[must_use]
-    pub(crate) fn client_of<'a>(&'a self, variant: &'a Variant) -> &'a Client {
+    pub fn client_of<'a>(&'a self, variant: &'a Variant) -> &'a Client {
         variant.client.as_ref().unwrap_or(&self.client)
     }
 
     /// The application in a variant. It is none if the requests go to the cache itself.
     #[must_use]
-    pub(crate) fn application_of<'a>(
-        &'a self,
-        variant: Option<&'a Variant>,
-    ) -> Option<&'a Application> {
+    pub fn application_of<'a>(&'a self, variant: Option<&'a Variant>) -> Option<&'a Application> {
         let own = variant.and_then(|variant| variant.application.as_deref());
         own.or(self.application.as_deref())
     }
@@ -273,7 +276,7 @@ impl Plan {
     /// The maximum number of connections that are open at the same time. Subscribers count, and so do all phases that
     /// run in parallel.
     #[must_use]
-    pub(crate) fn max_clients(&self) -> u64 {
+    pub fn max_clients(&self) -> u64 {
         let variants = self.variants.iter();
         let applications = variants.filter_map(|variant| self.application_of(Some(variant)));
         if let Some(servers) = applications.map(|one| one.servers).max() {
@@ -348,8 +351,9 @@ pub struct Survival {
     pub groups: Vec<Group>,
 }
 
-impl Survival {
-    pub(crate) fn group_names(&self) -> Vec<&str> {
+#[easy_ext::ext(SurvivalExt)]
+pub impl Survival {
+    fn group_names(&self) -> Vec<&str> {
         self.groups.iter().map(|one| one.name.as_str()).collect()
     }
 }
@@ -390,33 +394,33 @@ pub struct Variant {
 
 /// A condition that the results must meet, such as `mix.hit_ratio > 90%`.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Expectation {
+pub struct Expectation {
     /// The condition as the user wrote it.
-    pub(crate) text: String,
+    pub text: String,
     /// The variants that must meet the condition, as indices into [`Plan::variants`].
-    pub(crate) variants: Vec<usize>,
+    pub variants: Vec<usize>,
     /// Such as `mix.hit_ratio` and `90%`.
-    pub(crate) sides: [Side; 2],
+    pub sides: [Side; 2],
     /// The operator between the two sides of the condition, such as `<`.
-    pub(crate) comparison: Comparison,
+    pub comparison: Comparison,
 }
 
 impl Expectation {
-    pub(crate) fn metrics(&self) -> impl Iterator<Item = AnyMetric> + use<> {
+    pub fn metrics(&self) -> impl Iterator<Item = AnyMetric> + use<> {
         self.sides.into_iter().filter_map(Side::metric)
     }
 }
 
 /// One side of an expectation.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) enum Side {
+pub enum Side {
     /// A constant in the base unit: seconds, bytes, a ratio from 0 to 1, a count, or a number per second.
     Number(f64),
     Metric(AnyMetric),
 }
 
 impl Side {
-    pub(crate) fn metric(self) -> Option<AnyMetric> {
+    pub fn metric(self) -> Option<AnyMetric> {
         match self {
             Self::Number(_) => None,
             Self::Metric(metric) => Some(metric),
@@ -441,4 +445,3 @@ pub enum Comparison {
     /// The left side must be greater than the right side (`>`).
     Greater,
 }
-

@@ -5,7 +5,7 @@ use std::ops::Range;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::model::command_table::{Command, Flag, Growth, Write, command_keys};
+use crate::command_table::{Command, Flag, Growth, Write, command_keys};
 
 /// A command that a phase sends, and its share of the requests.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -105,14 +105,15 @@ impl Argument {
     }
 }
 
-impl ArgumentPart {
+#[easy_ext::ext(ArgumentPartExt)]
+pub impl ArgumentPart {
     /// The part for `{draw}`, whose number has at least this many digits.
-    pub(crate) fn draw(digits: u8) -> Self {
+    fn draw(digits: u8) -> Self {
         Self::Number(digits.into()..digits.into())
     }
 
     /// The least number of digits, if the part is `{draw}`.
-    pub(crate) fn digits_of_draw(&self) -> Option<usize> {
+    fn digits_of_draw(&self) -> Option<usize> {
         match self {
             Self::Number(range) if range.is_empty() => {
                 Some(range.start.min(u8::MAX.into()) as usize)
@@ -123,7 +124,7 @@ impl ArgumentPart {
 }
 
 /// The parts of all arguments in `words`.
-pub(crate) fn parts(words: &[Argument]) -> impl Iterator<Item = &ArgumentPart> {
+pub fn parts(words: &[Argument]) -> impl Iterator<Item = &ArgumentPart> {
     words.iter().flat_map(|word| match word {
         Argument::One(parts) => parts.as_slice(),
         _ => &[],
@@ -242,31 +243,6 @@ impl Operation {
         )
     }
 
-    /// An operation that makes up all requests of its phase.
-    pub(crate) fn new(name: &str, words: Vec<Argument>, effect: Effect) -> Self {
-        Self {
-            name: name.to_owned(),
-            share: 1.0,
-            words,
-            effect,
-            key: KeyChoice::Drawn,
-            space: None,
-            follow: None,
-        }
-    }
-
-    /// Adds the option `PX` with the time to live of the phase to a SET command.
-    pub(crate) fn expire(&mut self) {
-        self.words.extend(Self::ttl_option());
-    }
-
-    /// Reverses [`expire`](Self::expire).
-    pub(crate) fn persist(&mut self) {
-        if let Some(rest) = self.words.strip_suffix(&Self::ttl_option()) {
-            self.words.truncate(rest.len());
-        }
-    }
-
     fn ttl_option() -> [Argument; 2] {
         [ArgumentPart::Text("PX".to_owned()), ArgumentPart::TtlMs]
             .map(|part| Argument::One(vec![part]))
@@ -280,20 +256,6 @@ impl Operation {
             Argument::One(_) | Argument::Fields(_) => 1,
         };
         self.words.iter().map(keys).max().unwrap_or(1)
-    }
-
-    /// How often the command contains `{draw}`.
-    pub(crate) fn draws(&self) -> usize {
-        parts(&self.words)
-            .filter_map(ArgumentPart::digits_of_draw)
-            .count()
-    }
-
-    /// Whether the command contains the name or the number of the request's key.
-    pub(crate) fn uses_its_key(&self) -> bool {
-        let is_key =
-            |part: &ArgumentPart| matches!(part, ArgumentPart::Key | ArgumentPart::KeyNumber(_));
-        self.names_its_keys() || parts(&self.words).any(is_key)
     }
 
     /// The number of values in one request of this operation.
@@ -346,57 +308,6 @@ impl Operation {
         self.has(Flag::Elements)
     }
 
-    /// Whether the command can write or delete anything. A script or an unknown command can.
-    pub(crate) fn may_change_data(&self) -> bool {
-        let may_write =
-            |command: &Command| command.has(Flag::Write) || command.has(Flag::Scripting);
-        matches!(self.effect, Effect::Write | Effect::Alter | Effect::Delete)
-            || Command::named(self.command()).is_none_or(may_write)
-    }
-
-    /// Like [`Self::may_change_data`], but trusts a workload which says that its script only reads.
-    pub(crate) fn is_write(&self) -> bool {
-        (self.may_change_data() || self.write().is_some()) && !self.only_reads()
-    }
-
-    /// What the command leaves in its keys, if that is known. A date is a time on the clock of the server, which is not.
-    pub(crate) fn write(&self) -> Option<(&'static Command, Write)> {
-        let command = Command::find(&command_keys::known_arguments(&self.words))?;
-        Some((command, command.write?)).filter(|_| !self.expires_at_a_date())
-    }
-
-    /// The places of the keys among the words of a request; none if the command is unknown or names no keys.
-    pub(crate) fn key_indices(&self) -> Option<Vec<usize>> {
-        let arguments = command_keys::known_arguments(&self.words);
-        let keys = Command::find(&arguments)?.keys(&arguments).ok();
-        keys.filter(|keys| !keys.is_empty())
-    }
-
-    /// Whether the command can delete keys that it does not name, as FLUSHDB and a script without keys can.
-    pub(crate) fn may_delete_any_key(&self) -> bool {
-        self.is_write() && Command::named(self.command()).is_some() && self.key_indices().is_none()
-    }
-
-    /// Whether a version or a count for each key is too little to find out whether this write was lost.
-    pub(crate) fn needs_journal(&self) -> bool {
-        self.is_write() && !self.keeps_value() && self.counting_key().is_none()
-    }
-
-    /// `None` for a command that only overwrites, as SET and HSET do.
-    pub(crate) fn growth(&self) -> Option<Growth> {
-        Command::named(self.command())?.growth(|option| self.has_option(option))
-    }
-
-    /// Whether the command removes no key, and certainly creates its key if it writes at all.
-    pub(crate) fn only_adds(&self) -> bool {
-        let is_conditional = self.has_option("xx") || self.has_option("nomkstream");
-        !self.may_change_data()
-            || self.keeps_value()
-            || self.words == Self::set(true).words
-            || self.counting_key().is_some()
-            || self.writes_elements() && self.effect == Effect::Write && !is_conditional
-    }
-
     fn has_option(&self, option: &str) -> bool {
         self.words.iter().any(|word| match word {
             Argument::One(parts) => {
@@ -430,17 +341,6 @@ impl Operation {
     pub fn reads_value(&self) -> bool {
         self.command().eq_ignore_ascii_case("get")
             && self.words.get(1).is_some_and(Argument::is_key)
-    }
-
-    /// Whether the command is GET or MGET for keys of the workload, so that the size of each value is known even after a miss.
-    pub(crate) fn reads_whole_values(&self) -> bool {
-        let is_called = |name: &str| self.command().eq_ignore_ascii_case(name);
-        match self.words.as_slice() {
-            [_, keys] => {
-                keys.is_key() && self.effect.may_miss() && (is_called("get") || is_called("mget"))
-            }
-            _ => false,
-        }
     }
 
     /// Whether the command is `SET key value` or `MSET`. After it, the key holds exactly the written value and does not
@@ -489,5 +389,109 @@ impl Operation {
             }
             Argument::Keys(_) | Argument::Pairs(_) | Argument::Fields(_) => false,
         })
+    }
+}
+
+#[easy_ext::ext(OperationExt)]
+pub impl Operation {
+    /// An operation that makes up all requests of its phase.
+    fn new(name: &str, words: Vec<Argument>, effect: Effect) -> Self {
+        Self {
+            name: name.to_owned(),
+            share: 1.0,
+            words,
+            effect,
+            key: KeyChoice::Drawn,
+            space: None,
+            follow: None,
+        }
+    }
+
+    /// Adds the option `PX` with the time to live of the phase to a SET command.
+    fn expire(&mut self) {
+        self.words.extend(Self::ttl_option());
+    }
+
+    /// Reverses [`expire`](Self::expire).
+    fn persist(&mut self) {
+        if let Some(rest) = self.words.strip_suffix(&Self::ttl_option()) {
+            self.words.truncate(rest.len());
+        }
+    }
+
+    /// How often the command contains `{draw}`.
+    fn draws(&self) -> usize {
+        parts(&self.words)
+            .filter_map(ArgumentPart::digits_of_draw)
+            .count()
+    }
+
+    /// Whether the command contains the name or the number of the request's key.
+    fn uses_its_key(&self) -> bool {
+        let is_key =
+            |part: &ArgumentPart| matches!(part, ArgumentPart::Key | ArgumentPart::KeyNumber(_));
+        self.names_its_keys() || parts(&self.words).any(is_key)
+    }
+
+    /// Whether the command can write or delete anything. A script or an unknown command can.
+    fn may_change_data(&self) -> bool {
+        let may_write =
+            |command: &Command| command.has(Flag::Write) || command.has(Flag::Scripting);
+        matches!(self.effect, Effect::Write | Effect::Alter | Effect::Delete)
+            || Command::named(self.command()).is_none_or(may_write)
+    }
+
+    /// Like [`Self::may_change_data`], but trusts a workload which says that its script only reads.
+    fn is_write(&self) -> bool {
+        (self.may_change_data() || self.write().is_some()) && !self.only_reads()
+    }
+
+    /// What the command leaves in its keys, if that is known. A date is a time on the clock of the server, which is not.
+    fn write(&self) -> Option<(&'static Command, Write)> {
+        let command = Command::find(&command_keys::known_arguments(&self.words))?;
+        Some((command, command.write?)).filter(|_| !self.expires_at_a_date())
+    }
+
+    /// The places of the keys among the words of a request; none if the command is unknown or names no keys.
+    fn key_indices(&self) -> Option<Vec<usize>> {
+        let arguments = command_keys::known_arguments(&self.words);
+        let keys = Command::find(&arguments)?.keys(&arguments).ok();
+        keys.filter(|keys| !keys.is_empty())
+    }
+
+    /// Whether the command can delete keys that it does not name, as FLUSHDB and a script without keys can.
+    fn may_delete_any_key(&self) -> bool {
+        self.is_write() && Command::named(self.command()).is_some() && self.key_indices().is_none()
+    }
+
+    /// Whether a version or a count for each key is too little to find out whether this write was lost.
+    fn needs_journal(&self) -> bool {
+        self.is_write() && !self.keeps_value() && self.counting_key().is_none()
+    }
+
+    /// `None` for a command that only overwrites, as SET and HSET do.
+    fn growth(&self) -> Option<Growth> {
+        Command::named(self.command())?.growth(|option| self.has_option(option))
+    }
+
+    /// Whether the command removes no key, and certainly creates its key if it writes at all.
+    fn only_adds(&self) -> bool {
+        let is_conditional = self.has_option("xx") || self.has_option("nomkstream");
+        !self.may_change_data()
+            || self.keeps_value()
+            || self.words == Self::set(true).words
+            || self.counting_key().is_some()
+            || self.writes_elements() && self.effect == Effect::Write && !is_conditional
+    }
+
+    /// Whether the command is GET or MGET for keys of the workload, so that the size of each value is known even after a miss.
+    fn reads_whole_values(&self) -> bool {
+        let is_called = |name: &str| self.command().eq_ignore_ascii_case(name);
+        match self.words.as_slice() {
+            [_, keys] => {
+                keys.is_key() && self.effect.may_miss() && (is_called("get") || is_called("mget"))
+            }
+            _ => false,
+        }
     }
 }

@@ -9,38 +9,38 @@ use super::{Load, Operation, Space, Ttl};
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
-pub(crate) struct PhaseOptions {
+pub struct PhaseOptions {
     /// The number of requests after which a client replaces its connection.
-    pub(crate) reconnect_every: Option<u64>,
+    pub reconnect_every: Option<u64>,
     /// One entry for each operation of the phase, or none if all have the default.
-    pub(crate) commands: Vec<CommandOptions>,
+    pub commands: Vec<CommandOptions>,
     /// The TTL of each key space, if they differ. That of the phase is then the shortest.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(crate) space_ttls: Vec<Ttl>,
+    pub space_ttls: Vec<Ttl>,
     /// Groups of operations that do the same in key spaces of different types, such as SET and HSET. When one of a group is drawn,
     /// the key comes from all keys of the phase, and its key space decides which of the group is sent.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(crate) chosen_by_key: Vec<Vec<usize>>,
+    pub chosen_by_key: Vec<Vec<usize>>,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub(crate) struct CommandOptions {
+pub struct CommandOptions {
     /// Whether the operation that follows is sent together with this one, without waiting for the reply.
-    pub(crate) joins_next: bool,
+    pub joins_next: bool,
     /// Whether keys are watched after this command, so that no other request may use the connection.
-    pub(crate) watches: bool,
+    pub watches: bool,
     /// Which key of the request the command uses: 0 for `{key}`, 1 for `{key2}` and so on.
-    pub(crate) key: u8,
+    pub key: u8,
     /// The index of the word that is `{cursor}`. In the operation, this word is `0`.
-    pub(crate) cursor: Option<usize>,
+    pub cursor: Option<usize>,
     /// The largest number of calls in one iteration with a cursor.
-    pub(crate) restart_after: Option<u64>,
+    pub restart_after: Option<u64>,
 }
 
 /// A command that begins or ends a transaction, or a part of it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum TransactionCommand {
+pub enum TransactionCommand {
     Watch,
     Unwatch,
     Multi,
@@ -49,7 +49,7 @@ pub(crate) enum TransactionCommand {
 }
 
 impl TransactionCommand {
-    pub(crate) fn named(name: &str) -> Option<Self> {
+    pub fn named(name: &str) -> Option<Self> {
         Some(match name.to_ascii_lowercase().as_str() {
             "watch" => Self::Watch,
             "unwatch" => Self::Unwatch,
@@ -60,25 +60,25 @@ impl TransactionCommand {
         })
     }
 
-    pub(crate) fn of(operation: &Operation) -> Option<Self> {
+    pub fn of(operation: &Operation) -> Option<Self> {
         Self::named(operation.command())
     }
 }
 
 impl PhaseOptions {
     /// The TTL of `key`, if it depends on its key space.
-    pub(crate) fn ttl_of(&self, key: u64, spaces: &[Space]) -> Option<Ttl> {
+    pub fn ttl_of(&self, key: u64, spaces: &[Space]) -> Option<Ttl> {
         let mut all = self.space_ttls.iter().zip(spaces);
         all.find(|(_, space)| space.keys.contains(&key))
             .map(|(ttl, _)| *ttl)
     }
 
-    pub(crate) fn command(&self, operation: usize) -> CommandOptions {
+    pub fn command(&self, operation: usize) -> CommandOptions {
         self.commands.get(operation).copied().unwrap_or_default()
     }
 
     /// The index `first` of an operation, and those of the operations that are sent together with it.
-    pub(crate) fn together<'a>(
+    pub fn together<'a>(
         &'a self,
         operations: &'a [Operation],
         first: usize,
@@ -88,7 +88,7 @@ impl PhaseOptions {
 }
 
 /// The index `first` of an operation, and those of its followers, up to the first one for which `goes_on` is false.
-pub(crate) fn chain<'a>(
+pub fn chain<'a>(
     operations: &'a [Operation],
     first: usize,
     goes_on: impl Fn(usize) -> bool + 'a,
@@ -102,12 +102,12 @@ pub(crate) fn chain<'a>(
 
 impl Load {
     /// Whether a request can have several commands, or a cursor.
-    pub(crate) fn has_sequences(&self) -> bool {
+    pub fn has_sequences(&self) -> bool {
         !self.options.commands.is_empty()
     }
 
     /// Whether the load sends EXEC itself, and not as a part of a trace.
-    pub(crate) fn has_transactions(&self) -> bool {
+    pub fn has_transactions(&self) -> bool {
         let mut commands = self.operations.iter().map(TransactionCommand::of);
         self.recorded.is_none() && commands.any(|one| one == Some(TransactionCommand::Exec))
     }

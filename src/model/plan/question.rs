@@ -4,16 +4,17 @@ use super::compared::Dimension;
 use super::metric::{AnyMetric, FigureKind};
 use super::{Directive, Expectation, Load, Plan};
 
-impl Directive {
+#[easy_ext::ext(DirectiveExt)]
+pub impl Directive {
     /// Whether the directive with this name decides which keys a full server keeps.
-    pub(crate) fn steers_eviction(name: &str) -> bool {
+    fn steers_eviction(name: &str) -> bool {
         ["maxmemory", "lfu-", "lru-"]
             .iter()
             .any(|start| name.starts_with(start))
     }
 
     /// Whether it decides how the values of a type are encoded, as `hash-max-listpack-entries` does.
-    pub(crate) fn limits_encoding(name: &str) -> bool {
+    fn limits_encoding(name: &str) -> bool {
         ["hash-", "list-", "set-", "zset-", "stream-", "hll-"]
             .iter()
             .any(|start| name.starts_with(start))
@@ -22,13 +23,13 @@ impl Directive {
 
 impl Plan {
     /// The metrics in `answer` and `expect`. The objectives of a gate are among the expectations.
-    pub(crate) fn named_metrics(&self) -> impl Iterator<Item = AnyMetric> {
+    pub fn named_metrics(&self) -> impl Iterator<Item = AnyMetric> {
         self.answer_metrics()
             .chain(self.expect.iter().flat_map(Expectation::metrics))
     }
 
     /// Whether the answer or an expectation may depend on latency or throughput. If not, a run may take shortcuts that change only these.
-    pub(crate) fn judges_speed(&self) -> bool {
+    pub fn judges_speed(&self) -> bool {
         let is_speed = |metric: AnyMetric| metric.definition().kind == FigureKind::Speed;
         self.named_metrics().any(is_speed)
             // In a fixed time, the speed decides how many requests are sent.

@@ -2,7 +2,7 @@
 //! `PhaseMeasure` and `AnyMetric`, which have all rows.
 
 use super::{FanOut, GeneratedValues};
-use crate::model::plan::metric::{
+use crate::plan::metric::{
     AnyMetric, Better, Definition, FigureKind, Measure, Metric, PhaseMeasure, Topic, Unit,
 };
 
@@ -120,4 +120,3 @@ impl Measure {
         self.is_delivery()
     }
 }
-

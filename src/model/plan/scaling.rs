@@ -4,19 +4,20 @@ use std::ops::Range;
 use std::time::Duration;
 
 use super::{Action, Operation, PhaseEnd, Plan, Ttl};
+use crate::OperationExt as _;
 
 /// What `capacity` with `scale: true` asks for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Scaling {
+pub struct Scaling {
     /// The number of keys in the workload that stands for a full server.
-    pub(crate) keys: u64,
+    pub keys: u64,
     /// The most bytes that are written in search of a hidden limit.
-    pub(crate) up_to_bytes: u64,
+    pub up_to_bytes: u64,
 }
 
 impl Plan {
     /// Multiplies the number of keys, all ranges of keys and the numbers of requests by `factor`.
-    pub(crate) fn scale(&mut self, factor: f64) {
+    pub fn scale(&mut self, factor: f64) {
         let scaled = |number: u64| (number as f64 * factor).round() as u64;
         let count = scaled(self.keys.count).max(1);
         let range = |keys: &Range<u64>| {
@@ -46,7 +47,7 @@ impl Plan {
     }
 
     /// Gives the TTL `ttl` to every plain SET in phases without one. Returns whether there was such a SET.
-    pub(crate) fn add_ttls(&mut self, ttl: Duration) -> bool {
+    pub fn add_ttls(&mut self, ttl: Duration) -> bool {
         let (plain, mut has_added) = (Operation::set(false).words, false);
         for phase in &mut self.phases {
             if let Action::Load(load) = &mut phase.action

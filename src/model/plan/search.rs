@@ -8,34 +8,34 @@ use super::Plan;
 
 /// The settings of a search for the highest rate. The phase itself stores the first rate and the length of the last trial.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Search {
-    pub(crate) phase: String,
+pub struct Search {
+    pub phase: String,
     /// Conditions such as `p99 < 2ms`, all of which must hold.
-    pub(crate) objective: Vec<String>,
+    pub objective: Vec<String>,
     /// The rate of the first trial, in requests per second.
-    pub(crate) from: f64,
+    pub from: f64,
     /// No trial has a higher rate.
-    pub(crate) to: f64,
+    pub to: f64,
     /// The length of a trial that does not confirm.
-    pub(crate) trial: Duration,
+    pub trial: Duration,
     /// The search ends when a rate that misses the objective is at most this share above one that meets it.
-    pub(crate) precision: f64,
+    pub precision: f64,
 }
 
 impl Search {
     /// Such as `p99 < 2ms and errors == 0`.
-    pub(crate) fn objective_text(&self) -> String {
+    pub fn objective_text(&self) -> String {
         self.objective.join(" and ")
     }
 }
 
 impl Plan {
-    pub(crate) fn searches(&self) -> impl Iterator<Item = &Search> {
+    pub fn searches(&self) -> impl Iterator<Item = &Search> {
         self.phases.iter().filter_map(|phase| phase.search.as_ref())
     }
 
     /// The search of the phase with this name.
-    pub(crate) fn search(&self, phase: &str) -> Option<&Search> {
+    pub fn search(&self, phase: &str) -> Option<&Search> {
         self.phase(phase)?.search.as_ref()
     }
 }

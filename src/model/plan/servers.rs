@@ -3,11 +3,11 @@
 use super::{
     Capacity, ClockKind, Deployment, Plan, Resize, Servers, Target, Variant, memcached_options,
 };
-use crate::support::words::counted;
+use cachebench_support::words::counted;
 
 impl Plan {
     /// The protocol and the arrangement of the target's servers.
-    pub(crate) fn deployment(&self) -> Deployment {
+    pub fn deployment(&self) -> Deployment {
         let mut deployment = Deployment {
             servers: self.servers.clone(),
             ..Deployment::default()
@@ -24,24 +24,24 @@ impl Plan {
         deployment
     }
 
-    pub(crate) fn is_on_memcached(&self) -> bool {
+    pub fn is_on_memcached(&self) -> bool {
         self.deployment().wire.is_memcached()
     }
 
     /// Whether the target is a Redis Cluster. Sharded servers and replicas that cachebench starts have the same variants of [`Target`].
-    pub(crate) fn has_hash_slots(&self) -> bool {
+    pub fn has_hash_slots(&self) -> bool {
         self.target.is_cluster() && self.deployment().servers == Servers::Plain
     }
 
     /// Whether the phase with this index has events, or Sentinels or an external cluster may fail over in it.
-    pub(crate) fn may_have_events_in(&self, phase: usize) -> bool {
+    pub fn may_have_events_in(&self, phase: usize) -> bool {
         self.events.iter().any(|event| event.phase == phase)
             || matches!(self.deployment().servers, Servers::Sentinel(_))
             || self.target.is_external() && self.has_hash_slots()
     }
 
     /// The name of the target for a recording.
-    pub(crate) fn target_name(&self) -> String {
+    pub fn target_name(&self) -> String {
         let (Some((servers, replicas)), one) =
             (self.target.cluster_size(), self.single_target().name())
         else {
@@ -72,7 +72,7 @@ impl Plan {
     }
 
     /// The text of an event or a node. Sharded servers are not called masters.
-    pub(crate) fn worded(&self, what: &impl ToString) -> String {
+    pub fn worded(&self, what: &impl ToString) -> String {
         match self.deployment().servers {
             Servers::Sharded(_) => what.to_string().replace("master", "server"),
             _ => what.to_string(),
@@ -80,7 +80,7 @@ impl Plan {
     }
 
     /// The number of servers or masters, if there are `first` at the start and events may add further ones.
-    pub(crate) fn servers_with_added(&self, first: u32) -> u32 {
+    pub fn servers_with_added(&self, first: u32) -> u32 {
         Resize::absent_at_start(&self.events).fold(first, u32::max)
     }
 
@@ -96,13 +96,13 @@ impl Plan {
     }
 
     /// The number of servers that divide the keys of a variant at the start, as far as the plan knows them.
-    pub(crate) fn masters_of(&self, variant: Option<&Variant>) -> u64 {
+    pub fn masters_of(&self, variant: Option<&Variant>) -> u64 {
         let size = self.target_of(variant).cluster_size();
         size.map_or_else(|| self.shards_at_start(), |(masters, _)| masters.into())
     }
 
     /// One of the target's servers as a target of its own.
-    pub(crate) fn single_target(&self) -> Target {
+    pub fn single_target(&self) -> Target {
         match &self.target {
             Target::EmbeddedCluster { .. } => Target::Embedded {
                 clock: ClockKind::Real,
@@ -119,7 +119,7 @@ impl Plan {
     }
 
     /// The plan for `target`, which is one of the sharded servers, with its share of the capacity.
-    pub(crate) fn on_one_server(&self, target: Target) -> Self {
+    pub fn on_one_server(&self, target: Target) -> Self {
         Self {
             target,
             servers: Servers::Plain,

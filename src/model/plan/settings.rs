@@ -18,100 +18,100 @@ use super::{
 
 /// Everything that a run needs to know about its workload.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Plan {
+pub struct Plan {
     /// The short name of the workload, which appears in file names and titles.
-    pub(crate) name: String,
+    pub name: String,
     /// The question that the workload answers, in one sentence, or an empty text.
-    pub(crate) question: String,
+    pub question: String,
     /// The seed of all random choices in a run.
-    pub(crate) seed: u64,
+    pub seed: u64,
     /// The server that receives the load.
-    pub(crate) target: Target,
+    pub target: Target,
     /// The number of requests after which the virtual clock advances by one second, if no rate and no trace give the
     /// times of the requests. It is absent if the clock is real. In recordings without it, the virtual clock stood
     /// still during a phase.
-    pub(crate) nominal_rate: Option<f64>,
+    pub nominal_rate: Option<f64>,
     /// Time limits for connecting, for a reply, and for a server that sends no replies at all.
-    pub(crate) timeouts: Timeouts,
+    pub timeouts: Timeouts,
     /// The number of threads of the load generator.
-    pub(crate) threads: Threads,
+    pub threads: Threads,
     /// The clients that send the requests.
-    pub(crate) client: Client,
+    pub client: Client,
     /// The application servers that answer the requests of all phases. It is absent if the requests go to the cache
     /// itself.
-    pub(crate) application: Option<Box<Application>>,
+    pub application: Option<Box<Application>>,
     /// The server directives that apply to all variants. A variant can override them.
-    pub(crate) directives: Vec<Directive>,
+    pub directives: Vec<Directive>,
     /// The memory limit of the server.
-    pub(crate) capacity: Capacity,
+    pub capacity: Capacity,
     /// How much the number of keys that fit into the server may differ from the number in `capacity`, as a share of
     /// that number. A run with a larger difference is refused.
-    pub(crate) capacity_tolerance: f64,
+    pub capacity_tolerance: f64,
     /// The keys of the workload.
-    pub(crate) keys: KeySpace,
+    pub keys: KeySpace,
     /// The values that are stored under the keys.
-    pub(crate) values: Values,
+    pub values: Values,
     /// The pause between phases. It takes no real time on a virtual clock.
-    pub(crate) settle: Duration,
+    pub settle: Duration,
     /// The phases in the order of the workload file.
-    pub(crate) phases: Vec<Phase>,
+    pub phases: Vec<Phase>,
     /// The actions on cluster nodes during the run, in order of phase and time.
-    pub(crate) events: Vec<Event>,
+    pub events: Vec<Event>,
     /// Whether all acknowledged writes are read again after the last phase, to find lost ones.
-    pub(crate) read_back: bool,
+    pub read_back: bool,
     /// Whether the run checks which keys are still present after the last phase.
-    pub(crate) survival: Survival,
+    pub survival: Survival,
     /// All variants of the `compare` matrix; there is at least one. Each variant starts with an empty server.
-    pub(crate) variants: Vec<Variant>,
+    pub variants: Vec<Variant>,
     /// The number of repetitions of each variant. Repetitions of different variants alternate.
-    pub(crate) repeat: u32,
+    pub repeat: u32,
     /// The conditions that the results of the run must meet.
-    pub(crate) expect: Vec<Expectation>,
+    pub expect: Vec<Expectation>,
     /// Where `nominal_rate` comes from.
-    pub(crate) rate_source: RateSource,
+    pub rate_source: RateSource,
     /// How the servers work together that cachebench starts. An [`Endpoint`](super::Endpoint) says that itself.
-    pub(crate) servers: Servers,
+    pub servers: Servers,
     /// The permission `evict` on a server that was already running.
-    pub(crate) allows_evict: bool,
+    pub allows_evict: bool,
     /// The permission `overwrite` there.
-    pub(crate) allows_overwrite: bool,
+    pub allows_overwrite: bool,
     /// The permission `scripts` there.
-    pub(crate) allows_scripts: bool,
+    pub allows_scripts: bool,
     /// The permission `modules` there.
-    pub(crate) allows_modules: bool,
+    pub allows_modules: bool,
     /// Whether the target has turned out to be a replica, on which the run only reads.
-    pub(crate) is_on_replica: bool,
+    pub is_on_replica: bool,
     /// The setting `key_prefix`. [`Self::key_prefix`] is the whole prefix.
-    pub(crate) chosen_prefix: String,
-    pub(crate) clean_up: CleanUp,
-    pub(crate) scaling: Option<Scaling>,
+    pub chosen_prefix: String,
+    pub clean_up: CleanUp,
+    pub scaling: Option<Scaling>,
     /// It is none unless the workload has a phase of the kind `traffic`.
-    pub(crate) key_traffic: Option<KeyTraffic>,
+    pub key_traffic: Option<KeyTraffic>,
     /// It is none if the keys belong to the run.
-    pub(crate) existing_keys: Option<ExistingKeys>,
+    pub existing_keys: Option<ExistingKeys>,
     /// The names that SCAN has found for existing keys. They may tell something about the users of the server, so no file gets them.
-    pub(crate) found_keys: Option<Arc<[Vec<u8>]>>,
-    pub(crate) value_options: ValueOptions,
+    pub found_keys: Option<Arc<[Vec<u8>]>>,
+    pub value_options: ValueOptions,
     /// Whether all traces have turned out to be from `cachebench record`, which have the sizes of all values.
-    pub(crate) has_traces_with_replies: bool,
-    pub(crate) key_statistics: bool,
-    pub(crate) survival_csv: SurvivalCsv,
+    pub has_traces_with_replies: bool,
+    pub key_statistics: bool,
+    pub survival_csv: SurvivalCsv,
     /// The metrics that the workload names as its answer, each with its name as written. The first one decides.
-    pub(crate) answer: Vec<(String, AnyMetric)>,
+    pub answer: Vec<(String, AnyMetric)>,
     /// It is none unless `compare` varies the load or the target. The other fields are then those of the first variant, and
     /// [`Self::change_all`] changes a setting for all.
-    pub(crate) compared: Option<Arc<Compared>>,
+    pub compared: Option<Arc<Compared>>,
     /// Warnings about single settings that have no effect, one sentence each.
-    pub(crate) ignored_settings: Vec<String>,
+    pub ignored_settings: Vec<String>,
     /// Warnings about the workload as a whole, and about what the command line replaces in it.
-    pub(crate) warnings: Vec<String>,
+    pub warnings: Vec<String>,
     /// What a stored plan says about settings that this version cannot read.
-    pub(crate) unknown_settings: Vec<String>,
+    pub unknown_settings: Vec<String>,
 }
 
 /// What has set `nominal_rate`, the number of requests after which the virtual clock advances by one second.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum RateSource {
+pub enum RateSource {
     Assumed,
     /// The setting `nominal_rate`.
     Workload,
@@ -122,7 +122,7 @@ pub(crate) enum RateSource {
 impl Plan {
     /// The settings that decide which requests are sent, by the names that a report gives them. Results can be compared and added
     /// only if these are equal.
-    pub(crate) fn workload(&self) -> Map<String, Value> {
+    pub fn workload(&self) -> Map<String, Value> {
         #[rustfmt::skip]
         let Self {
             timeouts, threads, application, capacity, keys, values, settle, phases, events, survival,
@@ -188,7 +188,7 @@ impl Plan {
 
     /// The plan without what may differ between the machines of a run in parts. A file counts by its content, or by its path if the
     /// plan does not have the content.
-    pub(crate) fn on_any_machine(mut self) -> Self {
+    pub fn on_any_machine(mut self) -> Self {
         #[rustfmt::skip]
         let Self {
             target, threads, phases, value_options,
@@ -216,7 +216,7 @@ impl Plan {
 
     /// The plan as it is shown and stored. It can no longer be run.
     #[must_use]
-    pub(crate) fn masked(mut self) -> Self {
+    pub fn masked(mut self) -> Self {
         #[rustfmt::skip]
         let Self {
             target, application, directives, phases, variants, found_keys, compared,

@@ -1,11 +1,12 @@
 //! Decides whether other repetitions may run during the `settle` of one.
 
 use super::{Directive, Load, Operation, Plan, Target};
-use crate::model::command_table::{Command, Flag};
+use crate::DirectiveExt as _;
+use crate::command_table::{Command, Flag};
 
 impl Plan {
     /// Whether a waiting server has nothing to do, and no key of it expires if a phase begins late.
-    pub(crate) fn may_stagger(&self) -> bool {
+    pub fn may_stagger(&self) -> bool {
         let mut directives = self
             .variants
             .iter()

@@ -6,7 +6,7 @@ use serde::Deserialize;
 /// How the table with a row for each key, variant and repetition is written. `recording.json` contains the same data.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum SurvivalCsv {
+pub enum SurvivalCsv {
     /// As `survival.csv`.
     Plain,
     /// As `survival.csv.gz`.
@@ -19,13 +19,13 @@ pub(crate) enum SurvivalCsv {
 
 impl SurvivalCsv {
     /// The name of the file in each form that has one.
-    pub(crate) const FILES: [(Self, &'static str); 3] = [
+    pub const FILES: [(Self, &'static str); 3] = [
         (Self::Plain, "survival.csv"),
         (Self::Gzip, "survival.csv.gz"),
         (Self::Zstd, "survival.csv.zst"),
     ];
 
-    pub(crate) fn file_name(self) -> Option<&'static str> {
+    pub fn file_name(self) -> Option<&'static str> {
         let mut files = Self::FILES.into_iter();
         files.find(|(form, _)| *form == self).map(|(_, name)| name)
     }

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 /// The server that a workload drives.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[expect(clippy::large_enum_variant, reason = "a plan has one target")]
-pub(crate) enum Target {
+pub enum Target {
     /// The embedded server, which runs in the cachebench process on a free loopback port.
     Embedded {
         /// The clock that TTLs, idle times and the LRU clock of the server follow.
@@ -42,11 +42,11 @@ pub(crate) enum Target {
 }
 
 impl Target {
-    pub(crate) const EMBEDDED: &'static str = "embedded";
-    pub(crate) const EMBEDDED_CLUSTER: &'static str = "embedded-cluster";
+    pub const EMBEDDED: &'static str = "embedded";
+    pub const EMBEDDED_CLUSTER: &'static str = "embedded-cluster";
 
     /// The target as `--target` takes it and a recording stores it, without a user and a password.
-    pub(crate) fn name(&self) -> String {
+    pub fn name(&self) -> String {
         match self {
             Self::Embedded { .. } => Self::EMBEDDED.to_owned(),
             Self::EmbeddedCluster { .. } => Self::EMBEDDED_CLUSTER.to_owned(),
@@ -58,7 +58,7 @@ impl Target {
     }
 
     /// The server, if it was already running.
-    pub(crate) fn endpoint(&self) -> Option<&Endpoint> {
+    pub fn endpoint(&self) -> Option<&Endpoint> {
         match self {
             Self::Endpoint(endpoint) => Some(endpoint),
             Self::Embedded { .. }
@@ -69,17 +69,17 @@ impl Target {
     }
 
     /// Whether the server was already running. It can then have data of others, and cachebench cannot restart it.
-    pub(crate) fn is_external(&self) -> bool {
+    pub fn is_external(&self) -> bool {
         self.endpoint().is_some()
     }
 
     /// Whether cachebench starts the servers as processes of their own.
-    pub(crate) fn is_spawned(&self) -> bool {
+    pub fn is_spawned(&self) -> bool {
         matches!(self, Self::Spawn { .. } | Self::SpawnCluster { .. })
     }
 
     /// Whether the server runs on this machine, and shares its cores with the load generator.
-    pub(crate) fn is_local(&self) -> bool {
+    pub fn is_local(&self) -> bool {
         let is_local = |address: &Address| match address {
             Address::Unix(_) => true,
             Address::Tcp { host, .. } => {
@@ -91,7 +91,7 @@ impl Target {
     }
 
     /// Whether the server's time advances with the requests, so that a run can repeat exactly.
-    pub(crate) fn has_virtual_clock(&self) -> bool {
+    pub fn has_virtual_clock(&self) -> bool {
         matches!(
             self,
             Self::Embedded {
@@ -102,7 +102,7 @@ impl Target {
 
     /// Whether the target is a cluster, whose nodes share the keys.
     #[must_use]
-    pub(crate) fn is_cluster(&self) -> bool {
+    pub fn is_cluster(&self) -> bool {
         match self {
             Self::EmbeddedCluster { .. } | Self::SpawnCluster { .. } => true,
             Self::Endpoint(endpoint) => endpoint.cluster,
@@ -113,7 +113,7 @@ impl Target {
     /// The numbers of masters, and of replicas per master, of a cluster that cachebench starts. The result is none for
     /// any other target.
     #[must_use]
-    pub(crate) fn cluster_size(&self) -> Option<(u32, u32)> {
+    pub fn cluster_size(&self) -> Option<(u32, u32)> {
         match self {
             Self::EmbeddedCluster { masters, replicas }
             | Self::SpawnCluster {
@@ -126,7 +126,7 @@ impl Target {
     /// A cluster with these numbers of masters, and of replicas per master. It has the servers of this target, if cachebench
     /// starts them. Other targets stay as they are.
     #[must_use]
-    pub(crate) fn into_cluster(self, masters: u32, replicas: u32) -> Self {
+    pub fn into_cluster(self, masters: u32, replicas: u32) -> Self {
         match self {
             Self::Embedded { .. } | Self::EmbeddedCluster { .. } => {
                 Self::EmbeddedCluster { masters, replicas }
@@ -142,7 +142,7 @@ impl Target {
 
     /// Whether the target is the embedded server or a cluster of embedded servers.
     #[must_use]
-    pub(crate) fn is_embedded(&self) -> bool {
+    pub fn is_embedded(&self) -> bool {
         matches!(self, Self::Embedded { .. } | Self::EmbeddedCluster { .. })
     }
 }
@@ -158,9 +158,10 @@ pub enum ClockKind {
     Real,
 }
 
-impl ClockKind {
+#[easy_ext::ext(ClockKindExt)]
+pub impl ClockKind {
     /// The word for the clock in a recording.
-    pub(crate) fn name(self) -> &'static str {
+    fn name(self) -> &'static str {
         match self {
             Self::Virtual => "virtual",
             Self::Real => "real",
@@ -170,39 +171,39 @@ impl ClockKind {
 
 /// A running server: its address, how to connect to it, and what cachebench may do there.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Endpoint {
+pub struct Endpoint {
     /// The address of the server, or the first of several servers or Sentinels.
-    pub(crate) address: Address,
-    pub(crate) further_addresses: Vec<Address>,
-    pub(crate) deployment: Deployment,
+    pub address: Address,
+    pub further_addresses: Vec<Address>,
+    pub deployment: Deployment,
     /// The ACL user with which connections log in. An empty name stands for the default user.
-    pub(crate) user: String,
+    pub user: String,
     /// The password of the server, or an empty text. It is never written to a recording.
-    pub(crate) password: String,
+    pub password: String,
     /// The environment variable that holds the password of the server, or an empty text.
-    pub(crate) password_env: String,
+    pub password_env: String,
     /// The number of the database that connections select.
-    pub(crate) database: u32,
+    pub database: u32,
     /// Whether connections use TLS.
-    pub(crate) tls: Tls,
+    pub tls: Tls,
     /// The version of the Redis protocol that connections use.
-    pub(crate) protocol: Protocol,
+    pub protocol: Protocol,
     /// The name that CLIENT LIST shows for every connection. An empty text sets no name.
-    pub(crate) client_name: String,
+    pub client_name: String,
     /// Whether cachebench may send FLUSHALL and FLUSHDB.
-    pub(crate) allow_flush: bool,
+    pub allow_flush: bool,
     /// Whether cachebench may send CONFIG SET.
-    pub(crate) allow_config: bool,
+    pub allow_config: bool,
     /// Whether cachebench may move hash slots and trigger failovers.
-    pub(crate) allow_cluster: bool,
+    pub allow_cluster: bool,
     /// Whether the address belongs to a node of a cluster. The load then goes to all nodes of that cluster.
-    pub(crate) cluster: bool,
+    pub cluster: bool,
 }
 
 impl Endpoint {
     /// A server at `address` without a password, TLS or any permission.
     #[must_use]
-    pub(crate) fn at(address: Address) -> Self {
+    pub fn at(address: Address) -> Self {
         Self {
             address,
             further_addresses: Vec::new(),
@@ -321,7 +322,7 @@ pub enum Protocol {
 }
 
 /// The directive with which the embedded server counts memory as a real server does.
-pub(crate) const MEMORY_LIKE: &str = "memory-like";
+pub const MEMORY_LIKE: &str = "memory-like";
 
 /// A server directive, such as `maxmemory-policy allkeys-lru`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

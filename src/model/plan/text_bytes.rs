@@ -9,7 +9,7 @@ use std::borrow::Cow;
 const BYTES_FROM: u32 = 0x10_ff00;
 
 /// Appends a single byte.
-pub(crate) fn push_byte(text: &mut String, byte: u8) {
+pub fn push_byte(text: &mut String, byte: u8) {
     match byte.is_ascii() {
         true => text.push(char::from(byte)),
         false => text.extend(char::from_u32(BYTES_FROM + u32::from(byte))),
@@ -17,7 +17,7 @@ pub(crate) fn push_byte(text: &mut String, byte: u8) {
 }
 
 /// Appends a character that is sent in UTF-8.
-pub(crate) fn push_letter(text: &mut String, letter: char) {
+pub fn push_letter(text: &mut String, letter: char) {
     match byte_of(letter) {
         None => text.push(letter),
         Some(_) => (letter.encode_utf8(&mut [0; 4]).bytes()).for_each(|byte| push_byte(text, byte)),
@@ -25,7 +25,7 @@ pub(crate) fn push_letter(text: &mut String, letter: char) {
 }
 
 /// The bytes that are sent for `text`.
-pub(crate) fn bytes(text: &str) -> Cow<'_, [u8]> {
+pub fn bytes(text: &str) -> Cow<'_, [u8]> {
     if text.chars().all(|letter| byte_of(letter).is_none()) {
         return Cow::Borrowed(text.as_bytes());
     }

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize, de};
 /// How the times in a CSV trace are written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "time_unit", rename_all = "snake_case")]
-pub(crate) enum TimeNotation {
+pub enum TimeNotation {
     /// The times are in seconds.
     S,
     /// The times are in milliseconds.

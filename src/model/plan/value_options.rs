@@ -8,23 +8,23 @@ use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
-pub(crate) struct ValueOptions {
-    pub(crate) new_each_write: NewEachWrite,
-    pub(crate) files: Vec<ValueFile>,
+pub struct ValueOptions {
+    pub new_each_write: NewEachWrite,
+    pub files: Vec<ValueFile>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) rising: Option<RisingSizes>,
+    pub rising: Option<RisingSizes>,
 }
 
 /// Sizes that grow evenly from the first of some keys to the last.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct RisingSizes {
-    pub(crate) keys: Range<u64>,
-    pub(crate) min: u64,
-    pub(crate) max: u64,
+pub struct RisingSizes {
+    pub keys: Range<u64>,
+    pub min: u64,
+    pub max: u64,
 }
 
 impl RisingSizes {
-    pub(crate) fn of(&self, key: u64) -> u64 {
+    pub fn of(&self, key: u64) -> u64 {
         let steps = self.keys.end.saturating_sub(self.keys.start).max(2) - 1;
         let step = key.saturating_sub(self.keys.start).min(steps);
         self.min
@@ -35,7 +35,7 @@ impl RisingSizes {
 /// What differs between two writes of the same key.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "new_each_write", rename_all = "snake_case")]
-pub(crate) enum NewEachWrite {
+pub enum NewEachWrite {
     /// A key gets the same value in every write.
     #[default]
     Nothing,
@@ -48,7 +48,7 @@ pub(crate) enum NewEachWrite {
 /// How a file is divided into values.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename = "split", rename_all = "snake_case")]
-pub(crate) enum Split {
+pub enum Split {
     /// Each line is a value, without its line break.
     #[default]
     Lines,
@@ -58,20 +58,20 @@ pub(crate) enum Split {
 
 /// A file with the values of some keys.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct ValueFile {
+pub struct ValueFile {
     /// The numbers of the keys. The first key gets the first value, and after the last value comes the first one again.
-    pub(crate) keys: Range<u64>,
-    pub(crate) path: PathBuf,
-    pub(crate) split: Split,
+    pub keys: Range<u64>,
+    pub path: PathBuf,
+    pub split: Split,
     /// The heading of the column with the values, if the file is a CSV table.
-    pub(crate) column: Option<String>,
+    pub column: Option<String>,
     /// The hash of the values, by which two runs with the same values are recognized. It is none in a plan that was not run.
-    pub(crate) xxh128: Option<String>,
+    pub xxh128: Option<String>,
 }
 
 impl ValueOptions {
     /// The file with the value of the key that has this number.
-    pub(crate) fn file_of(&self, key: u64) -> Option<&ValueFile> {
+    pub fn file_of(&self, key: u64) -> Option<&ValueFile> {
         self.files.iter().find(|file| file.keys.contains(&key))
     }
 }

@@ -9,33 +9,33 @@ use super::records::Reads;
 
 /// The bytes of commands and replies, without those that TLS and TCP add.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub(crate) struct Bytes {
+pub struct Bytes {
     /// Number of bytes that the clients sent.
-    pub(crate) sent: u64,
+    pub sent: u64,
     /// Number of bytes that the clients received.
-    pub(crate) received: u64,
+    pub received: u64,
 }
 
 /// The replies to EXEC.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub(crate) struct Transactions {
+pub struct Transactions {
     /// Number of all these replies.
-    pub(crate) count: u64,
+    pub count: u64,
     /// Number of transactions that were not executed, because a watched key had changed.
-    pub(crate) aborts: u64,
+    pub aborts: u64,
 }
 
 /// The writes of whole keys after misses and stale hits in the replay of a log.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub(crate) struct Refills {
+pub struct Refills {
     /// Those that were sent where the log has them.
-    pub(crate) recorded: u64,
+    pub recorded: u64,
     /// Those that the log has for the same key at another time.
-    pub(crate) moved: u64,
+    pub moved: u64,
     /// Those for keys of which the log has no refill.
-    pub(crate) made_up: u64,
+    pub made_up: u64,
     /// Those of the log that were not sent, because their lookups hit.
-    pub(crate) dropped: u64,
+    pub dropped: u64,
 }
 
 impl Refills {
@@ -46,7 +46,7 @@ impl Refills {
     }
 
     /// Combines each count with that of `other`.
-    pub(crate) fn zip(self, other: Self, with: impl Fn(u64, u64) -> u64) -> Self {
+    pub fn zip(self, other: Self, with: impl Fn(u64, u64) -> u64) -> Self {
         Self {
             recorded: with(self.recorded, other.recorded),
             moved: with(self.moved, other.moved),
@@ -58,13 +58,13 @@ impl Refills {
 
 /// A count and the total that it is a part of.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Portion {
-    pub(crate) some: u64,
-    pub(crate) all: u64,
+pub struct Portion {
+    pub some: u64,
+    pub all: u64,
 }
 
 impl Portion {
-    pub(crate) fn of((some, all): (u64, u64)) -> Self {
+    pub fn of((some, all): (u64, u64)) -> Self {
         Self { some, all }
     }
 
@@ -75,16 +75,16 @@ impl Portion {
 
 /// How far the replicas were behind their master.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Lag {
-    pub(crate) mean: Duration,
-    pub(crate) longest: Duration,
+pub struct Lag {
+    pub mean: Duration,
+    pub longest: Duration,
     /// The number of processes whose means are in `mean`.
     observers: u32,
 }
 
 impl Lag {
     /// The times are cut to microseconds, which is what a file keeps of them.
-    pub(crate) fn new(mean: Duration, longest: Duration) -> Self {
+    pub fn new(mean: Duration, longest: Duration) -> Self {
         let [mean, longest] =
             [mean, longest].map(|time| Duration::from_micros(time.as_micros() as u64));
         Self {

@@ -1,7 +1,7 @@
 //! How much of a latency, of a missing rate and of the unanswered requests of a phase the measured delays of the load generator explain.
 
 use super::records::{Latency, PhaseRecord};
-use crate::model::plan::metric::PhaseMeasure;
+use crate::plan::metric::PhaseMeasure;
 
 /// Lateness is measured only while a connection is free. It counts as known if that was so for this long, or for most of the phase.
 const SAMPLED_MIN_S: f64 = 0.2;
@@ -10,12 +10,12 @@ const HANGING_S: f64 = 0.5;
 const RUNNING_MIN: f64 = 0.05;
 
 #[derive(Clone, Copy)]
-pub(crate) struct Delay<'a> {
-    pub(crate) phase: &'a PhaseRecord,
+pub struct Delay<'a> {
+    pub phase: &'a PhaseRecord,
     /// The time for which a thread of the load generator could not attend to requests.
-    pub(crate) waited_s: f64,
+    pub waited_s: f64,
     /// Whether the server ran on the same machine, so that it has waited too.
-    pub(crate) is_local: bool,
+    pub is_local: bool,
 }
 
 /// The share of the requests that must be slow to raise a time; none for a mean.
@@ -82,13 +82,13 @@ impl<'a> Delay<'a> {
     }
 
     /// The least that the server itself has needed for the latency `measure`.
-    pub(crate) fn of_server_s(self, measure: PhaseMeasure) -> f64 {
+    pub fn of_server_s(self, measure: PhaseMeasure) -> f64 {
         let service = self.service();
         (time_at(service, tail(measure)) - self.direct_s(measure)).max(service.min_s)
     }
 
     /// The most by which the time `measure` would be lower on an idle machine.
-    pub(crate) fn explained_s(self, measure: PhaseMeasure) -> f64 {
+    pub fn explained_s(self, measure: PhaseMeasure) -> f64 {
         let [whole, sent] =
             [&self.phase.latency, self.service()].map(|one| time_at(one, tail(measure)));
         let queued_s = match self.phase.queued > 0 && self.explains_queue() {

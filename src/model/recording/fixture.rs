@@ -9,8 +9,8 @@ use hdrhistogram::Histogram;
 use super::application::{ApplicationRecord, ApplicationServer, CacheMemory, OriginInterval};
 use super::packed_columns::{pack_bits, pack_numbers};
 use super::records::*;
-use crate::model::plan::Side;
-use crate::model::plan::*;
+use crate::plan::Side;
+use crate::plan::*;
 
 /// A random number generator with a fixed sequence (Knuth's MMIX constants), so that plots in tests never change.
 pub(crate) struct Dice(u64);
@@ -56,7 +56,7 @@ const POLICIES: [(&str, Fate); 6] = [
 
 /// Returns a run of the workload `lru_flood`: under each policy, 5,000 keys are written, 1,000 of them read, and 5,000
 /// more written.
-pub(crate) fn lru_flood() -> Recording {
+pub fn lru_flood() -> Recording {
     // Many tests need this recording, and without optimizations it takes a tenth of a second.
     static MADE: LazyLock<Recording> = LazyLock::new(make_lru_flood);
     MADE.clone()
@@ -82,7 +82,7 @@ fn make_lru_flood() -> Recording {
 }
 
 /// Returns a run of the workload `zipf_read`, with one variant, no survival data and a long timeline.
-pub(crate) fn zipf_read() -> Recording {
+pub fn zipf_read() -> Recording {
     let mut dice = Dice(7);
     let phases = vec![
         phase(&mut dice, "save", 0.0, 2.0, 100_000, (0, 0)),
@@ -124,7 +124,7 @@ pub(crate) fn zipf_read() -> Recording {
 }
 
 /// Returns a run of an application without a cache and with a global one. Only the latter keeps its objective.
-pub(crate) fn shop() -> Recording {
+pub fn shop() -> Recording {
     let mut recording = zipf_read();
     let ttl = Duration::from_secs(30);
     let application = Application {
@@ -163,7 +163,7 @@ pub(crate) fn shop() -> Recording {
 }
 
 /// The record of published messages with `expected` deliveries, of which `lost` are missing. The others took as long as `times`.
-pub(crate) fn deliveries(expected: u64, lost: u64, times: &Latency) -> FanOutRecord {
+pub fn deliveries(expected: u64, lost: u64, times: &Latency) -> FanOutRecord {
     FanOutRecord {
         published: expected,
         expected,
@@ -222,7 +222,7 @@ fn application_record(phase: &PhaseRecord) -> ApplicationRecord {
 }
 
 /// Returns a run on a cluster of three masters. One of them is killed and restarted, and its replica takes over.
-pub(crate) fn failover() -> Recording {
+pub fn failover() -> Recording {
     let mut recording = zipf_read();
     "cluster_failover".clone_into(&mut recording.plan.name);
     "What do clients see when a master dies?".clone_into(&mut recording.plan.question);
@@ -341,7 +341,7 @@ fn cluster_load() -> ClusterLoad {
 }
 
 /// Returns a run whose request rate rises to twice what the server can answer.
-pub(crate) fn ramp() -> Recording {
+pub fn ramp() -> Recording {
     let mut recording = zipf_read();
     let stretch = RateStep {
         from: 1_000.0,
@@ -370,7 +370,7 @@ pub(crate) fn ramp() -> Recording {
 }
 
 /// Returns a run that was interrupted before the first measurement.
-pub(crate) fn nothing() -> Recording {
+pub fn nothing() -> Recording {
     let variants = vec![VariantRecord {
         label: "run".to_owned(),
         directives: Vec::new(),
@@ -382,7 +382,7 @@ pub(crate) fn nothing() -> Recording {
 }
 
 /// Returns a recording with very long names that contain special characters of HTML, SVG, CSV and HdrHistogram logs.
-pub(crate) fn hostile() -> Recording {
+pub fn hostile() -> Recording {
     const NAME: &str = "<script>alert(\"1\")</script>&amp;,'\n]]> -->";
     let mut recording = lru_flood();
     recording.plan.name = NAME.repeat(3);
@@ -507,7 +507,7 @@ fn flood_plan(variants: &[VariantRecord]) -> Plan {
         servers: Default::default(),
         clean_up: Default::default(),
         value_options: Default::default(),
-        survival_csv: survival_csv::SurvivalCsv::Plain,
+        survival_csv: SurvivalCsv::Plain,
         allows_evict: false,
         allows_overwrite: false,
         allows_scripts: false,
@@ -793,4 +793,62 @@ fn buckets(order: &[u64], present: &[bool], is_written: impl Fn(u64) -> bool) ->
         present: keys.iter().filter(|key| present[**key as usize]).count() as u64,
     };
     order.chunks(size).enumerate().map(bucket).collect()
+}
+
+/// A phase `mix` with intervals of 10 ms, in which a server that answers up to `capacity` requests per second gets those of `rate`.
+/// Both are functions of the time.
+pub fn served(
+    seconds: f64,
+    rate: impl Fn(f64) -> f64,
+    capacity: impl Fn(f64) -> f64,
+) -> Repetition {
+    let (mut waiting, mut owed, mut timeline) =
+        (std::collections::VecDeque::new(), 0.0, Vec::new());
+    for step in 0..(seconds * 100.0) as u32 {
+        let at_s = f64::from(step) / 100.0;
+        owed += rate(at_s + 0.005) / 100.0;
+        waiting.extend((0..owed as usize).map(|_| at_s));
+        owed = owed.fract();
+        let count = waiting.len().min((capacity(at_s) / 100.0) as usize);
+        let ages: Vec<f64> = waiting
+            .drain(..count)
+            .map(|sent: f64| at_s - sent + 1e-4)
+            .collect();
+        let age = |index: usize| ages.get(index).copied().unwrap_or(0.0);
+        timeline.push(Interval {
+            at_s,
+            length_s: 0.01,
+            phase: 0,
+            operations: count as u64,
+            hits: 0,
+            misses: 0,
+            errors: 0,
+            errors_by_kind: Default::default(),
+            p50_s: age(count / 2),
+            p99_s: age(0),
+            max_s: age(0),
+            latencies: Default::default(),
+        });
+    }
+    let phase = PhaseRecord {
+        name: "mix".to_owned(),
+        elapsed_s: seconds,
+        ..PhaseRecord::default()
+    };
+    Repetition {
+        phases: vec![phase],
+        timeline,
+        ..Repetition::default()
+    }
+}
+
+/// A fast server that stands still in these periods.
+pub fn pausing(periods: &[Range<f64>]) -> impl Fn(f64) -> f64 {
+    move |at_s| {
+        if periods.iter().any(|one| one.contains(&at_s)) {
+            0.0
+        } else {
+            1e5
+        }
+    }
 }

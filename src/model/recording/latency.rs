@@ -8,7 +8,7 @@ use hdrhistogram::Histogram;
 use hdrhistogram::serialization::{Deserializer, Serializer as _, V2Serializer};
 
 use super::records::Latency;
-use crate::model::stats::percentile_s;
+use crate::stats::percentile_s;
 
 /// The percentiles of latencies that a recording lists.
 pub const PERCENTILES: [f64; 5] = [50.0, 90.0, 99.0, 99.9, 99.99];

@@ -3,12 +3,12 @@
 
 use super::records::{Outcome, PhaseRecord, Recording, Repetition};
 use super::warning::Warning;
-use crate::support::mask;
+use cachebench_support::mask;
 
 impl Recording {
     /// The recording without passwords, and without control characters in what servers have said.
     #[must_use]
-    pub(crate) fn masked(mut self) -> Self {
+    pub fn masked(mut self) -> Self {
         self.change_servers(|server| {
             let values = server.configuration.values_mut();
             for text in values.chain([&mut server.name, &mut server.version]) {
@@ -21,7 +21,7 @@ impl Recording {
     }
 
     #[must_use]
-    pub(crate) fn without_passwords(mut self) -> Self {
+    pub fn without_passwords(mut self) -> Self {
         #[rustfmt::skip]
         let Self {
             plan, command, merged, variants,

@@ -5,18 +5,18 @@
 
 mod times;
 
-pub(crate) use times::Times;
+pub use times::Times;
 
 use super::records::{FanOutRecord, Latency, PhaseRecord, Reads, Repetition, VariantRecord};
-use crate::model::plan::Plan;
-use crate::model::plan::metric::{
-    AnyMetric, Combine, Definition, Part, PhaseMeasure, RunMeasure, Topic,
-};
-use crate::model::stats::Summary;
+use crate::ReadsExt as _;
+use crate::SampleExt as _;
+use crate::plan::Plan;
+use crate::plan::metric::{AnyMetric, Combine, Definition, Part, PhaseMeasure, RunMeasure, Topic};
+use crate::stats::Summary;
 
 /// The requests that a [`PhaseMeasure`] describes. Names instead of indices let it apply to recordings with different plans.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Scope<'a> {
+pub struct Scope<'a> {
     /// `None` for all phases together.
     phase: Option<&'a str>,
     operation: Option<&'a str>,
@@ -25,14 +25,14 @@ pub(crate) struct Scope<'a> {
 
 /// A metric, and the part of a repetition that it describes.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Selector<'a> {
+pub enum Selector<'a> {
     Requests(Scope<'a>, PhaseMeasure),
     Run(RunMeasure),
 }
 
 impl<'a> Selector<'a> {
     /// Returns `None` if `plan` has no phase, operation or key space with the index in `metric`.
-    pub(crate) fn of(plan: &'a Plan, metric: impl Into<AnyMetric>) -> Option<Self> {
+    pub fn of(plan: &'a Plan, metric: impl Into<AnyMetric>) -> Option<Self> {
         let (phase, part, measure) = match metric.into() {
             AnyMetric::Phase(phase, part, measure) => (plan.phases.get(phase)?, part, measure),
             AnyMetric::Run(measure) => return Some(Self::Run(measure)),
@@ -46,7 +46,7 @@ impl<'a> Selector<'a> {
         Some(scope.metric(measure))
     }
 
-    pub(crate) fn definition(self) -> Definition {
+    pub fn definition(self) -> Definition {
         match self {
             Self::Requests(_, measure) => measure.definition(),
             Self::Run(measure) => measure.definition(),
@@ -54,7 +54,7 @@ impl<'a> Selector<'a> {
     }
 
     /// Returns the value in one repetition, or `None` if it was not measured.
-    pub(crate) fn of_repetition(self, repetition: &Repetition) -> Option<f64> {
+    pub fn of_repetition(self, repetition: &Repetition) -> Option<f64> {
         match self {
             Self::Requests(scope, measure) => of_requests(scope, measure, repetition),
             Self::Run(measure) => of_run(measure, repetition),
@@ -62,12 +62,12 @@ impl<'a> Selector<'a> {
     }
 
     /// Returns the value over all repetitions, or `None` if none of them has measured it.
-    pub(crate) fn value(self, variant: &VariantRecord) -> Option<f64> {
+    pub fn value(self, variant: &VariantRecord) -> Option<f64> {
         self.over(variant.repetitions.iter())
     }
 
     /// Like [`Self::value`], for some of the repetitions.
-    pub(crate) fn over<'r>(self, repetitions: impl Iterator<Item = &'r Repetition>) -> Option<f64> {
+    pub fn over<'r>(self, repetitions: impl Iterator<Item = &'r Repetition>) -> Option<f64> {
         match (self, self.definition().combine) {
             (Self::Requests(scope, measure), Combine::Pooled) => {
                 scope.times(measure, repetitions)?.value(measure)
@@ -78,7 +78,7 @@ impl<'a> Selector<'a> {
 
     /// Describes the repetitions for confidence intervals. Whichever way they combine, `mean` is [`Self::value`], and
     /// `standard_deviation` gives its standard error as it would for a mean.
-    pub(crate) fn summary(self, variant: &VariantRecord) -> Option<Summary> {
+    pub fn summary(self, variant: &VariantRecord) -> Option<Summary> {
         self.summary_over(variant.repetitions.iter())
     }
 
@@ -137,35 +137,35 @@ fn summarize(
 
 impl<'a> Scope<'a> {
     /// All requests of all phases.
-    pub(crate) const ALL: Self = Self {
+    pub const ALL: Self = Self {
         phase: None,
         operation: None,
         space: None,
     };
 
-    pub(crate) fn phase(name: &'a str) -> Self {
+    pub fn phase(name: &'a str) -> Self {
         let phase = Some(name);
         Self { phase, ..Self::ALL }
     }
 
     /// Narrows the scope to one operation. It has the measures for which [`PhaseMeasure::is_of_operation`] holds.
-    pub(crate) fn operation(self, name: &'a str) -> Self {
+    pub fn operation(self, name: &'a str) -> Self {
         let operation = Some(name);
         Self { operation, ..self }
     }
 
     /// Narrows the scope to one key space. It has the measures for which [`PhaseMeasure::is_of_space`] holds.
-    pub(crate) fn space(self, name: &'a str) -> Self {
+    pub fn space(self, name: &'a str) -> Self {
         let space = Some(name);
         Self { space, ..self }
     }
 
-    pub(crate) fn metric(self, measure: PhaseMeasure) -> Selector<'a> {
+    pub fn metric(self, measure: PhaseMeasure) -> Selector<'a> {
         Selector::Requests(self, measure)
     }
 
     /// Returns the phases of `repetitions` that are in the scope.
-    pub(crate) fn phases<'r>(
+    pub fn phases<'r>(
         self,
         repetitions: impl IntoIterator<Item = &'r Repetition>,
     ) -> impl Iterator<Item = &'r PhaseRecord> {
@@ -174,7 +174,7 @@ impl<'a> Scope<'a> {
     }
 
     /// Returns the merged latencies, from which several metrics can be read at the cost of one.
-    pub(crate) fn latencies<'r>(
+    pub fn latencies<'r>(
         self,
         repetitions: impl IntoIterator<Item = &'r Repetition>,
     ) -> Option<Times> {
@@ -182,7 +182,7 @@ impl<'a> Scope<'a> {
     }
 
     /// Like [`Self::latencies`], for the times until published messages were delivered.
-    pub(crate) fn deliveries<'r>(
+    pub fn deliveries<'r>(
         self,
         repetitions: impl IntoIterator<Item = &'r Repetition>,
     ) -> Option<Times> {
@@ -430,9 +430,7 @@ fn all_deliveries(phase: &PhaseRecord) -> Option<&FanOutRecord> {
 }
 
 /// Returns the names of the phases that sent requests, in the order in which they ran.
-pub(crate) fn phase_names<'r>(
-    repetitions: impl IntoIterator<Item = &'r Repetition>,
-) -> Vec<&'r str> {
+pub fn phase_names<'r>(repetitions: impl IntoIterator<Item = &'r Repetition>) -> Vec<&'r str> {
     let mut names: Vec<&str> = Vec::new();
     for phase in Scope::ALL.phases(repetitions) {
         if (phase.due > 0 || phase.operations > 0) && !names.contains(&phase.name.as_str()) {
@@ -447,7 +445,7 @@ mod tests {
     use hdrhistogram::Histogram;
 
     use super::*;
-    use crate::model::stats::welch::difference_interval;
+    use crate::stats::welch::difference_interval;
 
     /// A variant whose repetitions have one phase, each with 1,000 requests of 1 µs and this number of requests of 1 ms.
     fn with_stalls(stalls: &[u64]) -> VariantRecord {

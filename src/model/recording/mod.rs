@@ -3,25 +3,30 @@
 //! The file `recording.json` contains everything. All other result files are made from it, so they can be created again
 //! at any time. [`records`] defines the content, and [`latency`] and [`packed_columns`] encode histograms and data per key.
 
-pub(crate) mod application;
-pub(crate) mod counts;
-pub(crate) mod delay;
-#[cfg(test)]
-pub(crate) mod fixture;
+pub mod application;
+pub mod counts;
+pub mod delay;
+#[cfg(any(test, feature = "fixtures"))]
+#[allow(
+    clippy::unwrap_used,
+    clippy::expect_used,
+    clippy::panic,
+    reason = "only tests use it"
+)]
+pub mod fixture;
 mod flood;
-pub(crate) mod latency;
+pub mod latency;
 mod masked;
-pub(crate) mod merge;
-pub(crate) mod metric;
-pub(crate) mod packed_columns;
-pub(crate) mod pauses;
-pub(crate) mod provenance;
-pub(crate) mod records;
-pub(crate) mod search;
+pub mod merge;
+pub mod metric;
+pub mod packed_columns;
+pub mod pauses;
+pub mod provenance;
+pub mod records;
+pub mod search;
 mod servers;
-pub(crate) mod size_search;
-pub(crate) mod starved;
+pub mod size_search;
+pub mod starved;
 mod sum_up;
-pub(crate) mod warm_start;
-pub(crate) mod warning;
-
+pub mod warm_start;
+pub mod warning;

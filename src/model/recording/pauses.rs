@@ -18,7 +18,7 @@ const PAUSE_FACTOR: f64 = 20.0;
 /// Whether requests were piling up at the end of the period `during`, in seconds since the start of the repetition. That is so if the
 /// lowest latency of its last third is above the lowest of all `intervals`, by more than the latency jumps between intervals. `None` if
 /// there was no reply in the last third.
-pub(crate) fn has_backlog<'a>(
+pub fn has_backlog<'a>(
     intervals: impl Iterator<Item = &'a Interval>,
     during: Range<f64>,
 ) -> Option<bool> {
@@ -62,7 +62,7 @@ fn quantile(share: f64, values: impl Iterator<Item = f64>) -> Option<f64> {
 }
 
 /// The p99 latency of a usual interval of the phase, which a pause does not change.
-pub(crate) fn usual_p99_s(variant: &VariantRecord, phase: &str) -> Option<f64> {
+pub fn usual_p99_s(variant: &VariantRecord, phase: &str) -> Option<f64> {
     let intervals = variant
         .repetitions
         .iter()
@@ -71,7 +71,7 @@ pub(crate) fn usual_p99_s(variant: &VariantRecord, phase: &str) -> Option<f64> {
 }
 
 /// The length of the pause in seconds, if the phase ran once, had exactly one pause, and no event that explains it.
-pub(crate) fn single_pause_s(variant: &VariantRecord, phase: &str) -> Option<f64> {
+pub fn single_pause_s(variant: &VariantRecord, phase: &str) -> Option<f64> {
     let [repetition] = variant.repetitions.as_slice() else {
         return None;
     };
@@ -95,67 +95,9 @@ pub(crate) fn single_pause_s(variant: &VariantRecord, phase: &str) -> Option<f64
 }
 
 #[cfg(test)]
-pub(crate) mod tests {
+mod tests {
     use super::*;
-    use crate::model::recording::records::PhaseRecord;
-
-    /// A phase `mix` with intervals of 10 ms, in which a server that answers up to `capacity` requests per second gets those of `rate`.
-    /// Both are functions of the time.
-    pub(crate) fn served(
-        seconds: f64,
-        rate: impl Fn(f64) -> f64,
-        capacity: impl Fn(f64) -> f64,
-    ) -> Repetition {
-        let (mut waiting, mut owed, mut timeline) =
-            (std::collections::VecDeque::new(), 0.0, Vec::new());
-        for step in 0..(seconds * 100.0) as u32 {
-            let at_s = f64::from(step) / 100.0;
-            owed += rate(at_s + 0.005) / 100.0;
-            waiting.extend((0..owed as usize).map(|_| at_s));
-            owed = owed.fract();
-            let count = waiting.len().min((capacity(at_s) / 100.0) as usize);
-            let ages: Vec<f64> = waiting
-                .drain(..count)
-                .map(|sent: f64| at_s - sent + 1e-4)
-                .collect();
-            let age = |index: usize| ages.get(index).copied().unwrap_or(0.0);
-            timeline.push(Interval {
-                at_s,
-                length_s: 0.01,
-                phase: 0,
-                operations: count as u64,
-                hits: 0,
-                misses: 0,
-                errors: 0,
-                errors_by_kind: Default::default(),
-                p50_s: age(count / 2),
-                p99_s: age(0),
-                max_s: age(0),
-                latencies: Default::default(),
-            });
-        }
-        let phase = PhaseRecord {
-            name: "mix".to_owned(),
-            elapsed_s: seconds,
-            ..PhaseRecord::default()
-        };
-        Repetition {
-            phases: vec![phase],
-            timeline,
-            ..Repetition::default()
-        }
-    }
-
-    /// A fast server that stands still in these periods.
-    pub(crate) fn pausing(periods: &[Range<f64>]) -> impl Fn(f64) -> f64 {
-        move |at_s| {
-            if periods.iter().any(|one| one.contains(&at_s)) {
-                0.0
-            } else {
-                1e5
-            }
-        }
-    }
+    use crate::recording::fixture::{pausing, served};
 
     #[test]
     fn only_too_high_a_rate_leaves_a_backlog() {

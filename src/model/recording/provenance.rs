@@ -5,12 +5,13 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::records::Recording;
-use crate::model::plan::{ClockKind, Target};
-use crate::support::mask;
+use crate::ClockKindExt as _;
+use crate::plan::{ClockKind, Target};
+use cachebench_support::mask;
 
 /// The behaviour of this program. Raise it when the same workload and seed give other exact results by design, and say in
 /// `gate::behaviour` which.
-pub(crate) const BEHAVIOUR: u32 = 6;
+pub const BEHAVIOUR: u32 = 6;
 
 /// The number of digits of a commit in reports.
 const SHORT_COMMIT: usize = 12;
@@ -20,27 +21,27 @@ const BRANCH_BYTES_MAX: usize = 255;
 
 /// Where a recording comes from.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub(crate) struct Provenance {
+pub struct Provenance {
     /// A number that rises with each release of cachebench in which the same workload gives other exact results by design; absent in
     /// recordings of releases before 3.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) behaviour: Option<u32>,
+    pub behaviour: Option<u32>,
     /// The commit that was checked out where the run was started; absent if unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) commit: Option<String>,
+    pub commit: Option<String>,
     /// The branch of that commit; absent if unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) branch: Option<String>,
+    pub branch: Option<String>,
 }
 
 /// Whether `text` can be the hash of a commit.
-pub(crate) fn is_commit(text: &str) -> bool {
+pub fn is_commit(text: &str) -> bool {
     COMMIT_DIGITS.contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 
 impl Provenance {
     /// Drops what is no commit or branch. A variable of a CI system or a file can hold anything, such as a URL with a token.
-    pub(crate) fn checked(self) -> Self {
+    pub fn checked(self) -> Self {
         let is_branch = |name: &String| {
             (1..=BRANCH_BYTES_MAX).contains(&name.len())
                 && !name.contains("://")
@@ -55,7 +56,7 @@ impl Provenance {
     }
 
     /// The behaviour of the release that made `recording`. The first two did not write it down, and differ in their virtual clocks.
-    pub(crate) fn behaviour_of(&self, recording: &Recording) -> u32 {
+    pub fn behaviour_of(&self, recording: &Recording) -> u32 {
         let server = &recording.server;
         let stood_still = server.target == Target::EMBEDDED
             && server.clock == ClockKind::Virtual.name()
@@ -64,7 +65,7 @@ impl Provenance {
     }
 
     /// What holds for the sum of two recordings.
-    pub(crate) fn common(self, other: &Self) -> Self {
+    pub fn common(self, other: &Self) -> Self {
         Self {
             behaviour: self.behaviour.min(other.behaviour),
             commit: self.commit.filter(|one| other.commit.as_ref() == Some(one)),
@@ -72,13 +73,13 @@ impl Provenance {
         }
     }
 
-    pub(crate) fn short_commit(&self) -> Option<&str> {
+    pub fn short_commit(&self) -> Option<&str> {
         let commit = self.commit.as_deref()?;
         Some(commit.get(..SHORT_COMMIT).unwrap_or(commit))
     }
 
     /// The commit with its branch, as in `3f2a9c41d07b (main)`.
-    pub(crate) fn revision(&self) -> Option<String> {
+    pub fn revision(&self) -> Option<String> {
         let commit = self.short_commit()?;
         Some(match &self.branch {
             Some(branch) => format!("{commit} ({branch})"),

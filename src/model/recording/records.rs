@@ -11,43 +11,43 @@ use super::counts::{Bytes, Lag, Portion, Refills, Transactions};
 use super::search::SearchRecord;
 use super::warm_start::WarmStart;
 use super::warning::Warning;
-pub(crate) use crate::model::plan::metric::FigureKind;
-use crate::model::plan::{Directive, KeySpace, Plan};
+pub use crate::plan::metric::FigureKind;
+use crate::plan::{Directive, KeySpace, Plan};
 
 /// The schema version that this program writes.
 pub const SCHEMA: &str = "cachebench.recording/1";
 
 /// The results of a run.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Recording {
+pub struct Recording {
     /// The version of the data model: `cachebench.recording/1`.
-    pub(crate) schema: String,
+    pub schema: String,
     /// The version of cachebench that wrote the recording.
-    pub(crate) cachebench: String,
+    pub cachebench: String,
     /// When the run started (RFC 3339, UTC).
-    pub(crate) started_at: String,
+    pub started_at: String,
     /// The command line of the run, without passwords.
-    pub(crate) command: Vec<String>,
+    pub command: Vec<String>,
     /// How the run ended.
-    pub(crate) outcome: Outcome,
+    pub outcome: Outcome,
     /// The workload, including all default values.
-    pub(crate) plan: Plan,
+    pub plan: Plan,
     /// The server under test, or the first of several.
-    pub(crate) server: Server,
+    pub server: Server,
     /// The server of each compared target; `None` for one that the run has not reached. Empty if the run compares no targets.
-    pub(crate) servers: Vec<Option<Server>>,
+    pub servers: Vec<Option<Server>>,
     /// The machine that ran the load generator.
-    pub(crate) machine: Machine,
+    pub machine: Machine,
     /// The parts of a run that several processes have run together; empty if one process ran it alone.
-    pub(crate) parts: Vec<PartRecord>,
+    pub parts: Vec<PartRecord>,
     /// The recordings that `cachebench merge` has added up to this one; empty for the recording of a run.
-    pub(crate) merged: Vec<MergedRecord>,
+    pub merged: Vec<MergedRecord>,
     /// The results of each variant, in the order of the plan.
-    pub(crate) variants: Vec<VariantRecord>,
+    pub variants: Vec<VariantRecord>,
     /// The results of the workload's expectations, one per expectation and variant.
-    pub(crate) expectations: Vec<Verdict>,
+    pub expectations: Vec<Verdict>,
     /// Warnings that limit how far the results can be trusted, each with advice.
-    pub(crate) warnings: Vec<Warning>,
+    pub warnings: Vec<Warning>,
 }
 
 /// How a run ended.
@@ -105,12 +105,13 @@ pub struct Machine {
     pub memory_bytes: u64,
 }
 
-impl Machine {
+#[easy_ext::ext(MachineExt)]
+pub impl Machine {
     /// The `processor` of a system that does not name it.
-    pub(crate) const UNKNOWN_PROCESSOR: &'static str = "unknown";
+    const UNKNOWN_PROCESSOR: &'static str = "unknown";
 
     /// Whether the system counts how long a thread has waited for a CPU, which is `client_delayed_s` of a phase.
-    pub(crate) fn counts_delays(&self) -> bool {
+    fn counts_delays(&self) -> bool {
         !self.system.starts_with("macos")
     }
 }
@@ -146,24 +147,24 @@ pub struct MergedRecord {
 
 /// The results of a variant, with all its repetitions.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub(crate) struct VariantRecord {
+pub struct VariantRecord {
     /// The label of the variant, as in the plan.
-    pub(crate) label: String,
+    pub label: String,
     /// The directives in which this variant differs from the others.
-    pub(crate) directives: Vec<Directive>,
+    pub directives: Vec<Directive>,
     /// The results of each repetition of the variant.
-    pub(crate) repetitions: Vec<Repetition>,
+    pub repetitions: Vec<Repetition>,
 }
 
 impl VariantRecord {
     /// Returns the hits and misses of all phases and repetitions together.
     #[must_use]
-    pub(crate) fn reads(&self) -> Reads {
+    pub fn reads(&self) -> Reads {
         self.reads_in(|_| true)
     }
 
     /// The same for the phases whose names are `counted`.
-    pub(crate) fn reads_in(&self, counted: impl Fn(&str) -> bool) -> Reads {
+    pub fn reads_in(&self, counted: impl Fn(&str) -> bool) -> Reads {
         let phases = self.repetitions.iter().flat_map(|one| &one.phases);
         let phases = phases.filter(|phase| counted(&phase.name));
         phases.fold(Reads::default(), |sum, phase| Reads {
@@ -174,7 +175,7 @@ impl VariantRecord {
 
     /// Returns why there is no time for the recovery in the phase with the name `phase`.
     #[must_use]
-    pub(crate) fn why_no_recovery(&self, phase: &str) -> &'static str {
+    pub fn why_no_recovery(&self, phase: &str) -> &'static str {
         let is_any = |has: fn(&Repetition, &PhaseRecord) -> bool| {
             self.repetitions.iter().any(|repetition| {
                 let mut phases = repetition.phases.iter().filter(|one| one.name == phase);
@@ -193,82 +194,82 @@ impl VariantRecord {
 
 /// The results of one repetition of a variant.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub(crate) struct Repetition {
+pub struct Repetition {
     /// When the repetition started, in seconds of real time since the start of the run. This shows the order in which
     /// variants were measured.
-    pub(crate) started_s: f64,
+    pub started_s: f64,
     /// The `maxmemory` setting in bytes; 0 without a limit.
-    pub(crate) maxmemory_bytes: u64,
+    pub maxmemory_bytes: u64,
     /// The number of keys for which a simulated cache had room; absent for a server and for a size in bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) capacity_keys: Option<u64>,
+    pub capacity_keys: Option<u64>,
     /// The results of each phase that was started.
-    pub(crate) phases: Vec<PhaseRecord>,
+    pub phases: Vec<PhaseRecord>,
     /// Counters per time interval, such as replies and hits, phase by phase. The intervals of parallel phases overlap.
-    pub(crate) timeline: Vec<Interval>,
+    pub timeline: Vec<Interval>,
     /// Events in a cluster, such as failovers, in time order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) events: Vec<EventRecord>,
+    pub events: Vec<EventRecord>,
     /// The distribution of requests over nodes and hash slots; absent without a cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) cluster: Option<ClusterLoad>,
+    pub cluster: Option<ClusterLoad>,
     /// Samples of the server's INFO in time order.
-    pub(crate) samples: Vec<Sample>,
+    pub samples: Vec<Sample>,
     /// Whether `rss_bytes` of the samples includes the load generator.
     #[serde(skip)]
-    pub(crate) has_shared_rss: bool,
+    pub has_shared_rss: bool,
     /// The keys that were present after the last phase; absent if they were not looked up.
-    pub(crate) survival: Option<SurvivalRecord>,
+    pub survival: Option<SurvivalRecord>,
     /// The result of reading back all acknowledged writes at the end of the repetition; absent if this was not
     /// requested.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) read_back: Option<ReadBackRecord>,
+    pub read_back: Option<ReadBackRecord>,
     /// Present if `read_back` also covers other writes than plain SET and MSET.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) journal: Option<JournalRecord>,
+    pub journal: Option<JournalRecord>,
 }
 
 /// More about the keys in `read_back` that were checked against a journal of their writes, such as hashes and keys with a TTL.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub(crate) struct JournalRecord {
+pub struct JournalRecord {
     /// Number of missing keys whose TTL had run out. They are not among the checked keys.
-    pub(crate) expired: u64,
+    pub expired: u64,
     /// Whether only some keys were checked, because there were too many writes or a part of the run is missing.
-    pub(crate) is_partial: bool,
+    pub is_partial: bool,
     /// The keys that have lost a write, in the order of their rows.
-    pub(crate) lost: Vec<LostKey>,
+    pub lost: Vec<LostKey>,
 }
 
 /// A key that is missing, or whose content does not follow from its acknowledged writes.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub(crate) struct LostKey {
+pub struct LostKey {
     /// Its index in the columns of `losses`, which have the time of its last acknowledged write.
-    pub(crate) row: usize,
+    pub row: usize,
     /// Its name, which a command template may have made.
-    pub(crate) name: String,
+    pub name: String,
 }
 
 impl Recording {
-    pub(crate) fn shares_core(&self) -> bool {
+    pub fn shares_core(&self) -> bool {
         self.any_phase(|one| one.shared_core)
     }
 
     /// Whether both runs have measured single requests in the same way.
-    pub(crate) fn has_speed_like(&self, other: &Self) -> bool {
+    pub fn has_speed_like(&self, other: &Self) -> bool {
         self.shares_core() == other.shares_core() && !self.is_batched() && !other.is_batched()
     }
 
-    pub(crate) fn is_batched(&self) -> bool {
+    pub fn is_batched(&self) -> bool {
         self.any_phase(|phase| phase.batched)
     }
 
     /// Whether `holds` is true of a phase in any repetition.
-    pub(crate) fn any_phase(&self, holds: fn(&PhaseRecord) -> bool) -> bool {
+    pub fn any_phase(&self, holds: fn(&PhaseRecord) -> bool) -> bool {
         let repetitions = self.variants.iter().flat_map(|one| &one.repetitions);
         repetitions.flat_map(|one| &one.phases).any(holds)
     }
 
-    pub(crate) fn commands_not_read_back(&self) -> Vec<String> {
+    pub fn commands_not_read_back(&self) -> Vec<String> {
         let mut repetitions = self.variants.iter().flat_map(|one| &one.repetitions);
         self.plan
             .commands_not_read_back(repetitions.any(|one| one.journal.is_some()))
@@ -277,7 +278,7 @@ impl Recording {
 
 impl Repetition {
     /// The samples that tell the resident memory of the server alone.
-    pub(crate) fn resident_samples(&self) -> impl DoubleEndedIterator<Item = &Sample> {
+    pub fn resident_samples(&self) -> impl DoubleEndedIterator<Item = &Sample> {
         self.samples.iter().filter(|sample| {
             sample.rss_bytes > 0 && sample.used_memory_bytes > 0 && !self.has_shared_rss
         })
@@ -287,7 +288,7 @@ impl Repetition {
     /// event stopped a master to which the phase sent no requests, and for published messages, which belong to no hash slot and therefore
     /// to no master.
     #[must_use]
-    pub(crate) fn recovery_in(&self, phase: &PhaseRecord) -> Option<LongestRecovery> {
+    pub fn recovery_in(&self, phase: &PhaseRecord) -> Option<LongestRecovery> {
         let events: Vec<&EventRecord> = self.events_in(phase).collect();
         let is_unnoticed = |event: &&EventRecord| self.is_unnoticed(event, phase);
         if events.is_empty() || events.iter().any(is_unnoticed) {
@@ -332,7 +333,7 @@ impl Repetition {
     /// Returns the number of keys whose last acknowledged write was lost, and of acknowledged increments that are missing in counters and
     /// lists. `None` if neither was checked.
     #[must_use]
-    pub(crate) fn lost_writes(&self) -> Option<u64> {
+    pub fn lost_writes(&self) -> Option<u64> {
         let found = self.read_back.as_ref()?;
         let counted = self.phases.iter().filter_map(|phase| phase.applied);
         (found.keys > 0 || self.journal.is_some() || counted.clone().next().is_some())
@@ -402,157 +403,157 @@ pub struct RecoveryRecord {
 
 /// The results of one phase in one repetition.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub(crate) struct PhaseRecord {
+pub struct PhaseRecord {
     /// The name of the phase, as in the plan.
-    pub(crate) name: String,
+    pub name: String,
     /// When the phase started, in seconds of real time since the start of the repetition.
-    pub(crate) started_s: f64,
+    pub started_s: f64,
     /// How long the phase took, in seconds of real time.
-    pub(crate) elapsed_s: f64,
+    pub elapsed_s: f64,
     /// Number of replies, including error replies and the writes that follow a miss.
-    pub(crate) operations: u64,
+    pub operations: u64,
     /// Number of replies by operation (`get`, `set`, …).
-    pub(crate) operations_by_kind: BTreeMap<String, u64>,
+    pub operations_by_kind: BTreeMap<String, u64>,
     /// Latency by operation (`get`, `set`, …), measured like the phase's `latency`; empty if the phase has only one
     /// operation.
     #[serde(default)]
-    pub(crate) latency_by_kind: BTreeMap<String, Latency>,
+    pub latency_by_kind: BTreeMap<String, Latency>,
     /// The time until a new connection was ready, with TLS and the login; absent without `reconnect_every`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) connect: Option<Latency>,
+    pub connect: Option<Latency>,
     /// The part of `connect` that the TLS handshake took; absent without TLS.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) tls_handshake: Option<Latency>,
+    pub tls_handshake: Option<Latency>,
     /// Errors by kind: the error code of the reply (`OOM`, `ERR`, …), `timeout` or `disconnected`. In a cluster also
     /// `node_lost`, `node_unreachable` and `request_timeout`, which `operations` includes like error replies.
-    pub(crate) errors: BTreeMap<String, u64>,
+    pub errors: BTreeMap<String, u64>,
     /// The full text of the first error with the general code `ERR`, or of the first error of the database; absent if there
     /// was none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) unspecific_error: Option<String>,
+    pub unspecific_error: Option<String>,
     /// Number of scheduled requests, including the writes that follow a miss. This is the sum of `operations`,
     /// `in_flight`, and the errors `timeout` and `disconnected`.
-    pub(crate) due: u64,
+    pub due: u64,
     /// Scheduled or sent requests without a reply at the end of the phase. Their age at that time is included in
     /// `latency`.
-    pub(crate) in_flight: u64,
+    pub in_flight: u64,
     /// Number of reads that found their key.
-    pub(crate) hits: u64,
+    pub hits: u64,
     /// Number of reads that did not find their key.
-    pub(crate) misses: u64,
+    pub misses: u64,
     /// Hits and misses by key space; none if there is only one key space. In a file, the misses of the entry `(fields)` are the fields and
     /// members that reads did not find in keys that exist. Those of `(log)` are the commands of a replayed log that were left out, and
     /// its hits the others.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub(crate) reads_by_space: BTreeMap<String, Reads>,
+    pub reads_by_space: BTreeMap<String, Reads>,
     /// The bytes that were sent and received; absent if they were not counted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) bytes: Option<Bytes>,
+    pub bytes: Option<Bytes>,
     /// The sizes of the values that reads found (`hits`) and did not find (`misses`), in bytes; absent if they are unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) value_bytes: Option<Reads>,
+    pub value_bytes: Option<Reads>,
     /// The replies to EXEC; absent if the phase has no transactions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) transactions: Option<Transactions>,
+    pub transactions: Option<Transactions>,
     /// The search for the highest rate; absent if the phase has none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) search: Option<SearchRecord>,
+    pub search: Option<SearchRecord>,
     // A file has the next four as entries of `reads_by_space`.
     /// Number of fields and members that reads did not find in keys that exist.
     #[serde(default, skip_serializing_if = "is_zero")]
     #[schemars(skip)]
-    pub(crate) missing_fields: u64,
+    pub missing_fields: u64,
     /// The commands of a replayed log that were left out; none for other phases.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(skip)]
-    pub(crate) left_out: Option<Portion>,
+    pub left_out: Option<Portion>,
     /// The refills in the replay of a log; absent if it was sent as it was recorded, and for other phases.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) refills: Option<Refills>,
+    pub refills: Option<Refills>,
     /// What the replay of a log leaves open, if that log began on a server with keys.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) warm_start: Option<WarmStart>,
+    pub warm_start: Option<WarmStart>,
     /// The keys that events gave to another server; none if the phase had no such event.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(skip)]
-    pub(crate) moved_keys: Option<Portion>,
+    pub moved_keys: Option<Portion>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(skip)]
-    pub(crate) replica_lag: Option<Lag>,
+    pub replica_lag: Option<Lag>,
     /// The result of checking read values against their checksums; absent if values were not verified.
     #[serde(default)]
-    pub(crate) verified: Option<Verified>,
+    pub verified: Option<Verified>,
     /// The delivery of messages sent with PUBLISH; absent if the phase sent no messages.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) fan_out: Option<FanOutRecord>,
+    pub fan_out: Option<FanOutRecord>,
     /// What the application and its database did; absent if the phase sent its requests to the cache itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) application: Option<ApplicationRecord>,
+    pub application: Option<ApplicationRecord>,
     /// How often the server applied the phase's increments and list appends, compared with their replies; absent if this was not
     /// checked.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) applied: Option<AppliedRecord>,
+    pub applied: Option<AppliedRecord>,
     /// The number of scheduled requests per second, as a mean if the rate changes; absent for a closed loop.
-    pub(crate) offered_rate: Option<f64>,
+    pub offered_rate: Option<f64>,
     /// Number of replies per second.
-    pub(crate) throughput: f64,
+    pub throughput: f64,
     /// Latency, measured from the scheduled time in an open loop and from the send in a closed loop.
-    pub(crate) latency: Latency,
+    pub latency: Latency,
     /// Latency from the send in an open loop; absent for a closed loop, where `latency` has the same meaning.
-    pub(crate) service_time: Option<Latency>,
+    pub service_time: Option<Latency>,
     /// Delay between the scheduled time and the send, if a connection was free; absent for a closed loop. The time that
     /// a request waited for a free connection is only included in `latency`.
-    pub(crate) lateness: Option<Latency>,
+    pub lateness: Option<Latency>,
     /// Number of requests that had to wait for a free connection.
     #[serde(default)]
-    pub(crate) queued: u64,
+    pub queued: u64,
     /// Number of threads of the load generator; 0 in recordings without this field.
     #[serde(default)]
-    pub(crate) client_threads: u64,
+    pub client_threads: u64,
     /// CPU time of the load generator's threads in seconds.
-    pub(crate) client_cpu_s: f64,
+    pub client_cpu_s: f64,
     /// CPU time in seconds that the load generator's threads spent in a busy-wait for the next scheduled request. It is
     /// part of `client_cpu_s`.
-    pub(crate) client_spin_s: f64,
+    pub client_spin_s: f64,
     /// Time in seconds in which the load generator's threads were ready, but other threads used their cores; 0 if
     /// unknown. With `shared_core`, the time for which other threads kept it or the server from running.
     #[serde(default)]
-    pub(crate) client_delayed_s: f64,
+    pub client_delayed_s: f64,
     /// An upper bound in nanoseconds for a single one of these waits: the longest time between two ticks of a timer with a period
     /// of 100 ms; absent if unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) client_stall_ns: Option<u64>,
+    pub client_stall_ns: Option<u64>,
     /// Whether the load generator and the server took turns on one core, so that no latency includes the time for waking another.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) shared_core: bool,
+    pub shared_core: bool,
     /// Whether the phase ran while the servers of other repetitions were idle in their `settle`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) staggered: bool,
+    pub staggered: bool,
     /// Whether other repetitions ran at the same time, each on its own core.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) concurrent: bool,
+    pub concurrent: bool,
     /// Whether the commands of a log were sent in batches although `pipeline` is 1. The hits are the same, but a latency is that of a
     /// whole batch.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) batched: bool,
+    pub batched: bool,
     /// The number of requests of each worker thread. Present only if a phase has a bound instead of its optimal hit ratio, which can be
     /// found later with these numbers.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) requests_by_worker: Vec<u64>,
+    pub requests_by_worker: Vec<u64>,
     /// Whether an idle load generator was allowed to wait for further replies of a pipeline, which its latencies include.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) coalesced: bool,
+    pub coalesced: bool,
     /// Number of lost connections that were established again. Their unanswered requests are included in `errors`.
     #[serde(default)]
-    pub(crate) reconnects: u64,
+    pub reconnects: u64,
     /// Redirections and requests per node; absent without a cluster and for parallel phases.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) cluster: Option<ClusterRecord>,
+    pub cluster: Option<ClusterRecord>,
     /// CPU time of the server in seconds, if known; absent for parallel phases.
-    pub(crate) server_cpu_s: Option<f64>,
+    pub server_cpu_s: Option<f64>,
     /// How requests were distributed over keys; absent for a pause and for an incomplete phase.
     #[serde(default)]
-    pub(crate) drawn: Option<Drawn>,
+    pub drawn: Option<Drawn>,
 }
 
 /// How often the server applied requests such as INCR and RPUSH, compared with their replies. If several phases use a key, the numbers in
@@ -612,13 +613,13 @@ fn is_zero(count: &u64) -> bool {
 impl PhaseRecord {
     /// Returns the number of failed requests, with or without an error reply.
     #[must_use]
-    pub(crate) fn failed(&self) -> u64 {
+    pub fn failed(&self) -> u64 {
         let errors = self.errors.values().copied();
         errors.fold(self.in_flight, u64::saturating_add)
     }
 
     /// The kinds of error replies with their numbers.
-    pub(crate) fn error_replies(&self) -> impl Iterator<Item = (&String, &u64)> {
+    pub fn error_replies(&self) -> impl Iterator<Item = (&String, &u64)> {
         let errors = self.errors.iter();
         errors.filter(|(kind, count)| **count > 0 && !WITHOUT_REPLY.contains(&kind.as_str()))
     }
@@ -626,7 +627,7 @@ impl PhaseRecord {
     /// Returns the number of requests without a reply: timeouts, lost connections, and requests in flight at the end of
     /// the phase.
     #[must_use]
-    pub(crate) fn unanswered(&self) -> u64 {
+    pub fn unanswered(&self) -> u64 {
         let lost = WITHOUT_REPLY
             .iter()
             .filter_map(|kind| self.errors.get(*kind));
@@ -757,11 +758,6 @@ pub struct ClusterLoad {
 }
 
 impl ClusterLoad {
-    /// Whether the nodes are those of a Redis Cluster.
-    pub(crate) fn has_hash_slots(&self) -> bool {
-        self.slots_per_range != u64::from(crate::model::plan::SLOTS)
-    }
-
     /// Whether the node with the index `node` served any hash slots at the time `at_s`.
     fn is_master(&self, node: usize, at_s: f64) -> bool {
         let mut is_own = vec![false; usize::from(u16::MAX) + 1];
@@ -780,6 +776,14 @@ impl ClusterLoad {
         let mut slices =
             slices.filter(|slice| slice.at_s < until_s && slice.at_s + slice.length_s > from_s);
         slices.any(|slice| slice.requests.get(node).is_some_and(|count| *count > 0))
+    }
+}
+
+#[easy_ext::ext(ClusterLoadExt)]
+pub impl ClusterLoad {
+    /// Whether the nodes are those of a Redis Cluster.
+    fn has_hash_slots(&self) -> bool {
+        self.slots_per_range != u64::from(crate::plan::SLOTS)
     }
 }
 
@@ -832,9 +836,10 @@ pub struct Reads {
     pub misses: u64,
 }
 
-impl Reads {
+#[easy_ext::ext(ReadsExt)]
+pub impl Reads {
     /// Returns the hits divided by the reads, or `None` without reads.
-    pub(crate) fn hit_ratio(self) -> Option<f64> {
+    fn hit_ratio(self) -> Option<f64> {
         let reads = self.hits as f64 + self.misses as f64;
         (reads > 0.0).then(|| self.hits as f64 / reads)
     }
@@ -970,8 +975,9 @@ pub struct Sample {
     pub cpu_s: f64,
 }
 
-impl Sample {
-    pub(crate) fn fragmentation(&self) -> f64 {
+#[easy_ext::ext(SampleExt)]
+pub impl Sample {
+    fn fragmentation(&self) -> f64 {
         self.rss_bytes as f64 / self.used_memory_bytes as f64
     }
 }

@@ -5,26 +5,26 @@ use serde::{Deserialize, Serialize};
 
 use super::records::VariantRecord;
 use super::starved::Excuse;
-use crate::model::stats::format;
+use crate::stats::format;
 
 /// A search for the highest rate within an objective. The other results of its phase are those of the trial that confirmed this rate, or
 /// of the one with the lowest rate if there is none. Rates are scheduled requests per second, without those that follow a reply.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub(crate) struct SearchRecord {
+pub struct SearchRecord {
     /// The conditions that a trial must meet, such as `p99 < 2ms`.
-    pub(crate) objective: String,
+    pub objective: String,
     /// The highest rate that a confirming trial has met; 0 if there is none, and absent if the run ended during the search.
-    pub(crate) highest_rate: Option<f64>,
+    pub highest_rate: Option<f64>,
     /// The lowest rate above `highest_rate` that missed the objective; absent if no higher rate was tried.
-    pub(crate) missed_rate: Option<f64>,
+    pub missed_rate: Option<f64>,
     /// What prevented a higher rate; absent if the run ended during the search.
-    pub(crate) limit: Option<Limit>,
+    pub limit: Option<Limit>,
     /// The name of the time that the trials have in `latency_s`: the first one in the objective, or else `p99`.
-    pub(crate) latency: String,
+    pub latency: String,
     /// The limit of the objective for this time in seconds; absent if it has none.
-    pub(crate) latency_limit_s: Option<f64>,
+    pub latency_limit_s: Option<f64>,
     /// All trials in time order.
-    pub(crate) trials: Vec<Trial>,
+    pub trials: Vec<Trial>,
 }
 
 impl SearchRecord {
@@ -50,27 +50,27 @@ impl SearchRecord {
 
 /// A period with one rate.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub(crate) struct Trial {
+pub struct Trial {
     /// Why the search made this trial.
-    pub(crate) purpose: Purpose,
+    pub purpose: Purpose,
     /// Scheduled requests per second.
-    pub(crate) rate: f64,
+    pub rate: f64,
     /// How many of them were answered per second.
-    pub(crate) answered_rate: f64,
+    pub answered_rate: f64,
     /// The time that the search names in `latency`, in seconds; absent if it was not measured.
-    pub(crate) latency_s: Option<f64>,
+    pub latency_s: Option<f64>,
     /// Whether the number of waiting requests stayed bounded. Otherwise the trial misses every objective.
-    pub(crate) kept_up: bool,
+    pub kept_up: bool,
     /// Whether more than 1% of the requests waited for a free connection.
-    pub(crate) queued: bool,
+    pub queued: bool,
     /// Why the trial missed the objective; absent if it met it.
-    pub(crate) missed: Option<Limit>,
+    pub missed: Option<Limit>,
 }
 
 /// Why a search makes a trial.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Purpose {
+pub enum Purpose {
     /// A short trial that narrows the range.
     Search,
     /// A long trial. Only its rate can be the result.
@@ -82,7 +82,7 @@ pub(crate) enum Purpose {
 /// What prevents a higher rate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Limit {
+pub enum Limit {
     /// The server, or the network on the way to it.
     Server,
     /// The setting `to` of the search.
@@ -97,7 +97,7 @@ pub(crate) enum Limit {
 
 impl Limit {
     /// The subject of a sentence such as "… was the limit".
-    pub(crate) fn name(self) -> &'static str {
+    pub fn name(self) -> &'static str {
         match self {
             Self::Server => "the server",
             Self::Maximum => "the maximum rate",
@@ -110,29 +110,29 @@ impl Limit {
 
 /// The results of the searches of one phase in all repetitions of a variant. Rates are scheduled requests per second.
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
-pub(crate) struct Found {
+pub struct Found {
     /// The label of the variant.
     #[serde(rename = "cell")]
-    pub(crate) variant: String,
+    pub variant: String,
     /// The name of the phase.
-    pub(crate) phase: String,
+    pub phase: String,
     /// The conditions, such as `p99 < 2ms`.
-    pub(crate) objective: String,
+    pub objective: String,
     /// The highest rate within the objective, as the mean of the repetitions; 0 if no rate met it.
-    pub(crate) highest_rate: f64,
+    pub highest_rate: f64,
     /// The lower end of its interval: the lowest result of a repetition.
-    pub(crate) low: f64,
+    pub low: f64,
     /// The upper end: the highest `missed_rate` of a repetition; absent if one of them has none.
-    pub(crate) high: Option<f64>,
+    pub high: Option<f64>,
     /// What prevented a higher rate. It is the server only if it was in every repetition.
-    pub(crate) limit: Limit,
+    pub limit: Limit,
     /// Number of repetitions whose search has ended.
-    pub(crate) repetitions: usize,
+    pub repetitions: usize,
 }
 
 impl Found {
     /// What the machine of the load generator has to do with a result below `wanted`; none if it has limited no search of this phase.
-    pub(crate) fn excuse(variant: &VariantRecord, phase: &str, wanted: f64) -> Option<Excuse> {
+    pub fn excuse(variant: &VariantRecord, phase: &str, wanted: f64) -> Option<Excuse> {
         let phases = variant.repetitions.iter().flat_map(|one| &one.phases);
         let searches = phases
             .filter(|one| one.name == phase)
@@ -155,7 +155,7 @@ impl Found {
     }
 
     /// One result for each phase of `variant` whose search has ended in any repetition.
-    pub(crate) fn all(variant: &VariantRecord) -> Vec<Self> {
+    pub fn all(variant: &VariantRecord) -> Vec<Self> {
         let mut all: Vec<Self> = Vec::new();
         for phase in variant.repetitions.iter().flat_map(|one| &one.phases) {
             let Some(SearchRecord {

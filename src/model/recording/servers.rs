@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 
 use super::records::{Recording, Server};
-use crate::model::plan::compared::Dimension;
+use crate::plan::compared::Dimension;
 
 impl Recording {
     pub(super) fn change_servers(&mut self, change: impl Fn(&mut Server)) {
@@ -13,7 +13,7 @@ impl Recording {
     }
 
     /// The servers that were measured, each with its label in `compare`. Empty if the run compares no targets.
-    pub(crate) fn compared_servers(&self) -> Vec<(String, Server)> {
+    pub fn compared_servers(&self) -> Vec<(String, Server)> {
         let dimensions = self.plan.matrix().dimensions.iter();
         let labels = dimensions
             .filter(|one| one.name == Dimension::TARGET)
@@ -25,7 +25,7 @@ impl Recording {
     }
 
     /// Lists what `text` says about each server, without repetitions.
-    pub(crate) fn of_all_servers(&self, text: impl Fn(&Server) -> String) -> String {
+    pub fn of_all_servers(&self, text: impl Fn(&Server) -> String) -> String {
         let mut texts = vec![text(&self.server)];
         for (_, server) in self.compared_servers() {
             let text = text(&server);
@@ -38,7 +38,7 @@ impl Recording {
     }
 
     /// The server of the variant with this label.
-    pub(crate) fn server_of(&self, label: &str) -> &Server {
+    pub fn server_of(&self, label: &str) -> &Server {
         let own = || {
             let variant = self
                 .plan
@@ -53,7 +53,7 @@ impl Recording {
 
     /// A recording without results whose plan and server are those of the variant with this index. If all variants have the same, it
     /// is this recording.
-    pub(crate) fn setup_of(&self, variant: usize) -> Cow<'_, Self> {
+    pub fn setup_of(&self, variant: usize) -> Cow<'_, Self> {
         let Some(record) = self
             .variants
             .get(variant)

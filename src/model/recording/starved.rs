@@ -6,21 +6,21 @@ use super::delay::Delay;
 use super::metric::{Scope, Selector};
 use super::records::{FigureKind, PhaseRecord, Recording, VariantRecord, Verdict};
 use super::search::Found;
-use crate::model::plan::metric::{AnyMetric, Definition, PhaseMeasure, Topic};
-use crate::model::plan::{Better, Comparison, Database, Unit};
-use crate::model::stats::format;
+use crate::plan::metric::{AnyMetric, Definition, PhaseMeasure, Topic};
+use crate::plan::{Better, Comparison, Database, Unit};
+use crate::stats::format;
 
 /// A phase is starved if other programs delayed the load generator for this share of its time, and for at least this long.
 const SHARE_MIN: f64 = 0.2;
 const DELAY_MIN_S: f64 = 0.2;
 
 /// Whether a metric gets worse if the run has to wait for a core. CPU times do not.
-pub(crate) fn suffers(metric: Definition) -> bool {
+pub fn suffers(metric: Definition) -> bool {
     metric.kind == FigureKind::Speed && !matches!(metric.topic, Topic::ServerCpu | Topic::Cluster)
 }
 
 /// Whether so many `failed` requests make a phase miss every limit for this latency.
-pub(crate) fn fails_too_often(phase: &PhaseRecord, failed: u64, latency: PhaseMeasure) -> bool {
+pub fn fails_too_often(phase: &PhaseRecord, failed: u64, latency: PhaseMeasure) -> bool {
     let allowed = match latency {
         PhaseMeasure::LatencyPercentile(percentile) => 1.0 - percentile / 100.0,
         _ => 0.0,
@@ -44,17 +44,17 @@ fn measured(delays: &[Delay<'_>]) -> String {
 }
 
 /// What a busy machine has to do with a missed limit.
-pub(crate) struct Excuse {
+pub struct Excuse {
     /// Whether the limit might have been met on an idle machine.
-    pub(crate) suffices: bool,
+    pub suffices: bool,
     /// What was measured, and how much it explains.
-    pub(crate) text: String,
+    pub text: String,
 }
 
 impl Recording {
     /// Returns the largest share of a phase for which the load generator waited for a core, if other programs starved it in any
     /// repetition. Without a `phase`, all count.
-    pub(crate) fn starved(&self, variant: &VariantRecord, phase: Option<&str>) -> Option<f64> {
+    pub fn starved(&self, variant: &VariantRecord, phase: Option<&str>) -> Option<f64> {
         let phases = phase
             .map_or(Scope::ALL, Scope::phase)
             .phases(&variant.repetitions);
@@ -125,7 +125,7 @@ impl Recording {
     }
 
     /// What a busy machine has to do with the `count` unanswered requests of these phases; none if it explains none of them.
-    pub(crate) fn excuse_for_unanswered(
+    pub fn excuse_for_unanswered(
         &self,
         label: &str,
         phases: &[String],
@@ -148,11 +148,11 @@ impl Recording {
     }
 
     /// Whether an expectation was not met, but might have been on an idle machine.
-    pub(crate) fn is_inconclusive(&self, verdict: &Verdict) -> bool {
+    pub fn is_inconclusive(&self, verdict: &Verdict) -> bool {
         self.excuse(verdict).is_some_and(|one| one.suffices)
     }
 
-    pub(crate) fn excuse(&self, verdict: &Verdict) -> Option<Excuse> {
+    pub fn excuse(&self, verdict: &Verdict) -> Option<Excuse> {
         (!verdict.held).then_some(())?;
         let expectation = self
             .plan

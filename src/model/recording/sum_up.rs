@@ -19,7 +19,7 @@ fn is_same_kind(one: &Warning, other: &Warning) -> bool {
 
 impl Recording {
     /// Joins the warnings of each kind, and warns of a starved machine. A second call changes nothing.
-    pub(crate) fn sum_up_warnings(&mut self) {
+    pub fn sum_up_warnings(&mut self) {
         let had_concerns = self.warnings.iter().any(|one| !one.concerns.is_empty());
         let mut sums: Vec<Warning> = self.starvation().into_iter().collect();
         for warning in &self.warnings {
@@ -184,13 +184,13 @@ fn repetitions(cases: &[&Place], all: usize) -> String {
 }
 
 fn names(items: &[String]) -> String {
-    crate::model::stats::format::list(items, NAMES_MAX)
+    crate::stats::format::list(items, NAMES_MAX)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::recording::fixture;
+    use crate::recording::fixture;
 
     #[test]
     fn each_kind_appears_once_with_its_places() {

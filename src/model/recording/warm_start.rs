@@ -8,36 +8,36 @@ use serde::{Deserialize, Serialize};
 
 use super::counts::Merge;
 use super::records::{Reads, Repetition, VariantRecord};
-use crate::model::stats::format;
+use crate::stats::format;
 
 /// A wider range decides nothing. Its middle is then off by more than the 2 to 3 points that `tests/applications/` allows a replay.
 const WIDTH_MAX: f64 = 0.05;
 
 /// The replay of a log that began on a server with keys.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub(crate) struct WarmStart {
+pub struct WarmStart {
     /// The lookups on the recorded server.
-    pub(crate) recorded: Reads,
+    pub recorded: Reads,
     /// Whether replies show these outcomes. Otherwise they are inferred.
-    pub(crate) has_replies: bool,
+    pub has_replies: bool,
     /// What the replay found at the lookups that the log leaves open.
-    pub(crate) open: OpenLookups,
+    pub open: OpenLookups,
 }
 
 /// The lookups of a replay that could also have had the opposite outcome.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub(crate) struct OpenLookups {
+pub struct OpenLookups {
     /// The first lookup of each key.
-    pub(crate) first: Reads,
+    pub first: Reads,
     /// Later hits of keys that are only assumed to exist, and misses of keys that are only assumed not to.
-    pub(crate) assumed: Reads,
+    pub assumed: Reads,
     /// The same for key patterns of which the log shows nothing to base an assumption on.
-    pub(crate) guessed: Reads,
+    pub guessed: Reads,
 }
 
 impl OpenLookups {
     /// Combines each count with that of `other`.
-    pub(crate) fn zip(self, other: Self, with: impl Fn(u64, u64) -> u64) -> Self {
+    pub fn zip(self, other: Self, with: impl Fn(u64, u64) -> u64) -> Self {
         let zip = |own: Reads, other: Reads| Reads {
             hits: with(own.hits, other.hits),
             misses: with(own.misses, other.misses),
@@ -63,9 +63,9 @@ impl Merge for WarmStart {
 
 /// Hit ratios, from 0 to 1.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) struct HitRange {
-    pub(crate) low: f64,
-    pub(crate) high: f64,
+pub struct HitRange {
+    pub low: f64,
+    pub high: f64,
 }
 
 impl HitRange {
@@ -78,39 +78,39 @@ impl HitRange {
         })
     }
 
-    pub(crate) fn is_wide(self) -> bool {
+    pub fn is_wide(self) -> bool {
         self.high - self.low > WIDTH_MAX
     }
 
     /// Whether the replay's own figure may decide a goal inside the range. From 98% to 99.5% is narrow, but the misses differ fourfold.
-    pub(crate) fn is_precise(self) -> bool {
+    pub fn is_precise(self) -> bool {
         !self.is_wide() && 1.0 - self.low <= 2.0 * (1.0 - self.high)
     }
 
-    pub(crate) fn union(self, other: Self) -> Self {
+    pub fn union(self, other: Self) -> Self {
         Self {
             low: self.low.min(other.low),
             high: self.high.max(other.high),
         }
     }
 
-    pub(crate) fn text(self) -> String {
+    pub fn text(self) -> String {
         let [low, high] = [self.low, self.high].map(format::percent);
         format!("{low} to {high}")
     }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) struct HitRanges {
+pub struct HitRanges {
     /// What first lookups and guesses leave open.
-    pub(crate) deciding: HitRange,
+    pub deciding: HitRange,
     /// With the assumed outcomes too, which only replies can settle.
-    pub(crate) whole: HitRange,
+    pub whole: HitRange,
 }
 
 impl VariantRecord {
     /// The ranges of the hit ratio in the phases whose names are `counted`; none unless one of them replays a warm server's log.
-    pub(crate) fn hit_ranges(&self, counted: impl Fn(&str) -> bool) -> Option<HitRanges> {
+    pub fn hit_ranges(&self, counted: impl Fn(&str) -> bool) -> Option<HitRanges> {
         let (mut all, mut open, mut assumed) = (Reads::default(), None, Reads::default());
         for repetition in &self.repetitions {
             for phase in repetition

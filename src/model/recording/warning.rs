@@ -7,45 +7,44 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::records::{FigureKind, Recording};
-use crate::support::words::first_sentence;
+use cachebench_support::words::first_sentence;
 
 /// A longer list of places would bury a short warning.
 const BRIEF_LEAD_MAX: usize = 70;
 
-pub(crate) const EVERYTHING: [FigureKind; 3] =
-    [FigureKind::Speed, FigureKind::Keys, FigureKind::Errors];
+pub const EVERYTHING: [FigureKind; 3] = [FigureKind::Speed, FigureKind::Keys, FigureKind::Errors];
 
 /// A warning with its kind and its places. Its sentence is `lead` followed by `text`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
-pub(crate) struct Warning {
+pub struct Warning {
     /// What the warning is about. Later versions add kinds.
     #[schemars(with = "String")]
-    pub(crate) kind: Kind,
+    pub kind: Kind,
     /// What sets it apart from other warnings of its kind, such as the name of an event; mostly empty.
     #[serde(skip_serializing_if = "String::is_empty")]
-    pub(crate) subject: String,
+    pub subject: String,
     /// Where it arose; empty for the run as a whole.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(crate) places: Vec<Place>,
+    pub places: Vec<Place>,
     /// The places in words.
     #[serde(skip_serializing_if = "String::is_empty")]
-    pub(crate) lead: String,
+    pub lead: String,
     /// What has happened, and what the user can do about it.
-    pub(crate) text: String,
+    pub text: String,
     /// Whether `text` has the figures of the first place, and other places had other ones.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) is_example: bool,
+    pub is_example: bool,
     /// The metrics that it makes unreliable; empty for all. A file has them in `doubts`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schemars(skip)]
-    pub(crate) concerns: Vec<Concern>,
+    pub concerns: Vec<Concern>,
 }
 
 /// Warnings of one kind are told together. Files contain these names.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Kind {
+pub enum Kind {
     BusyGenerator,
     BusyMachine,
     BusySubscribers,
@@ -92,7 +91,7 @@ pub(crate) enum Kind {
 }
 
 impl Kind {
-    pub(crate) fn of(self, text: Option<String>) -> Option<Warning> {
+    pub fn of(self, text: Option<String>) -> Option<Warning> {
         Some(Warning::new(self, text?))
     }
 }
@@ -100,31 +99,31 @@ impl Kind {
 /// Where a warning arose.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
-pub(crate) struct Place {
+pub struct Place {
     /// The part of the run or the merged recording; mostly empty.
     #[serde(skip_serializing_if = "String::is_empty")]
-    pub(crate) origin: String,
+    pub origin: String,
     /// The label of the variant.
     #[serde(rename = "cell")]
-    pub(crate) variant: String,
+    pub variant: String,
     /// The name of the phase; absent for the variant as a whole.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) phase: Option<String>,
+    pub phase: Option<String>,
     /// The repetitions, counted from 0; empty if unknown.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
-    pub(crate) repetitions: BTreeSet<usize>,
+    pub repetitions: BTreeSet<usize>,
 }
 
 /// Metrics that a warning makes unreliable. Without a variant or a phase, those of all.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Concern {
-    pub(crate) variant: Option<String>,
-    pub(crate) phase: Option<String>,
-    pub(crate) figures: Vec<FigureKind>,
+pub struct Concern {
+    pub variant: Option<String>,
+    pub phase: Option<String>,
+    pub figures: Vec<FigureKind>,
 }
 
 impl Concern {
-    pub(crate) fn everywhere(figures: &[FigureKind]) -> Self {
+    pub fn everywhere(figures: &[FigureKind]) -> Self {
         Self {
             variant: None,
             phase: None,
@@ -141,7 +140,7 @@ impl From<String> for Warning {
 }
 
 impl Warning {
-    pub(crate) fn new(kind: Kind, text: String) -> Self {
+    pub fn new(kind: Kind, text: String) -> Self {
         Self {
             kind,
             text,
@@ -150,11 +149,11 @@ impl Warning {
     }
 
     /// A note for the user that makes no metric unreliable.
-    pub(crate) fn remark(text: &str) -> Self {
+    pub fn remark(text: &str) -> Self {
         Self::from(text.to_owned()).spoiling(&[])
     }
 
-    pub(crate) fn at(mut self, variant: &str, phase: Option<&str>) -> Self {
+    pub fn at(mut self, variant: &str, phase: Option<&str>) -> Self {
         self.lead = match phase {
             Some(phase) => format!("phase `{phase}` of `{variant}`: "),
             None => format!("`{variant}`: "),
@@ -168,7 +167,7 @@ impl Warning {
     }
 
     /// Lets the warning concern only these metrics, and only at its place.
-    pub(crate) fn spoiling(mut self, figures: &[FigureKind]) -> Self {
+    pub fn spoiling(mut self, figures: &[FigureKind]) -> Self {
         let place = self.places.first();
         self.concerns = vec![Concern {
             variant: place.map(|place| place.variant.clone()),
@@ -179,7 +178,7 @@ impl Warning {
     }
 
     /// Adds the name of the part or the recording that the warning comes from.
-    pub(crate) fn coming_from(mut self, origin: &str) -> Self {
+    pub fn coming_from(mut self, origin: &str) -> Self {
         self.lead.insert_str(0, &format!("{origin}: "));
         for place in &mut self.places {
             place.origin = match place.origin.as_str() {
@@ -191,12 +190,12 @@ impl Warning {
     }
 
     /// The warning for people: what is wrong, and then where. Files have the places first, and older versions look for them there.
-    pub(crate) fn told(&self) -> String {
+    pub fn told(&self) -> String {
         self.with_places(&self.text)
     }
 
     /// Like [`Self::told`], without the advice.
-    pub(crate) fn told_briefly(&self) -> String {
+    pub fn told_briefly(&self) -> String {
         let wrong = first_sentence(&self.text);
         match self.lead.len() > BRIEF_LEAD_MAX {
             true => wrong.to_owned(),
@@ -219,12 +218,12 @@ impl Warning {
         }
     }
 
-    pub(crate) fn has_sentence_of(&self, other: &Self) -> bool {
+    pub fn has_sentence_of(&self, other: &Self) -> bool {
         (&self.lead, &self.text) == (&other.lead, &other.text)
     }
 
     /// Takes in the concerns of `other`. If it concerns everything, so does this warning from now on.
-    pub(crate) fn add_concerns(&mut self, other: &Self) {
+    pub fn add_concerns(&mut self, other: &Self) {
         let all = other
             .concerns
             .is_empty()
@@ -242,7 +241,7 @@ impl Warning {
     }
 
     /// Whether the warning concerns this kind of metric in a variant and, if given, in a phase.
-    pub(crate) fn is_about(&self, variant: &str, phase: Option<&str>, kind: FigureKind) -> bool {
+    pub fn is_about(&self, variant: &str, phase: Option<&str>, kind: FigureKind) -> bool {
         self.concerns.is_empty()
             || self.concerns.iter().any(|one| {
                 one.variant.as_deref().is_none_or(|one| one == variant)
@@ -259,24 +258,24 @@ impl fmt::Display for Warning {
 }
 
 impl Recording {
-    pub(crate) fn warn(&mut self, texts: impl IntoIterator<Item = String>) {
+    pub fn warn(&mut self, texts: impl IntoIterator<Item = String>) {
         self.warnings.extend(texts.into_iter().map(Warning::from));
     }
 
-    pub(crate) fn has_warning(&self, kind: Kind) -> bool {
+    pub fn has_warning(&self, kind: Kind) -> bool {
         self.warnings.iter().any(|warning| warning.kind == kind)
     }
 
-    pub(crate) fn warning_sentences(&self) -> Vec<String> {
+    pub fn warning_sentences(&self) -> Vec<String> {
         self.warnings.iter().map(Warning::to_string).collect()
     }
 
-    pub(crate) fn told_warnings(&self) -> Vec<String> {
+    pub fn told_warnings(&self) -> Vec<String> {
         self.warnings.iter().map(Warning::told).collect()
     }
 
     /// The indices of the warnings that concern this kind of metric in a variant and, if given, in a phase.
-    pub(crate) fn warnings_about(
+    pub fn warnings_about(
         &self,
         variant: &str,
         phase: Option<&str>,

@@ -194,7 +194,7 @@ mod tests {
     use super::*;
 
     fn noise(seed: u64) -> impl FnMut() -> f64 {
-        let mut stream = crate::requests::traffic::Stream::new(seed, 0, 0, 0);
+        let mut stream = cachebench_traffic::Stream::new(seed, 0, 0, 0);
         move || {
             (0..12)
                 .map(|_| stream.word() as f64 / u64::MAX as f64)

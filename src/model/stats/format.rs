@@ -1,6 +1,6 @@
 //! Formats numbers for readers: with units, three significant digits and thousands separators.
 
-pub use crate::support::words::count;
+pub use cachebench_support::words::count;
 
 /// Formats a number with three significant digits: `850`, `12.3k`, `5M`.
 #[must_use]
@@ -41,7 +41,7 @@ pub fn estimated_count(value: f64) -> String {
 }
 
 /// Formats a limit that a user has given, with all its digits: `0.257`, `165`, `2,950`, `42k`.
-pub(crate) fn limit(value: f64) -> String {
+pub fn limit(value: f64) -> String {
     match value {
         ..1000.0 => (value as f32).to_string(),
         10_000.0..1e6 if value % 1000.0 == 0.0 => short(value),
@@ -73,7 +73,7 @@ pub fn seconds(value: f64) -> String {
 }
 
 /// Like [`seconds`], for times such as TTLs that can last hours or days: `45 s`, `5 min`, `1.5 h`, `14 d`.
-pub(crate) fn long_seconds(value: f64) -> String {
+pub fn long_seconds(value: f64) -> String {
     let units = [(86_400.0, "d"), (3600.0, "h"), (60.0, "min")];
     // 70 s is easier to read than 1.17 min.
     let fits = |(unit, _): &(f64, &str)| {
@@ -112,7 +112,7 @@ pub fn change(share: f64) -> String {
 }
 
 /// Joins items as `a`, `a and b` or `a, b and c`. Of more than `most`, only the first two are named.
-pub(crate) fn list(items: &[impl AsRef<str>], most: usize) -> String {
+pub fn list(items: &[impl AsRef<str>], most: usize) -> String {
     let items: Vec<&str> = items.iter().map(AsRef::as_ref).collect();
     match items.as_slice() {
         [] => String::new(),

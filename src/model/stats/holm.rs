@@ -1,6 +1,5 @@
 //! Holm's correction for multiple tests.
 
-
 /// Adjusts p-values for multiple tests, so that the risk of even one false alarm stays below the significance level (S.
 /// Holm, A simple sequentially rejective multiple test procedure, Scandinavian Journal of Statistics 6:2, 1979).
 #[must_use]

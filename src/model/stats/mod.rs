@@ -4,16 +4,17 @@
 //! difference, [`histograms`] merges histograms and reads percentiles, [`change_points`] finds changes over time, [`signed_rank`] and
 //! [`holm`] compare pairs, and [`format`] formats numbers.
 
-pub(crate) mod change_points;
-pub(crate) mod counts;
-pub(crate) mod format;
-pub(crate) mod histograms;
-pub(crate) mod holm;
-pub(crate) mod short_names;
-pub(crate) mod signed_rank;
-pub(crate) mod student_t;
-pub(crate) mod summary;
-pub(crate) mod welch;
+pub mod change_points;
+pub mod counts;
+pub mod format;
+pub mod histograms;
+pub mod holm;
+pub mod short_names;
+pub mod signed_rank;
+pub mod student_t;
+pub mod summary;
+mod unit;
+pub mod welch;
 
 pub use histograms::{percentile_s, pool};
 pub use summary::Summary;

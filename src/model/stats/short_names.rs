@@ -47,7 +47,7 @@ pub fn fit_apart(names: &[&str], room: f64, advance: Advance) -> Vec<String> {
 
 /// Fits names such as `maxmemory 2mb, single_flight false` without touching the words that tell them apart. The words that all have
 /// lose their ends, and go if nothing of them would remain.
-pub(crate) fn by_whole_words(names: &[&str], room: f64, advance: Advance) -> Option<Vec<String>> {
+pub fn by_whole_words(names: &[&str], room: f64, advance: Advance) -> Option<Vec<String>> {
     let is_common = |word: &str| {
         names.len() > 1
             && names

@@ -219,7 +219,7 @@ mod tests {
     /// says.
     #[test]
     fn the_interval_contains_the_median_as_often_as_specified() {
-        let mut stream = crate::requests::traffic::Stream::new(9, 0, 0, 0);
+        let mut stream = cachebench_traffic::Stream::new(9, 0, 0, 0);
         let mut uniform = || stream.word() as f64 / u64::MAX as f64;
         let trials = 2_000;
         let covered = (0..trials)

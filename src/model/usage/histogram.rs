@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 const EXACT_BELOW: u64 = 1000;
 
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Histogram {
+pub struct Histogram {
     counts: BTreeMap<u64, u64>,
     count: u64,
     sum: u64,
@@ -14,17 +14,17 @@ pub(crate) struct Histogram {
 
 /// Values of two histograms that are paired by their rank.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
-pub(crate) struct Pairs {
-    pub(crate) count: u64,
+pub struct Pairs {
+    pub count: u64,
     /// The sums of the paired values.
-    pub(crate) before: f64,
-    pub(crate) now: f64,
+    pub before: f64,
+    pub now: f64,
     /// The pairs in which the second value is more than 5% larger.
-    pub(crate) larger: u64,
+    pub larger: u64,
 }
 
 impl Histogram {
-    pub(crate) fn add(&mut self, value: u64) {
+    pub fn add(&mut self, value: u64) {
         let mut unit = 1;
         while value / unit >= EXACT_BELOW {
             unit *= 10;
@@ -35,22 +35,22 @@ impl Histogram {
         self.sum = self.sum.saturating_add(value);
     }
 
-    pub(crate) fn count(&self) -> u64 {
+    pub fn count(&self) -> u64 {
         self.count
     }
 
-    pub(crate) fn sum(&self) -> u64 {
+    pub fn sum(&self) -> u64 {
         self.sum
     }
 
-    pub(crate) fn range(&self) -> Option<(u64, u64)> {
+    pub fn range(&self) -> Option<(u64, u64)> {
         let mut values = self.counts.keys().copied();
         let least = values.next()?;
         Some((least, values.next_back().unwrap_or(least)))
     }
 
     /// The standard error of the mean as a share of the mean, if the values were drawn at random.
-    pub(crate) fn relative_error(&self) -> f64 {
+    pub fn relative_error(&self) -> f64 {
         let (count, mean) = (self.count as f64, self.sum as f64 / self.count as f64);
         let square = |(value, times): (&u64, &u64)| (*value as f64 - mean).powi(2) * *times as f64;
         match self.sum {
@@ -61,7 +61,7 @@ impl Histogram {
 
     /// Pairs the values with those of `now`, so that values that were only added or only removed cannot look like growth: additional
     /// values are taken to be the largest, and removed ones the smallest.
-    pub(crate) fn paired_with(&self, now: &Self) -> Pairs {
+    pub fn paired_with(&self, now: &Self) -> Pairs {
         let [mut before, mut after] = [self, now].map(|one| {
             let values = one.counts.iter().map(|(value, times)| (*value, *times));
             values.collect::<Vec<_>>()
@@ -91,11 +91,11 @@ impl Histogram {
 }
 
 impl Pairs {
-    pub(crate) fn growth(&self) -> f64 {
+    pub fn growth(&self) -> f64 {
         self.now - self.before
     }
 
-    pub(crate) fn means(&self) -> [f64; 2] {
+    pub fn means(&self) -> [f64; 2] {
         [self.before, self.now].map(|sum| sum / self.count.max(1) as f64)
     }
 }

@@ -1,11 +1,11 @@
 //! The memory of hashes, lists, sets and sorted sets, which is measured by writing them to a server without sockets.
 
-use crate::model::plan::KeyType;
-use crate::model::server_memory::{ServerMemory, ServerVersion};
-use crate::prediction::execution::{EventKind, Execution};
-use crate::prediction::sizing::capture::KeyKind;
-use crate::requests::trace::{Action, Exchange, Request};
-use crate::requests::workload::traffic_commands;
+use cachebench_model::plan::KeyType;
+use cachebench_model::server_memory::{ServerMemory, ServerVersion};
+use cachebench_sizing::capture::KeyKind;
+use cachebench_traces::execution::{EventKind, Execution};
+use cachebench_traces::trace::{Action, Exchange, Request};
+use cachebench_workload::traffic_commands;
 
 /// With their default settings, servers store collections within these limits in a compact encoding.
 pub(super) const COMPACT_ELEMENTS: u32 = 128;

@@ -4,9 +4,9 @@
 
 use super::timing::{self, Timing};
 use super::{Prediction, Purpose, SALE, START, Space, Traffic};
-use crate::model::stats::format;
-use crate::prediction::sizing::model::Pattern;
-use crate::support::yaml_text::Yaml;
+use cachebench_model::stats::format;
+use cachebench_sizing::model::Pattern;
+use cachebench_support::yaml_text::Yaml;
 
 /// The hit ratio of a scaled-down sale may be outside the predicted interval by this much, because it has few keys.
 const SMALL_MARGIN: f64 = 0.01;

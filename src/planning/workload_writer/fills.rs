@@ -5,8 +5,8 @@
 use super::Traffic;
 use super::classes::Line;
 use super::timing::{Timing, is_evicted};
-use crate::prediction::sizing::model::{Class, Pattern};
-use crate::prediction::sizing::start::past::Past;
+use cachebench_sizing::model::{Class, Pattern};
+use cachebench_sizing::start::past::Past;
 
 /// A class that should be complete lacks this share of its keys.
 const ABSENT_MIN: f64 = 1e-4;

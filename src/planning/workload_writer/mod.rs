@@ -5,32 +5,32 @@
 //! [`text`] writes the file with the [`names`] of the key spaces and the [`expectations`].
 
 mod classes;
-pub(crate) mod collections;
+pub mod collections;
 mod expectations;
 mod fills;
-pub(crate) mod names;
+pub mod names;
 mod requests;
 mod sizes;
 mod text;
 mod timing;
 
-use crate::model::server_memory::ServerVersion;
-use crate::prediction::sizing::answer::Order;
-use crate::prediction::sizing::details::{KeySpaceName, PatternResult};
-use crate::prediction::sizing::fitted::Fitted;
-use crate::prediction::sizing::model::{Model, Pattern};
-use crate::prediction::sizing::plan::Planned;
-use crate::prediction::sizing::policy::Policy;
-use crate::prediction::sizing::start::Beginning;
-use crate::requests::workload::{self, permission};
+use cachebench_model::server_memory::ServerVersion;
+use cachebench_sizing::answer::Order;
+use cachebench_sizing::details::{KeySpaceName, PatternResult};
+use cachebench_sizing::fitted::Fitted;
+use cachebench_sizing::model::{Model, Pattern};
+use cachebench_sizing::plan::Planned;
+use cachebench_sizing::policy::Policy;
+use cachebench_sizing::start::Beginning;
+use cachebench_workload::{self as workload, permission};
 use classes::Line;
 use requests::Requests;
 use sizes::Data;
 use timing::Timing;
 
 /// The names of the files that a plan writes.
-pub(crate) const SALE_FILE: &str = "sale.yaml";
-pub(crate) const SMALL_SALE_FILE: &str = "sale-small.yaml";
+pub const SALE_FILE: &str = "sale.yaml";
+pub const SMALL_SALE_FILE: &str = "sale-small.yaml";
 /// The name of the workload of a sale, and of its measured phase.
 const SALE: &str = "sale";
 /// The phase that begins with today's keys.
@@ -47,7 +47,7 @@ const REUSE_IGNORED: [f64; 3] = [0.02, 0.1, 0.3];
 
 /// Traffic, and the cache for which it is written.
 #[derive(Debug, Clone)]
-pub(crate) struct Traffic<'a> {
+pub struct Traffic<'a> {
     model: &'a Model,
     /// The key space of each pattern.
     names: &'a [KeySpaceName],
@@ -66,7 +66,7 @@ pub(crate) struct Traffic<'a> {
 
 /// What a plan has ordered and predicted.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Prediction<'a> {
+pub struct Prediction<'a> {
     traffic_factor: f64,
     order: &'a Order,
     patterns: &'a [PatternResult],
@@ -75,7 +75,7 @@ pub(crate) struct Prediction<'a> {
 /// The model cannot be written as a valid workload.
 #[derive(Debug, thiserror::Error)]
 #[error("the traffic exceeds what a workload can describe: {0}")]
-pub(crate) struct TooLarge(String);
+pub struct TooLarge(String);
 
 /// What a file is for.
 #[derive(Debug, Clone, Copy)]
@@ -99,7 +99,7 @@ struct Space<'a> {
 }
 
 impl<'a> Prediction<'a> {
-    pub(crate) fn of(planned: &'a Planned) -> Self {
+    pub fn of(planned: &'a Planned) -> Self {
         Self {
             traffic_factor: planned.answer.question.traffic_factor,
             order: &planned.answer.order,
@@ -110,7 +110,7 @@ impl<'a> Prediction<'a> {
 
 impl<'a> Traffic<'a> {
     /// Today's traffic, which is the `model` of `fitted`, on today's cache.
-    pub(crate) fn today(fitted: &Fitted, model: &'a Model, names: &'a [KeySpaceName]) -> Self {
+    pub fn today(fitted: &Fitted, model: &'a Model, names: &'a [KeySpaceName]) -> Self {
         let cache = fitted.cache();
         let ttls = model.patterns.iter().map(|one| one.usage.ttl_s);
         let longest_s = ttls.filter(|ttl_s| ttl_s.is_finite()).fold(0.0, f64::max);
@@ -136,7 +136,7 @@ impl<'a> Traffic<'a> {
     }
 
     /// The traffic of a planned sale on the ordered cache.
-    pub(crate) fn sale_of(planned: &'a Planned) -> Self {
+    pub fn sale_of(planned: &'a Planned) -> Self {
         let answer = &planned.answer;
         Self {
             model: &planned.sale,
@@ -155,18 +155,18 @@ impl<'a> Traffic<'a> {
     }
 
     /// Returns a workload that sends this traffic.
-    pub(crate) fn workload(&self) -> Result<String, TooLarge> {
+    pub fn workload(&self) -> Result<String, TooLarge> {
         self.write(Purpose::Today)
     }
 
     /// Returns a workload that checks `prediction` on the ordered nodes.
-    pub(crate) fn sale(&self, prediction: Prediction<'_>) -> Result<String, TooLarge> {
+    pub fn sale(&self, prediction: Prediction<'_>) -> Result<String, TooLarge> {
         self.write(Purpose::Sale(prediction))
     }
 
     /// Returns a workload that checks `prediction` on the embedded server. It has a share of the keys, of the requests and of the
     /// memory, so each key is requested, evicted and expires as in the whole sale.
-    pub(crate) fn small_sale(&self, prediction: Prediction<'_>) -> Result<String, TooLarge> {
+    pub fn small_sale(&self, prediction: Prediction<'_>) -> Result<String, TooLarge> {
         let timing = Timing::of(self);
         let spaces = self.spaces(Purpose::Sale(prediction), timing, REUSE_IGNORED[0]);
         let written = spaces.iter().flat_map(|space| space.fills.iter().flatten());
@@ -236,7 +236,7 @@ fn requests_per_s(pattern: &Pattern) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::prediction::planning::loaded::{Loaded, Stated};
+    use crate::loaded::{Loaded, Stated};
 
     #[test]
     fn the_workload_of_a_fitted_model_has_the_keys_and_the_rate_of_its_source() {

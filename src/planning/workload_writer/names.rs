@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 
 use super::NEVER_STORED;
-use crate::prediction::sizing::details::KeySpaceName;
-use crate::prediction::sizing::model::Model;
+use cachebench_sizing::details::KeySpaceName;
+use cachebench_sizing::model::Model;
 
 /// Returns the key space of each pattern of `model`.
-pub(crate) fn of(model: &Model, keeps_words: bool) -> Vec<KeySpaceName> {
+pub fn of(model: &Model, keeps_words: bool) -> Vec<KeySpaceName> {
     let mut taken = BTreeSet::from(["all".to_owned(), NEVER_STORED.to_owned()]);
     let names = model
         .patterns

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use super::collections::{self, COMPACT_ELEMENTS, Collection};
-use crate::model::limits;
-use crate::model::plan::KeyType;
-use crate::model::server_memory::ServerVersion;
-use crate::prediction::sizing::model::Pattern;
+use cachebench_model::limits;
+use cachebench_model::plan::KeyType;
+use cachebench_model::server_memory::ServerVersion;
+use cachebench_sizing::model::Pattern;
 
 /// The usual size of an element in bytes. Servers store collections of such elements in a compact encoding.
 const ELEMENT_BYTES: u32 = 40;

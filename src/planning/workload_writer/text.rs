@@ -9,12 +9,13 @@ use super::timing::Timing;
 use super::{
     NEVER_STORED, Prediction, Purpose, SALE, SALE_FILE, SMALL_SALE_FILE, START, Space, Traffic,
 };
-use crate::model::limits;
-use crate::model::plan::{KeyRequest, KeyType};
-use crate::model::stats::format;
-use crate::requests::workload::traffic_commands;
-use crate::support::words;
-use crate::support::yaml_text::{Map, Yaml};
+use cachebench_model::ServerMemoryExt as _;
+use cachebench_model::limits;
+use cachebench_model::plan::{KeyRequest, KeyType};
+use cachebench_model::stats::format;
+use cachebench_support::words;
+use cachebench_support::yaml_text::{Map, Yaml};
+use cachebench_workload::traffic_commands;
 
 /// The requests per second of each connection, and the limits for their number.
 const PER_CLIENT: f64 = 5000.0;

@@ -1,7 +1,7 @@
 //! Finds for how long traffic must warm an empty cache, and for how long it must then be measured.
 
 use super::Traffic;
-use crate::prediction::sizing::model::Pattern;
+use cachebench_sizing::model::Pattern;
 
 /// A real server evicts the oldest of a few keys, so some keys stay this much longer than the usual idle time.
 pub(super) const SLOW_EVICTION: f64 = 2.0;

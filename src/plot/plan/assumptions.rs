@@ -3,16 +3,16 @@
 
 use super::goal::LIMIT;
 use super::selection;
-use crate::model::stats::format;
-use crate::output::plot::axis::Axis;
-use crate::output::plot::canvas::{self, Align, Canvas, PlotError, Rect, Stroke, Text};
-use crate::output::plot::labels::{self, Entry, Swatch};
-use crate::output::plot::panel::{Panel, draw_x_axis_name};
-use crate::output::plot::svg::Svg;
-use crate::output::plot::text_width;
-use crate::output::plot::theme;
-use crate::output::plot::theme::Ink;
-use crate::prediction::sizing::answer::{Answer, Assumption};
+use crate::axis::Axis;
+use crate::canvas::{self, Align, Canvas, PlotError, Rect, Stroke, Text};
+use crate::labels::{self, Entry, Swatch};
+use crate::panel::{Panel, draw_x_axis_name};
+use crate::svg::Svg;
+use crate::text_width;
+use crate::theme;
+use crate::theme::Ink;
+use cachebench_model::stats::format;
+use cachebench_sizing::answer::{Answer, Assumption};
 
 const ROW_HEIGHT: f64 = 46.0;
 const BAR_HEIGHT: f64 = 16.0;

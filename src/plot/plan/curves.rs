@@ -1,13 +1,14 @@
 //! Interpolates and draws the curves of `cachebench plan`, which show the hit ratio for each size of memory.
 
 use super::words;
-use crate::model::stats::format;
-use crate::output::plot::axis::Axis;
-use crate::output::plot::canvas::{Canvas, Stroke};
-use crate::output::plot::panel::Panel;
-use crate::output::plot::theme;
-use crate::output::plot::theme::Ink;
-use crate::prediction::sizing::answer::{Curve, Estimate};
+use crate::axis::Axis;
+use crate::canvas::{Canvas, Stroke};
+use crate::panel::Panel;
+use crate::theme;
+use crate::theme::Ink;
+use cachebench_model::stats::format;
+use cachebench_sizing::CurveExt as _;
+use cachebench_sizing::answer::{Curve, Estimate};
 
 /// Number of positions at which a curve is drawn.
 const POSITIONS: u32 = 160;
@@ -68,7 +69,7 @@ pub(super) fn hit_ratio_axis(lowest: f64, room: f64) -> Axis {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::prediction::sizing::answer::CurvePoint;
+    use cachebench_sizing::answer::CurvePoint;
 
     #[test]
     fn hit_ratios_between_points_are_interpolated() {

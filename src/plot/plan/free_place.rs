@@ -1,6 +1,6 @@
 //! Writes labels next to points of a plot, where they overlap no other label.
 
-use crate::output::plot::canvas::{Align, Canvas, Rect, Text};
+use crate::canvas::{Align, Canvas, Rect, Text};
 
 /// Minimum distance between two labels in pixels.
 const GAP: f64 = 5.0;

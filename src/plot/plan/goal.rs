@@ -1,12 +1,12 @@
 //! Draws the goal into plots of the hit ratio: the lowest hit ratio that an order has to reach.
 
 use super::words;
-use crate::model::stats::format;
-use crate::output::plot::canvas::{Canvas, Rect, Stroke};
-use crate::output::plot::labels::{Entry, Swatch};
-use crate::output::plot::panel::Panel;
-use crate::output::plot::theme::Ink;
-use crate::prediction::sizing::answer::{Answer, Goal};
+use crate::canvas::{Canvas, Rect, Stroke};
+use crate::labels::{Entry, Swatch};
+use crate::panel::Panel;
+use crate::theme::Ink;
+use cachebench_model::stats::format;
+use cachebench_sizing::answer::{Answer, Goal};
 
 /// The colour of the goal, and of what misses it.
 pub(super) const LIMIT: Ink = Ink::Bad;

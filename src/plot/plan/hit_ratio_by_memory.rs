@@ -4,17 +4,17 @@
 use super::curves::{self, Samples};
 use super::free_place::Labels;
 use super::{goal, selection, words};
-use crate::model::stats::format;
-use crate::output::plot::axis::Axis;
-use crate::output::plot::canvas::{self, Align, Canvas, PlotError, Rect, Stroke, Text};
-use crate::output::plot::labels;
-use crate::output::plot::labels::Entry;
-use crate::output::plot::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
-use crate::output::plot::svg::Svg;
-use crate::output::plot::theme;
-use crate::output::plot::theme::Ink;
-use crate::prediction::sizing::answer::{Answer, Order};
-use crate::prediction::sizing::details::{Details, Mismatch, TodayCheck};
+use crate::axis::Axis;
+use crate::canvas::{self, Align, Canvas, PlotError, Rect, Stroke, Text};
+use crate::labels;
+use crate::labels::Entry;
+use crate::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
+use crate::svg::Svg;
+use crate::theme;
+use crate::theme::Ink;
+use cachebench_model::stats::format;
+use cachebench_sizing::answer::{Answer, Order};
+use cachebench_sizing::details::{Details, Mismatch, TodayCheck};
 
 pub(super) const HEIGHT: f64 = 290.0;
 /// Height in pixels of the two rows of order names above the panel.

@@ -2,15 +2,15 @@
 
 use super::free_place::Labels;
 use super::{curves, goal, selection, words};
-use crate::model::stats::format;
-use crate::output::plot::axis::Axis;
-use crate::output::plot::canvas::{self, Align, Canvas, PlotError, Rect, Stroke, Text};
-use crate::output::plot::labels::{self, Entry};
-use crate::output::plot::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
-use crate::output::plot::svg::Svg;
-use crate::output::plot::theme;
-use crate::output::plot::theme::Ink;
-use crate::prediction::sizing::answer::{Answer, Order};
+use crate::axis::Axis;
+use crate::canvas::{self, Align, Canvas, PlotError, Rect, Stroke, Text};
+use crate::labels::{self, Entry};
+use crate::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
+use crate::svg::Svg;
+use crate::theme;
+use crate::theme::Ink;
+use cachebench_model::stats::format;
+use cachebench_sizing::answer::{Answer, Order};
 
 const HEIGHT: f64 = 230.0;
 /// Distance in pixels from a point to its label.

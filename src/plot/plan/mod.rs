@@ -12,19 +12,19 @@ mod hit_ratio_by_memory;
 mod hit_ratio_by_price;
 mod node_loss;
 mod node_memory;
-pub(crate) mod policies;
-pub(crate) mod selection;
+pub mod policies;
+pub mod selection;
 mod self_test;
 mod start;
 #[cfg(test)]
 mod tests;
-pub(crate) mod words;
 
 use super::Plot;
 use super::canvas::PlotError;
-use crate::output::plot::svg::Svg;
-use crate::prediction::sizing::answer::Answer;
-use crate::prediction::sizing::details::{Details, Mismatch};
+use crate::svg::Svg;
+use cachebench_sizing::answer::Answer;
+use cachebench_sizing::details::{Details, Mismatch};
+use cachebench_sizing::words;
 
 /// Draws a plot, or returns `None` if the answer has no data for it.
 type Draw = fn(&Answer) -> Result<Option<Svg>, PlotError>;
@@ -42,11 +42,11 @@ const PLOTS: [(&str, Draw); 5] = [
 ///
 /// # Errors
 /// When an SVG cannot be written, which would be a bug.
-pub(crate) fn all(answer: &Answer) -> Result<Vec<Plot>, PlotError> {
+pub fn all(answer: &Answer) -> Result<Vec<Plot>, PlotError> {
     with_details(answer, &Details::default())
 }
 
-pub(crate) fn with_details(answer: &Answer, details: &Details) -> Result<Vec<Plot>, PlotError> {
+pub fn with_details(answer: &Answer, details: &Details) -> Result<Vec<Plot>, PlotError> {
     let start = details.start.as_ref().map(|one| start::draw(answer, one));
     let mut plots = Vec::from_iter(start.map(|svg| Plot {
         name: START_PLOT,
@@ -63,7 +63,7 @@ pub(crate) fn with_details(answer: &Answer, details: &Details) -> Result<Vec<Plo
 }
 
 /// Draws the curve of a model with today's server, which is not on it.
-pub(crate) fn of_mismatch(mismatch: &Mismatch) -> Vec<Plot> {
+pub fn of_mismatch(mismatch: &Mismatch) -> Vec<Plot> {
     let name = MISMATCH_PLOT;
     Vec::from_iter(hit_ratio_by_memory::draw_mismatch(mismatch).map(|svg| Plot { name, svg }))
 }
@@ -73,7 +73,7 @@ const MEMORY_PLOT: &str = "hit_ratio_by_memory";
 const MISMATCH_PLOT: &str = "today";
 
 /// Whether the report of any plan can have a plot with this name.
-pub(crate) fn is_plot_name(name: &str) -> bool {
+pub fn is_plot_name(name: &str) -> bool {
     [START_PLOT, MEMORY_PLOT, MISMATCH_PLOT].contains(&name)
         || PLOTS.iter().any(|(known, _)| *known == name)
 }

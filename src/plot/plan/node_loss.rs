@@ -1,16 +1,16 @@
 //! Plots the database load over time when a master is lost at the busiest time of the sale.
 
 use super::goal::LIMIT;
-use crate::model::stats::format;
-use crate::output::plot::axis::Axis;
-use crate::output::plot::canvas::{self, Canvas, PlotError, Stroke};
-use crate::output::plot::labels;
-use crate::output::plot::labels::{Entry, Swatch};
-use crate::output::plot::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
-use crate::output::plot::svg::Svg;
-use crate::output::plot::theme;
-use crate::output::plot::theme::Ink;
-use crate::prediction::sizing::answer::{Answer, Goal, LossPoint, NodeLoss};
+use crate::axis::Axis;
+use crate::canvas::{self, Canvas, PlotError, Stroke};
+use crate::labels;
+use crate::labels::{Entry, Swatch};
+use crate::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
+use crate::svg::Svg;
+use crate::theme;
+use crate::theme::Ink;
+use cachebench_model::stats::format;
+use cachebench_sizing::answer::{Answer, Goal, LossPoint, NodeLoss};
 
 const HEIGHT: f64 = 210.0;
 /// If the plot covers more than this number of seconds, its horizontal axis shows minutes.

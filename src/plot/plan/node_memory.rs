@@ -1,13 +1,13 @@
 //! Plots what the memory of a node is used for, as one bar.
 
-use crate::model::stats::format;
-use crate::output::plot::canvas::{self, Canvas, PlotError, Rect, Text};
-use crate::output::plot::labels::{self, Entry, Swatch};
-use crate::output::plot::svg::Svg;
-use crate::output::plot::text_width;
-use crate::output::plot::theme;
-use crate::output::plot::theme::Ink;
-use crate::prediction::sizing::answer::{Answer, MemoryPart, MemoryPartKind};
+use crate::canvas::{self, Canvas, PlotError, Rect, Text};
+use crate::labels::{self, Entry, Swatch};
+use crate::svg::Svg;
+use crate::text_width;
+use crate::theme;
+use crate::theme::Ink;
+use cachebench_model::stats::format;
+use cachebench_sizing::answer::{Answer, MemoryPart, MemoryPartKind};
 
 /// Parts of the memory that are smaller than this share of it are not shown.
 const VISIBLE: f64 = 0.002;

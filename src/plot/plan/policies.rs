@@ -2,16 +2,16 @@
 
 use super::curves::{self, Samples};
 use super::hit_ratio_by_memory::{HEIGHT, draw_today};
-use crate::output::plot::axis::Axis;
-use crate::output::plot::canvas::{self, Canvas, Rect};
-use crate::output::plot::labels::{self, Entry};
-use crate::output::plot::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
-use crate::output::plot::svg::Svg;
-use crate::output::plot::theme::{self, Ink};
-use crate::prediction::sizing::outlook::{Outlook, PolicyCurve};
+use crate::axis::Axis;
+use crate::canvas::{self, Canvas, Rect};
+use crate::labels::{self, Entry};
+use crate::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
+use crate::svg::Svg;
+use crate::theme::{self, Ink};
+use cachebench_sizing::outlook::{Outlook, PolicyCurve};
 
 /// The axis shows the `sizes` in bytes and today's server. Returns `None` without either.
-pub(crate) fn draw(outlook: &Outlook, sizes: &[f64]) -> Option<Svg> {
+pub fn draw(outlook: &Outlook, sizes: &[f64]) -> Option<Svg> {
     let today = outlook.today_bytes().map(|bytes| bytes as f64);
     let sizes = sizes
         .iter()

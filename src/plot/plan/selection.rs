@@ -1,7 +1,7 @@
 //! Selects the orders that a reader should compare, because an answer can contain dozens of similar ones. Also
 //! decides whether the assumptions are worth showing.
 
-use crate::prediction::sizing::answer::{Answer, Goal, Order};
+use cachebench_sizing::answer::{Answer, Goal, Order};
 
 /// A cheaper order is only shown if its cost is at most this share of the cost of the next more expensive one.
 const CHEAPER: f64 = 0.75;
@@ -76,7 +76,7 @@ fn cost(order: &Order) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::prediction::sizing::fixture;
+    use cachebench_sizing::fixture;
 
     #[test]
     fn similar_orders_are_left_out() {

@@ -2,15 +2,15 @@
 //! ones.
 
 use super::{curves, words};
-use crate::output::plot::axis::Axis;
-use crate::output::plot::canvas::{self, Canvas, PlotError, Stroke};
-use crate::output::plot::labels;
-use crate::output::plot::labels::Entry;
-use crate::output::plot::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
-use crate::output::plot::svg::Svg;
-use crate::output::plot::theme;
-use crate::output::plot::theme::Ink;
-use crate::prediction::sizing::answer::{Answer, SelfTestPoint};
+use crate::axis::Axis;
+use crate::canvas::{self, Canvas, PlotError, Stroke};
+use crate::labels;
+use crate::labels::Entry;
+use crate::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
+use crate::svg::Svg;
+use crate::theme;
+use crate::theme::Ink;
+use cachebench_sizing::answer::{Answer, SelfTestPoint};
 
 const HEIGHT: f64 = 190.0;
 

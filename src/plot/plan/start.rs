@@ -1,15 +1,15 @@
 //! Plots the database load from the start of the sale on.
 
 use super::node_loss::{draw_limit, limit_entry, with_limit};
-use crate::model::stats::format;
-use crate::output::plot::axis::Axis;
-use crate::output::plot::canvas::{self, Canvas, Stroke};
-use crate::output::plot::labels::{self, Entry};
-use crate::output::plot::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
-use crate::output::plot::svg::Svg;
-use crate::output::plot::theme::{self, Ink};
-use crate::prediction::sizing::answer::Answer;
-use crate::prediction::sizing::details::{Start, StartPoint};
+use crate::axis::Axis;
+use crate::canvas::{self, Canvas, Stroke};
+use crate::labels::{self, Entry};
+use crate::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
+use crate::svg::Svg;
+use crate::theme::{self, Ink};
+use cachebench_model::stats::format;
+use cachebench_sizing::answer::Answer;
+use cachebench_sizing::details::{Start, StartPoint};
 
 const HEIGHT: f64 = 210.0;
 /// The load has settled when it stays within this share of the peak from its last value.

@@ -1,9 +1,9 @@
 //! Tests that the plots of an answer are complete, have no overlapping or cut text, and depend on the answer.
 
 use super::all;
-use crate::output::plot::svg_checks::{check_layouts, elements};
-use crate::prediction::sizing::answer::Answer;
-use crate::prediction::sizing::fixture;
+use crate::svg_checks::{check_layouts, elements};
+use cachebench_sizing::answer::Answer;
+use cachebench_sizing::fixture;
 
 /// Returns answers whose orders are close together, far apart, equal, or empty.
 fn answers() -> Vec<(&'static str, Answer)> {

@@ -4,8 +4,8 @@
 //! four times the pixels.
 
 use super::{Coverage, SCALE};
-use crate::output::plot::canvas::{Rect, Stroke};
-use crate::output::plot::theme;
+use crate::canvas::{Rect, Stroke};
+use crate::theme;
 
 type Point = (f64, f64);
 

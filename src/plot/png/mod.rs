@@ -20,13 +20,13 @@ const NOTE_ROOM: f64 = 24.0;
 
 /// The heading and the wide layout of a plot.
 #[derive(Debug, PartialEq)]
-pub(crate) struct Picture {
+pub struct Picture {
     pub(super) bounds: Rect,
     pub(super) shapes: Vec<Shape>,
 }
 
 impl Picture {
-    pub(crate) fn write_png(&self, out: &mut dyn io::Write) -> io::Result<()> {
+    pub fn write_png(&self, out: &mut dyn io::Write) -> io::Result<()> {
         let (pixels, (width, height)) = self.draw()?;
         let mut encoder = png::Encoder::new(out, width, height);
         encoder.set_color(png::ColorType::Rgb);

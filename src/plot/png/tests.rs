@@ -1,7 +1,7 @@
 //! Tests the pixels of small pictures, read back from their PNG files.
 
 use super::*;
-use crate::output::plot::canvas::Align;
+use crate::canvas::Align;
 
 const WHITE: [u8; 3] = [255; 3];
 const BLUE: [u8; 3] = [0x00, 0x72, 0xB2];

@@ -10,7 +10,7 @@ use ab_glyph::{Font as _, FontRef, PxScaleFont, ScaleFont as _};
 use plotters::style::{FontDesc, FontStyle, register_font};
 
 use super::{Coverage, SCALE};
-use crate::output::plot::canvas::{Align, Shape, Text};
+use crate::canvas::{Align, Shape, Text};
 
 /// plotters has one list of fonts for the process, so this name must differ from those of a program that uses our library.
 const FAMILY: &str = "cachebench";

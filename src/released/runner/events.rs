@@ -1,8 +1,8 @@
 //! The events of a run as programs receive them.
 
 use super::{PhaseLength, Progress};
-use crate::load::runner as own;
 use crate::recording::model::{PhaseRecord, Server, SurvivalRecord};
+use cachebench_runner as own;
 
 /// Receives the events of a run, for example to show the progress.
 pub trait Observer {

@@ -1,13 +1,13 @@
 //! A plan from one source.
 
 use super::source::Source;
-use crate::prediction::sizing::answer::Answer;
-use crate::prediction::sizing::error::SizingError;
-use crate::prediction::sizing::evidence::{Given, PatternOptions, Sources};
-use crate::prediction::sizing::fitted::Fitted;
-use crate::prediction::sizing::plan::{Planned, Wishes, check, plan_with};
+use cachebench_sizing::answer::Answer;
+use cachebench_sizing::error::SizingError;
+use cachebench_sizing::evidence::{Given, PatternOptions, Sources};
+use cachebench_sizing::fitted::Fitted;
+use cachebench_sizing::plan::{Planned, Wishes, check, plan_with};
 
-pub use crate::prediction::sizing::plan::PlanRequest;
+pub use cachebench_sizing::plan::PlanRequest;
 
 /// Says how much cache is needed for the expected traffic. Keys that are requested again soon are taken to be requested by
 /// different visitors. If the model does not reproduce today's server, no order satisfies the goal, and the first note says why.
@@ -34,7 +34,7 @@ pub fn plan(source: &Source, request: &PlanRequest) -> Result<Answer, SizingErro
         server: request.server.into(),
         // A `KeySample` does not tell the types of its keys.
         convert: |_, _, _, _| None,
-        replay: crate::prediction::simulate::scaled_model::misses,
+        replay: cachebench_simulator::scaled_model::misses,
         options: &|pattern| PatternOptions {
             growth: source.growth(pattern),
             ..PatternOptions::default()

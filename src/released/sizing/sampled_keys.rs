@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use crate::prediction::sizing::capture::{Capture, largest};
-use crate::prediction::sizing::error::SizingError;
-use crate::prediction::sizing::evidence::Given;
-use crate::prediction::sizing::key_growth::KeyGrowth;
-use crate::prediction::sizing::key_sample::KeySample;
-use crate::prediction::sizing::sampled_keys::check_sample;
+use cachebench_sizing::capture::{Capture, largest};
+use cachebench_sizing::error::SizingError;
+use cachebench_sizing::evidence::Given;
+use cachebench_sizing::key_growth::KeyGrowth;
+use cachebench_sizing::key_sample::KeySample;
+use cachebench_sizing::sampled_keys::check_sample;
 
-pub use crate::prediction::sizing::sampled_keys::KEYS_MIN;
+pub use cachebench_sizing::sampled_keys::KEYS_MIN;
 
 /// A sample of keys with idle times.
 #[derive(Debug, Clone)]

@@ -5,14 +5,14 @@ use super::plan::{PlanRequest, plan};
 use super::sampled_keys::SampledKeys;
 use super::source::Source;
 use super::usage_profile::UsageProfile;
-use crate::model::server_memory::ServerMemory;
-use crate::prediction::sizing::answer::{Answer, Curve, Estimate, Goal, MemoryPartKind};
-use crate::prediction::sizing::capture::Capture;
-use crate::prediction::sizing::evidence::{Given, PatternOptions, Sources};
-use crate::prediction::sizing::fitted::Fitted;
-use crate::prediction::sizing::key_sample::{KeySample, SampledKey};
-use crate::prediction::sizing::plan::{Wishes, plan_with};
-use crate::prediction::sizing::price_list::read_price_list;
+use cachebench_model::server_memory::ServerMemory;
+use cachebench_sizing::answer::{Answer, Curve, Estimate, Goal, MemoryPartKind};
+use cachebench_sizing::capture::Capture;
+use cachebench_sizing::evidence::{Given, PatternOptions, Sources};
+use cachebench_sizing::fitted::Fitted;
+use cachebench_sizing::key_sample::{KeySample, SampledKey};
+use cachebench_sizing::plan::{Wishes, plan_with};
+use cachebench_sizing::price_list::read_price_list;
 
 const KEYS: usize = 3000;
 const KEY_BYTES: u32 = 200;
@@ -635,7 +635,7 @@ fn the_model_has_the_reads_of_today_and_of_the_sale() {
         given: Given::default(),
         server: ServerMemory::Redis82.into(),
         convert: |_, _, _, _| None,
-        replay: crate::prediction::simulate::scaled_model::misses,
+        replay: cachebench_simulator::scaled_model::misses,
         options: &|_| PatternOptions::default(),
     };
     let fitted = Fitted::new(&sources, 4.0).unwrap();

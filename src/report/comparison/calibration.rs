@@ -1,9 +1,9 @@
 //! Differences that come from calibrating two servers for the same number of keys.
 
-use crate::model::plan::Capacity;
-use crate::model::plan::metric::{PhaseMeasure, RunMeasure};
-use crate::model::recording::metric::Selector;
-use crate::model::recording::records::{Recording, VariantRecord};
+use cachebench_model::plan::Capacity;
+use cachebench_model::plan::metric::{PhaseMeasure, RunMeasure};
+use cachebench_model::recording::metric::Selector;
+use cachebench_model::recording::records::{Recording, VariantRecord};
 
 /// Whether a cache that is off by the calibration's tolerance would show the difference between the sides.
 pub(super) fn explains(selector: Selector<'_>, sides: [(&Recording, &VariantRecord); 2]) -> bool {

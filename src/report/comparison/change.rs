@@ -3,8 +3,8 @@
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::model::plan::Better;
-use crate::model::stats::{Summary, welch};
+use cachebench_model::plan::Better;
+use cachebench_model::stats::{Summary, welch};
 
 /// Confidence level of the intervals around the differences.
 const LEVEL: f64 = 0.95;

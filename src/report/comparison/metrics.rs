@@ -1,10 +1,11 @@
 //! The metrics that a comparison of recordings contains.
 
 use super::change::Measured;
-use crate::model::plan::metric::{AnyMetric, Part, PhaseMeasure, RunMeasure, Topic, compared};
-use crate::model::plan::{Better, Plan};
-use crate::model::recording::metric::{Scope, Selector, phase_names};
-use crate::model::recording::records::{FigureKind, Recording, VariantRecord};
+use cachebench_model::SurvivalExt as _;
+use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure, RunMeasure, Topic, compared};
+use cachebench_model::plan::{Better, Plan};
+use cachebench_model::recording::metric::{Scope, Selector, phase_names};
+use cachebench_model::recording::records::{FigureKind, Recording, VariantRecord};
 
 const OF_APPLICATIONS: [PhaseMeasure; 6] = [
     PhaseMeasure::LatencyPercentile(95.0),

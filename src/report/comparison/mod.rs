@@ -6,8 +6,8 @@
 mod calibration;
 mod change;
 mod metrics;
-mod sections;
-pub(crate) mod text;
+pub(crate) mod sections;
+pub mod text;
 mod verdict;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,17 +23,18 @@ use self::change::Measured;
 use self::metrics::{MetricSpec, specs};
 use super::ReportError;
 use super::plot_files::{self, Pngs};
-use super::unit::Unit;
-use crate::model::plan::metric::AnyMetric;
-use crate::model::recording::records::{FigureKind, Recording, VariantRecord};
-use crate::model::recording::starved::suffers;
-use crate::model::stats::format;
-use crate::output::plot;
-use crate::output::plot::{Plot, PlotError};
-use crate::stored::own_files::finish_report;
-use crate::stored::write::write_file;
-use crate::verdicts::gate::comparable::{Difference, differences, matching_variants};
-use crate::verdicts::gate::side_by_side::merge;
+use crate::ComparisonFiguresSectionsExt as _;
+use cachebench_files::own_files::finish_report;
+use cachebench_files::write::write_file;
+use cachebench_model::plan::Unit;
+use cachebench_model::plan::metric::AnyMetric;
+use cachebench_model::recording::records::{FigureKind, Recording, VariantRecord};
+use cachebench_model::recording::starved::suffers;
+use cachebench_model::stats::format;
+use cachebench_plot as plot;
+use cachebench_plot::{Plot, PlotError};
+use cachebench_verdicts::gate::comparable::{Difference, differences, matching_variants};
+use cachebench_verdicts::gate::side_by_side::merge;
 
 /// The name and version of the comparison's JSON format.
 pub const SCHEMA: &str = "cachebench.comparison/1";
@@ -77,15 +78,15 @@ pub struct ComparisonFigures {
 // The answer is no field of `ComparisonFigures`, because programs build that with a struct literal.
 #[derive(Debug, Serialize, JsonSchema)]
 #[schemars(title = "ComparisonFigures")]
-pub(crate) struct WithAnswer {
+pub struct WithAnswer {
     /// The verdict: whether each recording is better or worse than the first, and in what.
-    pub(crate) answer: String,
+    pub answer: String,
     #[serde(flatten)]
-    pub(crate) figures: ComparisonFigures,
+    pub figures: ComparisonFigures,
 }
 
 impl WithAnswer {
-    pub(crate) fn of(recordings: &[(String, Recording)], figures: ComparisonFigures) -> Self {
+    pub fn of(recordings: &[(String, Recording)], figures: ComparisonFigures) -> Self {
         let answer = verdict::verdict(recordings);
         Self { answer, figures }
     }
@@ -171,10 +172,10 @@ impl Row {
     }
 }
 
-impl ComparisonFigures {
+#[easy_ext::ext(ComparisonFiguresExt)]
+pub impl ComparisonFigures {
     /// Compares `recordings`, given with the names of their files.
-    #[must_use]
-    pub(crate) fn new(recordings: &[(String, Recording)]) -> Self {
+    fn new(recordings: &[(String, Recording)]) -> Self {
         let first = recordings.first().map(|(_, one)| one);
         let compared = recordings
             .iter()
@@ -375,7 +376,7 @@ fn unmeasured(rows: &[Row], index: usize) -> Option<String> {
 }
 
 /// The plots of one variant, in which all recordings are overlaid.
-pub(crate) struct Overlay {
+pub struct Overlay {
     /// The variant's label in the first recording.
     variant: String,
     plots: Vec<Plot>,
@@ -385,7 +386,7 @@ pub(crate) struct Overlay {
 ///
 /// # Errors
 /// When a file cannot be written or a plot cannot be drawn.
-pub(crate) fn write(
+pub fn write(
     recordings: &[(String, Recording)],
     figures: &ComparisonFigures,
     folder: &Path,
@@ -492,8 +493,10 @@ fn change_texts(row: &Row, other: usize) -> ChangeTexts {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::recording::fixture::{deliveries, failover, hostile, lru_flood, zipf_read};
-    use crate::model::recording::records::AppliedRecord;
+    use cachebench_model::recording::fixture::{
+        deliveries, failover, hostile, lru_flood, zipf_read,
+    };
+    use cachebench_model::recording::records::AppliedRecord;
 
     fn compared(a: Recording, b: Recording) -> (Vec<(String, Recording)>, ComparisonFigures) {
         let recordings = vec![
@@ -575,7 +578,7 @@ mod tests {
         }
         let (_, without) = compared(lru_flood(), b.clone());
         b.warnings = vec!["the client was busy".to_owned().into()];
-        b.warnings[0].concerns = vec![crate::model::recording::warning::Concern {
+        b.warnings[0].concerns = vec![cachebench_model::recording::warning::Concern {
             variant: Some("allkeys-lru".to_owned()),
             phase: Some("read".to_owned()),
             figures: vec![FigureKind::Speed],
@@ -604,7 +607,7 @@ mod tests {
     /// A run in which a master is killed, with counters. Its requests succeed again after `recovery_s`.
     fn with_counters(recovery_s: Option<f64>, duplicates: u64) -> Recording {
         let mut recording = failover();
-        recording.plan = crate::requests::workload::parse(
+        recording.plan = cachebench_workload::parse(
             "
 target: { embedded-cluster: { replicas: 1 } }
 keys: { count: 3 }
@@ -715,7 +718,7 @@ events: [ { phase: mix, at: 10s, kill: master 1 } ]
     #[test]
     fn the_json_output_matches_its_schema() {
         let (_, figures) = compared(lru_flood(), hostile());
-        let schema = crate::output::report::schema_of::<ComparisonFigures>().to_value();
+        let schema = crate::schema_of::<ComparisonFigures>().to_value();
         jsonschema::validate(&schema, &serde_json::to_value(figures).unwrap()).unwrap();
     }
 }

@@ -3,37 +3,17 @@
 use std::ops::Range;
 
 use super::{Change, Compared, ComparisonFigures, Overlay, Row, change_texts};
-use crate::output::report::document::{
+use crate::document::{
     Block, Cell, Column, Document, Notice, Section, TableOf, Text, Tile, Tone, brief, detail,
     either, literal, prose, strong, time,
 };
-use crate::verdicts::gate::comparable::Difference;
+use cachebench_verdicts::gate::comparable::Difference;
 
 /// Maximum number of rows for which the terminal shows all metrics. Of more rows, it shows only those with a significant change,
 /// and those about failures.
 const ROWS_MAX: usize = 30;
 
 impl ComparisonFigures {
-    pub(crate) fn describe(&self, answer: &str, overlays: &[Overlay]) -> Document {
-        let recordings = self.recordings.iter().flat_map(recording);
-        let variants = self.rows.chunk_by(|a, b| a.variant == b.variant);
-        let omitted = self.others().filter_map(|other| self.omitted(other));
-        let mut sections = vec![Section::default().detail(self.tiles()).with_all(recordings)];
-        sections.extend(variants.map(|rows| self.variant(rows, overlays)));
-        sections.extend([
-            Section::default().brief(Block::list(Tone::Plain, omitted)),
-            Section::new("Notes").with(Block::list(Tone::Quiet, &self.notes)),
-        ]);
-        Document {
-            name: format!("{}: comparison – cachebench", self.workload),
-            title: crate::output::report::title(&self.question, &self.workload),
-            subject: detail(format!("{}, {} runs", self.workload, self.recordings.len())),
-            answer: prose(answer),
-            sections,
-            ..Document::default()
-        }
-    }
-
     /// The indices of the recordings that are compared with the first.
     fn others(&self) -> Range<usize> {
         1..self.recordings.len()
@@ -152,6 +132,29 @@ impl ComparisonFigures {
                 });
         }
         table
+    }
+}
+
+#[easy_ext::ext(ComparisonFiguresSectionsExt)]
+pub impl ComparisonFigures {
+    fn describe(&self, answer: &str, overlays: &[Overlay]) -> Document {
+        let recordings = self.recordings.iter().flat_map(recording);
+        let variants = self.rows.chunk_by(|a, b| a.variant == b.variant);
+        let omitted = self.others().filter_map(|other| self.omitted(other));
+        let mut sections = vec![Section::default().detail(self.tiles()).with_all(recordings)];
+        sections.extend(variants.map(|rows| self.variant(rows, overlays)));
+        sections.extend([
+            Section::default().brief(Block::list(Tone::Plain, omitted)),
+            Section::new("Notes").with(Block::list(Tone::Quiet, &self.notes)),
+        ]);
+        Document {
+            name: format!("{}: comparison – cachebench", self.workload),
+            title: crate::title(&self.question, &self.workload),
+            subject: detail(format!("{}, {} runs", self.workload, self.recordings.len())),
+            answer: prose(answer),
+            sections,
+            ..Document::default()
+        }
     }
 }
 

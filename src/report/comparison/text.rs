@@ -1,7 +1,8 @@
 //! Formats a comparison for the terminal.
 
 use super::ComparisonFigures;
-use crate::output::report::document::terminal;
+use crate::ComparisonFiguresSectionsExt as _;
+use crate::document::terminal;
 
 /// Formats the comparison of recordings in lines of at most `columns` characters.
 #[must_use]

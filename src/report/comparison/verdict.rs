@@ -3,16 +3,16 @@
 use std::collections::BTreeSet;
 
 use super::{calibration, letter};
-use crate::model::plan::metric::{PhaseMeasure, RunMeasure};
-use crate::model::plan::{Better, Load, Phase, Plan, Unit};
-use crate::model::recording::metric::phase_names;
-use crate::model::recording::records::{Outcome, Recording, VariantRecord};
-use crate::model::recording::starved::suffers;
-use crate::model::stats::format;
-use crate::output::report::headline::phases::measured;
-use crate::output::report::headline::subject::Subject;
-use crate::output::report::load::BATCHED;
-use crate::verdicts::gate::comparable::matching_variants;
+use crate::headline::phases::measured;
+use crate::headline::subject::Subject;
+use crate::load::BATCHED;
+use cachebench_model::plan::metric::{PhaseMeasure, RunMeasure};
+use cachebench_model::plan::{Better, Load, Phase, Plan, Unit};
+use cachebench_model::recording::metric::phase_names;
+use cachebench_model::recording::records::{Outcome, Recording, VariantRecord};
+use cachebench_model::recording::starved::suffers;
+use cachebench_model::stats::format;
+use cachebench_verdicts::gate::comparable::matching_variants;
 
 /// Equal servers that are measured one after the other differ by about 15% in speed, however often each run repeats.
 const SPEED_FACTOR: f64 = 1.3;

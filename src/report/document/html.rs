@@ -11,7 +11,7 @@ use super::model::{Block, Check, Document, Notice, Role, Tile, Tone};
 use super::outline::{Figure, Outline, Part};
 use super::table::{Cell, Row, RowStyle, Table};
 use super::text::{Kind, Text};
-use crate::output::plot;
+use cachebench_plot as plot;
 
 const STYLE: &str = include_str!("page.css");
 const SCRIPT: &str = include_str!("page.js");

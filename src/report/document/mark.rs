@@ -1,7 +1,7 @@
 //! The sign of a verdict.
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Mark {
+pub enum Mark {
     Passed,
     Failed,
     Inconclusive,

@@ -5,14 +5,14 @@ use super::mark::Mark;
 use super::model::{Block, Check, Document, Notice, Section, Tile};
 use super::table::{Cell, RowStyle, Table};
 use super::text::{Kind, Text};
-use crate::support::mask;
-use crate::support::words::counted;
+use cachebench_support::mask;
+use cachebench_support::words::counted;
 
 /// Jira takes 32,767 characters in a comment, and GitHub twice as many.
 const TICKET_MAX: usize = 32_000;
 
 /// The answer and one table, and the rest in a fold. Minor sections are left out if they would make the text too long for a ticket.
-pub(crate) fn render(document: &Document) -> String {
+pub fn render(document: &Document) -> String {
     let mut sections = document.sections_on_pages();
     let whole = with_sections(document, &sections, "");
     if whole.len() <= TICKET_MAX || sections.iter().all(|section| !section.is_folded) {

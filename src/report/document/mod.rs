@@ -5,19 +5,22 @@
 //! *detail*, which only pages show, or as *brief*, which stands for details in the terminal. Without `--verbose`, [`one_screen`]
 //! chooses from that summary.
 
-pub(crate) mod html;
+pub mod html;
 mod mark;
-pub(crate) mod markdown;
+pub mod markdown;
 mod model;
-pub(crate) mod one_screen;
+pub mod one_screen;
 mod outline;
 mod table;
-pub(crate) mod terminal;
+pub mod terminal;
 #[cfg(test)]
 mod tests;
 mod text;
 
-pub(crate) use mark::Mark;
-pub(crate) use model::{Block, Check, Document, Notice, Section, Tile, Tone};
+pub use mark::Mark;
+pub(crate) use model::Check;
+pub(crate) use model::{Block, Section, Tile, Tone};
+pub use model::{Document, Notice};
 pub(crate) use table::{Cell, Column, RowStyle, TableOf};
-pub(crate) use text::{MISSING, Text, brief, detail, either, literal, prose, quoted, strong, time};
+pub use text::Text;
+pub(crate) use text::{MISSING, brief, detail, either, literal, prose, quoted, strong, time};

@@ -3,26 +3,26 @@
 use super::mark::Mark;
 use super::table::{Table, TableOf};
 use super::text::{Shown, Text};
-use crate::output::plot::Plot;
-use crate::output::plot::Svg;
-use crate::support::words::first_sentence;
+use cachebench_plot::Plot;
+use cachebench_plot::Svg;
+use cachebench_support::words::first_sentence;
 
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Document {
+pub struct Document {
     /// The name of the browser's tab.
-    pub(crate) name: String,
-    pub(crate) title: Text,
+    pub name: String,
+    pub title: Text,
     /// If the title is a verdict: its mark, and the name of what was judged.
-    pub(crate) verdict: Option<(Mark, String)>,
+    pub verdict: Option<(Mark, String)>,
     /// What was measured, in small type.
-    pub(crate) subject: Text,
-    pub(crate) answer: Text,
+    pub subject: Text,
+    pub answer: Text,
     /// What a reader must know before believing the answer.
-    pub(crate) caveat: Option<Notice>,
+    pub caveat: Option<Notice>,
     /// In the order of a page. Sections that have nothing to show are left out.
-    pub(crate) sections: Vec<Section>,
+    pub sections: Vec<Section>,
     /// The version of cachebench that made the results, if it may be another than this one.
-    pub(crate) version: Option<String>,
+    pub version: Option<String>,
 }
 
 impl Document {
@@ -56,7 +56,7 @@ impl Document {
 }
 
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Section {
+pub struct Section {
     pub(super) title: Text,
     pub(super) role: Role,
     /// Whether pages show only the title until the reader opens the section.
@@ -283,7 +283,7 @@ impl From<Text> for Block {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Tone {
+pub enum Tone {
     Plain,
     Quiet,
     Caution,
@@ -292,12 +292,12 @@ pub(crate) enum Tone {
 
 /// A sentence with a label, such as `warning`.
 #[derive(Debug, Clone)]
-pub(crate) struct Notice {
-    pub(crate) tone: Tone,
-    pub(crate) label: &'static str,
-    pub(crate) text: Text,
+pub struct Notice {
+    pub tone: Tone,
+    pub label: &'static str,
+    pub text: Text,
     /// Its form on a full screen. A notice without one does not change the answer, and one screen only counts it.
-    pub(crate) short: Option<Text>,
+    pub short: Option<Text>,
 }
 
 impl Notice {

@@ -3,7 +3,7 @@
 use super::mark::Mark;
 use super::model::{Block, Document, Section};
 use super::terminal::{self, COLUMNS_MIN, DIM, join, plain, styled, wrap};
-use crate::support::words::counted;
+use cachebench_support::words::counted;
 
 /// The lines for failed expectations and warnings if the rest leaves no room for the first of them.
 const LINES_BEYOND: usize = 8;
@@ -11,11 +11,11 @@ const LINES_BEYOND: usize = 8;
 pub(super) const UNMET: &str = "unmet expectation";
 
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Screen {
-    pub(crate) columns: usize,
-    pub(crate) lines: usize,
+pub struct Screen {
+    pub columns: usize,
+    pub lines: usize,
     /// Whether the first lines get out of sight if there are too many, unlike in a file.
-    pub(crate) scrolls: bool,
+    pub scrolls: bool,
 }
 
 /// A failed expectation or a warning.
@@ -28,7 +28,7 @@ struct Problem {
 
 /// Formats `document` for `screen`. To fit, it gives up the advice in warnings, then empty lines, and then it only counts the last
 /// problems. The answer and the table are never cut, and a problem is shown even if they fill the screen.
-pub(crate) fn render(document: &Document, page: &str, screen: Screen) -> String {
+pub fn render(document: &Document, page: &str, screen: Screen) -> String {
     let columns = screen.columns.max(COLUMNS_MIN);
     let blocks: Vec<&Block> = document.sections().flat_map(Section::in_terminal).collect();
     let head = terminal::head(document, columns, true);

@@ -4,7 +4,7 @@
 use std::collections::HashSet;
 
 use super::model::{Block, Document, Role, Section};
-use crate::output::plot::Svg;
+use cachebench_plot::Svg;
 
 pub(super) struct Outline<'a> {
     pub(super) tiles: Option<&'a Block>,

@@ -29,7 +29,7 @@ const LINE_LENGTH_MAX: usize = 100;
 pub(super) const COLUMNS_MIN: usize = 40;
 
 /// Formats the summary of `document` in lines of at most `columns` characters, for a file or a log: the answer comes first.
-pub(crate) fn render(document: &Document, columns: usize) -> String {
+pub fn render(document: &Document, columns: usize) -> String {
     let columns = columns.max(COLUMNS_MIN);
     join(
         [head(document, columns, false), body(document, columns)],
@@ -38,7 +38,7 @@ pub(crate) fn render(document: &Document, columns: usize) -> String {
 }
 
 /// Like [`render`], for a screen, on which only the end remains: the answer comes last, below `written` and a rule.
-pub(crate) fn render_for_screen(document: &Document, written: &str, columns: usize) -> String {
+pub fn render_for_screen(document: &Document, written: &str, columns: usize) -> String {
     let columns = columns.max(COLUMNS_MIN);
     let mut answer = head(document, columns, true);
     if !answer.is_empty() {
@@ -223,7 +223,7 @@ fn block(one: &Block, columns: usize) -> String {
 
 /// Keeps code in backticks on one line if it fits there, so that it can be copied. A command stays whole even if it is too long,
 /// because the shell would run only its first line.
-pub(crate) fn wrap_around_code(text: &str, indent: &str, columns: usize) -> String {
+pub fn wrap_around_code(text: &str, indent: &str, columns: usize) -> String {
     const GLUE: &str = "\u{e000}";
     let parts = text.split('`').enumerate().map(|(at, part)| {
         let fits = indent.len() + part.len() + "``.".len() <= columns;
@@ -337,7 +337,7 @@ fn cells(table: &Table, least: Importance) -> Vec<Vec<String>> {
 ///
 /// A table that is wider than `columns` loses columns from the right, but keeps the last one, until it fits with names
 /// of [`NAME_LENGTH_MIN`] characters. A name that is still too long stands on a line of its own, above its figures.
-pub(in crate::output::report) fn lay_out(mut rows: Vec<Vec<String>>, columns: usize) -> String {
+pub(crate) fn lay_out(mut rows: Vec<Vec<String>>, columns: usize) -> String {
     let header = rows.first().and_then(|row| row.first());
     let shortest = header.map_or(0, |name| length(name)).max(NAME_LENGTH_MIN);
     let spare = longest_name(&rows).saturating_sub(shortest);

@@ -7,7 +7,7 @@ pub(crate) const MISSING: &str = "–";
 
 /// A sentence, a title or the content of a cell. Strings convert to it, and `+` joins texts.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Text(Vec<Span>);
+pub struct Text(Vec<Span>);
 
 #[derive(Debug, Clone)]
 pub(super) struct Span {

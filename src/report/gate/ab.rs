@@ -3,13 +3,17 @@
 use super::first_line::{Change, Rank};
 use super::sections::{mark, with_checks};
 use super::{Check, GateFigures, Kind, Passage};
-use crate::model::stats::format;
-use crate::output::report::document::{
+use crate::document::{
     Block, Cell, Column, MISSING, Section, TableOf, Text, Tone, detail, quoted, strong,
 };
-use crate::verdicts::gate::ab::{AbMetric, Amount, Finding, Judgement};
-use crate::verdicts::gate::ab_decision::Verdict;
-use crate::verdicts::gate::{AbResult, Contested};
+use cachebench_model::stats::format;
+use cachebench_verdicts::AbMetricExt as _;
+use cachebench_verdicts::FindingExt as _;
+use cachebench_verdicts::JudgementExt as _;
+use cachebench_verdicts::gate::ab::{AbMetric, Finding, Judgement};
+use cachebench_verdicts::gate::ab_decision::Verdict;
+use cachebench_verdicts::gate::{AbResult, Contested};
+use cachebench_workload::AmountExt as _;
 
 impl GateFigures {
     pub(super) fn ab_test(&self, result: &AbResult) -> Section {
@@ -158,7 +162,7 @@ fn passage(verdict: Verdict) -> Passage {
 }
 
 /// The verdict on a metric. It is "not worse" if an improvement is possible, but not sure.
-pub(crate) fn word(judgement: &Judgement, one: &Finding) -> &'static str {
+pub fn word(judgement: &Judgement, one: &Finding) -> &'static str {
     let mut ends = one.interval.into_iter().flatten().chain([one.change]);
     match judgement.of(one) {
         Verdict::Worse => "worse",
@@ -194,10 +198,7 @@ fn values(one: &Finding) -> Option<[String; 2]> {
 }
 
 fn tolerance(one: &Finding) -> String {
-    match one.tolerance {
-        Amount::Relative(share) => format::percent(share),
-        Amount::Absolute(most) => one.metric.definition().unit.format(most),
-    }
+    one.tolerance.format(one.metric.definition().unit)
 }
 
 fn interval(one: &Finding) -> Option<String> {

@@ -1,13 +1,15 @@
 //! The notes of an A/B test: what the servers got, what could not be compared, and how noisy the machine was.
 
-use crate::model::stats::{Summary, format};
-use crate::verdicts::gate::ab::{AbMetric, Finding, Judgement};
-use crate::verdicts::gate::ab_decision::{Fitness, PAIRS_A_LAUNCH, Verdict};
-use crate::verdicts::gate::{AbResult, CacheFigures, Contested, Replayed};
+use cachebench_model::stats::{Summary, format};
+use cachebench_verdicts::AbMetricExt as _;
+use cachebench_verdicts::AbResultExt as _;
+use cachebench_verdicts::gate::ab::{AbMetric, Finding, Judgement};
+use cachebench_verdicts::gate::ab_decision::{Fitness, PAIRS_A_LAUNCH, Verdict};
+use cachebench_verdicts::gate::{AbResult, CacheFigures, Contested, Replayed};
 
 pub(super) fn notes(result: &AbResult) -> Vec<String> {
     let contest = &result.contested;
-    let mut notes = result.evictions.clone();
+    let mut notes = result.evictions().to_vec();
     notes.extend(replays(contest));
     let clocks = (&contest.baseline.clock, &contest.candidate.clock);
     if clocks.0 != clocks.1 {

@@ -3,20 +3,19 @@
 use super::first_line::{Change, Rank};
 use super::sections::{PASSED_SHOWN, mark};
 use super::{Check, Kind, Passage, in_variant};
-use crate::model::plan::Better;
-use crate::model::plan::metric::{AnyMetric, PhaseMeasure};
-use crate::model::recording::records::Recording;
-use crate::model::recording::search::Found;
-use crate::model::stats::format;
-use crate::output::report::document::{
-    self, Block, Cell, Column, MISSING, Mark, Section, TableOf, Text, brief,
-};
-use crate::output::report::unit::Unit;
-use crate::requests::workload::tolerance::{Allowance, Amount};
-use crate::verdicts::gate::ab::whole::WholeRuns;
-use crate::verdicts::gate::behaviour::{self, Measured};
-use crate::verdicts::gate::exact::ExactGate;
-use crate::verdicts::gate::figures::{self, Figure};
+use crate::document::{self, Block, Cell, Column, MISSING, Mark, Section, TableOf, Text, brief};
+use cachebench_model::plan::Better;
+use cachebench_model::plan::Unit;
+use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure};
+use cachebench_model::recording::records::Recording;
+use cachebench_model::recording::search::Found;
+use cachebench_model::stats::format;
+use cachebench_verdicts::gate::ab::whole::WholeRuns;
+use cachebench_verdicts::gate::behaviour::{self, Measured};
+use cachebench_verdicts::gate::exact::ExactGate;
+use cachebench_verdicts::gate::figures::{self, Figure};
+use cachebench_workload::AmountExt as _;
+use cachebench_workload::tolerance::{Allowance, Amount};
 
 /// Sizes below this number of bytes are shown with fractions, because a change of bytes per key is often less than one.
 const SMALL_BYTES: f64 = 100_000.0;

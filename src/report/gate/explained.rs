@@ -10,28 +10,30 @@ use super::first_line::{Change, Rank};
 use super::traces::ByPattern;
 use super::{Check, GateFigures, Kind, Parts, Passage, SCHEMA, SPEED_NOTE, ab, ab_notes, failures};
 use super::{candidate, incomparable, objective, passage, unchecked, whole_runs};
-use crate::model::plan::{Expectation, Plan};
-use crate::model::recording::provenance::Provenance;
-use crate::model::recording::records::{Outcome, Recording};
-use crate::model::recording::warning;
-use crate::output::report::figures::Figures;
-use crate::requests::workload::tolerance::Allowance;
-use crate::verdicts::gate::ab::whole::WholeRuns;
-use crate::verdicts::gate::behaviour::{self, Measured};
-use crate::verdicts::gate::comparable::{Aspect, Difference};
-use crate::verdicts::gate::failures::Unexpected;
-use crate::verdicts::gate::{AbResult, changes, figures, settings, unanswered, warm_up};
+use crate::FiguresExt as _;
+use crate::figures::Figures;
+use cachebench_model::plan::{Expectation, Plan};
+use cachebench_model::recording::provenance::Provenance;
+use cachebench_model::recording::records::{Outcome, Recording};
+use cachebench_model::recording::warning;
+use cachebench_verdicts::AbResultExt as _;
+use cachebench_verdicts::gate::ab::whole::WholeRuns;
+use cachebench_verdicts::gate::behaviour::{self, Measured};
+use cachebench_verdicts::gate::comparable::{Aspect, Difference};
+use cachebench_verdicts::gate::failures::Unexpected;
+use cachebench_verdicts::gate::{AbResult, changes, figures, settings, unanswered, warm_up};
+use cachebench_workload::tolerance::Allowance;
 
 /// What a gate knows beside its [`Parts`].
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Basis<'a> {
-    pub(crate) candidate: Provenance,
-    pub(crate) baseline: Provenance,
-    pub(crate) allowances: &'a [Allowance],
+pub struct Basis<'a> {
+    pub candidate: Provenance,
+    pub baseline: Provenance,
+    pub allowances: &'a [Allowance],
     /// The plans of the baseline and the candidate in an A/B test, without passwords.
-    pub(crate) plans: Option<&'a [Plan; 2]>,
-    pub(crate) ab_test: Option<&'a AbResult>,
-    pub(crate) whole_runs: Option<&'a WholeRuns>,
+    pub plans: Option<&'a [Plan; 2]>,
+    pub ab_test: Option<&'a AbResult>,
+    pub whole_runs: Option<&'a WholeRuns>,
 }
 
 impl<'a> Basis<'a> {
@@ -44,15 +46,15 @@ impl<'a> Basis<'a> {
 /// The result of a gate.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
 #[schemars(title = "GateFigures")]
-pub(crate) struct Explained {
+pub struct Explained {
     #[serde(flatten)]
-    pub(crate) figures: GateFigures,
+    pub figures: GateFigures,
     #[serde(flatten)]
-    pub(crate) context: Context,
+    pub context: Context,
 }
 
 #[derive(Debug, Clone, Default, Serialize, JsonSchema)]
-pub(crate) struct Context {
+pub struct Context {
     /// The settings in which the candidate (`other`) differs from the baseline (`first`); absent without a baseline.
     pub(super) settings: Option<Vec<Difference>>,
     /// The commit and the branch of the candidate, and the behaviour of the cachebench that measured it.
@@ -64,11 +66,11 @@ pub(crate) struct Context {
     /// Says which phases have replayed another trace than in the baseline; absent if none has.
     pub(super) other_trace: Option<String>,
     /// The address of the report with the plots, as in the Markdown; absent if there is none.
-    pub(crate) report: Option<String>,
+    pub report: Option<String>,
     /// The verdicts of the A/B test on all metrics, and what `contest` has no fields for; absent if there was no A/B test.
     pub(super) ab_test: Option<AbResult>,
     /// The comparison of two traces by key pattern; absent in other gates.
-    pub(crate) traces: Option<ByPattern>,
+    pub traces: Option<ByPattern>,
     /// Whether a server with keys of others has evicted keys during the gate.
     #[serde(skip)]
     pub(super) has_evicted_others: bool,
@@ -79,7 +81,7 @@ pub(crate) struct Context {
 }
 
 impl Explained {
-    pub(crate) fn of(parts: &Parts<'_>, basis: &Basis<'_>) -> Self {
+    pub fn of(parts: &Parts<'_>, basis: &Basis<'_>) -> Self {
         let many = parts.recording.is_some_and(|one| one.variants.len() > 1);
         let mut context = Context::of(parts, basis);
         let (inherited, unexpected) = unexpected(parts, basis);
@@ -170,7 +172,8 @@ fn of_ab_test(
     let mut checks = ab::checks(result);
     checks.extend(unchecked::held_back(result));
     let plan = parts.recording.map(|one| &one.plan);
-    for gate in crate::verdicts::gate::failures::unexpected_in_contest(&result.contested, plan) {
+    for gate in cachebench_verdicts::gate::failures::unexpected_in_contest(&result.contested, plan)
+    {
         let mut check = failures::of_contest(&gate);
         // The endless load can fill a server that the workload does not. If it does so to both, it has only spoilt their speed.
         if basis.compared_runs().is_some() && gate.held() {
@@ -197,7 +200,7 @@ impl Context {
             .chain(basis.compared_runs().into_iter().flatten());
         let mut context = Self {
             has_evicted_others: runs.any(|one| one.has_warning(warning::Kind::EvictedOthers))
-                || basis.ab_test.is_some_and(|one| !one.evictions.is_empty()),
+                || basis.ab_test.is_some_and(|one| !one.evictions().is_empty()),
             candidate_provenance: basis.candidate.clone(),
             baseline_provenance: basis.baseline.clone(),
             ab_test: basis
@@ -304,7 +307,8 @@ fn unexpected(parts: &Parts<'_>, basis: &Basis<'_>) -> (Vec<Unexpected>, Vec<Une
                 is_compared && figure.tolerance(basis.allowances).is_some()
             })
     };
-    let found = crate::verdicts::gate::failures::unexpected(recording, parts.baseline).into_iter();
+    let found =
+        cachebench_verdicts::gate::failures::unexpected(recording, parts.baseline).into_iter();
     found
         .filter(|one| !is_tolerated(one))
         .partition(|one| basis.baseline.behaviour.is_none() && one.is_as_in_baseline())

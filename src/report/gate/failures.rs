@@ -1,10 +1,10 @@
 //! The checks for failures in the result of a gate: errors, damaged values, lost writes and deliveries, and missing replies.
 
 use super::{Check, Kind, Passage, held, in_variant};
-use crate::model::recording::records::Recording;
-use crate::model::stats::format::count;
-use crate::verdicts::gate::failures::{Failed, Failure, FailureGate, Unexpected};
-use crate::verdicts::gate::unanswered::UnansweredGate;
+use cachebench_model::recording::records::Recording;
+use cachebench_model::stats::format::count;
+use cachebench_verdicts::gate::failures::{Failed, Failure, FailureGate, Unexpected};
+use cachebench_verdicts::gate::unanswered::UnansweredGate;
 
 /// Maximum number of kinds of errors that a check names.
 const KINDS_SHOWN: usize = 3;

@@ -1,8 +1,8 @@
 //! The first line of a verdict, which names the worst change.
 
 use super::{Check, Context, GateFigures, Kind, Passage};
-use crate::model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
-use crate::verdicts::gate::figures::counts_failures;
+use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
+use cachebench_verdicts::gate::figures::counts_failures;
 
 /// Later variants are named first. The size of a change decides only within a rank, because a symptom often moves much further than
 /// its cause: evictions can rise from none to thousands while the hit ratio loses a point.

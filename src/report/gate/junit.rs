@@ -6,7 +6,7 @@ use quick_xml::Writer;
 use quick_xml::events::{BytesDecl, BytesText, Event};
 
 use super::{Check, GateFigures, Kind, Passage};
-use crate::model::recording::records::Outcome;
+use cachebench_model::recording::records::Outcome;
 
 type Out = Writer<Vec<u8>>;
 
@@ -23,7 +23,7 @@ pub fn report(figures: &GateFigures, is_strict: bool) -> io::Result<String> {
 }
 
 /// Like [`report`]. `error` says why the gate ends with an error, before or after its checks.
-pub(crate) fn with_error(
+pub fn with_error(
     figures: Option<&GateFigures>,
     is_strict: bool,
     error: Option<&str>,
@@ -50,7 +50,7 @@ pub(crate) fn with_error(
 }
 
 fn suite_of_error(out: &mut Out, error: &str) -> io::Result<()> {
-    let error = printable(&crate::support::mask::message(error));
+    let error = printable(&cachebench_support::mask::message(error));
     let suite = out
         .create_element("testsuite")
         .with_attributes(counts("Run of the gate", &[], false, 1).iter().map(pair));
@@ -84,7 +84,9 @@ fn suite(out: &mut Out, kind: Kind, figures: &GateFigures, is_strict: bool) -> i
         checks.try_for_each(|check| case(out, check, &figures.workload, is_strict))?;
         // JUnit has no place for text outside a suite, and a note may explain a check of any kind.
         if !figures.notes.is_empty() {
-            let notes = printable(&crate::support::mask::message(&figures.notes.join("\n")));
+            let notes = printable(&cachebench_support::mask::message(
+                &figures.notes.join("\n"),
+            ));
             out.create_element("system-out")
                 .write_text_content(BytesText::new(&notes))?;
         }

@@ -1,7 +1,7 @@
 //! Writes the result of a gate as GitHub Markdown, for the job summary.
 
 use super::GateFigures;
-use crate::output::report::document::{Block, Document, Mark, Section, markdown};
+use crate::document::{Block, Document, Mark, Section, markdown};
 
 /// Formats the result of a gate as Markdown. Names of variants, phases and metrics are escaped,
 /// because they come from files.
@@ -11,8 +11,8 @@ pub fn summary(figures: &GateFigures) -> String {
 }
 
 /// Says why the gate of `workload` has no result.
-pub(crate) fn of_error(workload: &str, error: &str) -> String {
-    let error = crate::support::mask::message(error).into_owned();
+pub fn of_error(workload: &str, error: &str) -> String {
+    let error = cachebench_support::mask::message(error).into_owned();
     markdown::render(&Document {
         title: "No result".into(),
         verdict: Some((Mark::Failed, workload.to_owned())),

@@ -1,18 +1,18 @@
 //! The result of a gate. `sections` describes it for the terminal ([`text`]), for a page, and for the job summary of a CI system
 //! ([`markdown`]). [`junit`] formats it for a CI system's list of tests, and `--output-format json` prints it as JSON.
 
-pub(crate) mod ab;
+pub mod ab;
 mod ab_notes;
 mod baseline;
 mod explained;
 mod failures;
 mod first_line;
-pub(crate) mod junit;
-pub(crate) mod markdown;
-mod sections;
+pub mod junit;
+pub mod markdown;
+pub(crate) mod sections;
 #[cfg(test)]
 mod tests;
-pub(crate) mod text;
+pub mod text;
 mod traces;
 mod unchecked;
 mod whole_runs;
@@ -26,19 +26,20 @@ use serde::Serialize;
 use super::ReportError;
 use super::figures::ExpectationFigures;
 use super::plot_files::{self, Pngs};
-use crate::model::recording::records::{Outcome, Recording};
-use crate::output::plot;
-use crate::stored::own_files::finish_report;
-use crate::stored::write::write_file;
-use crate::verdicts::gate::Contested;
-use crate::verdicts::gate::exact::{ExactGate, nondeterminism_reason_of_pair};
+use crate::GateFiguresExt as _;
+use cachebench_files::own_files::finish_report;
+use cachebench_files::write::write_file;
+use cachebench_model::recording::records::{Outcome, Recording};
+use cachebench_plot as plot;
+use cachebench_verdicts::gate::Contested;
+use cachebench_verdicts::gate::exact::{ExactGate, nondeterminism_reason_of_pair};
 
-pub(crate) use explained::{Basis, Context, Explained};
+pub use explained::{Basis, Context, Explained};
 
 /// The name and version of the gate's JSON format.
 pub const SCHEMA: &str = "cachebench.gate/1";
 
-pub(crate) const PAGE_FILE: &str = "gate.html";
+pub const PAGE_FILE: &str = "gate.html";
 
 /// Explains why latency and throughput are not compared with a stored baseline.
 pub const SPEED_NOTE: &str = "Latency and throughput are not compared with a stored baseline, because they vary too much from run to run, even on \
@@ -126,7 +127,7 @@ impl Kind {
 
 /// The results of all steps of a gate, from which [`GateFigures`] are computed.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Parts<'a> {
+pub struct Parts<'a> {
     /// The recording of the checked run, if there is one.
     pub recording: Option<&'a Recording>,
     /// The recording of the baseline, if there is one.
@@ -211,7 +212,7 @@ pub fn write(figures: &GateFigures, folder: &Path) -> Result<Vec<PathBuf>, Repor
 }
 
 /// Like [`write`], with what explains the verdict.
-pub(crate) fn write_page(
+pub fn write_page(
     figures: &GateFigures,
     context: &Context,
     folder: &Path,

@@ -3,14 +3,14 @@
 use super::baseline::with_table;
 use super::traces::ByPattern;
 use super::{Check, Context, GateFigures, Kind, Passage, first_line};
-use crate::model::recording::provenance::Provenance;
-use crate::model::recording::records::Outcome;
-use crate::output::plot::Svg;
-use crate::output::report::document::{
+use crate::document::{
     self, Block, Column, Document, Mark, Section, TableOf, Text, Tone, detail, literal,
 };
-use crate::output::report::headline::EVICTED_OTHERS;
-use crate::verdicts::gate::comparable::{Aspect, Difference};
+use crate::headline::EVICTED_OTHERS;
+use cachebench_model::recording::provenance::Provenance;
+use cachebench_model::recording::records::Outcome;
+use cachebench_plot::Svg;
+use cachebench_verdicts::gate::comparable::{Aspect, Difference};
 
 /// Maximum number of passed checks of one kind that are listed. More are folded on pages, and only counted in the terminal.
 pub(super) const PASSED_SHOWN: usize = 12;
@@ -23,8 +23,37 @@ impl GateFigures {
         self.explain(&Context::default(), svg)
     }
 
+    fn results(&self, context: &Context, svg: Option<Svg>) -> Vec<Section> {
+        let checks = |kind: Kind| with_checks(Section::headed(kind.name()), self.of_kind(kind));
+        let plot = svg.map(|svg| Block::Plot {
+            id: Some("pairs"),
+            svg,
+        });
+        vec![
+            settings(context).with_all(
+                context
+                    .other_release
+                    .iter()
+                    .chain(&context.other_trace)
+                    .map(|text| document::prose(text)),
+            ),
+            match context.rows.as_slice() {
+                [] => checks(Kind::Exact),
+                rows => with_table(Section::headed(Kind::Exact.name()), rows),
+            },
+            checks(Kind::Objective),
+            match context.ab_test_of(self) {
+                Some(result) => self.ab_test(&result).with_all(plot),
+                None => checks(Kind::Comparison),
+            },
+        ]
+    }
+}
+
+#[easy_ext::ext(GateFiguresExt)]
+pub impl GateFigures {
     /// Like [`Self::describe`], with what explains the verdict.
-    pub(crate) fn explain(&self, context: &Context, svg: Option<Svg>) -> Document {
+    fn explain(&self, context: &Context, svg: Option<Svg>) -> Document {
         let title = match self.verdict {
             Passage::Passed => "Passed",
             Passage::Failed => "Failed",
@@ -83,32 +112,6 @@ impl GateFigures {
             sections,
             ..Document::default()
         }
-    }
-
-    fn results(&self, context: &Context, svg: Option<Svg>) -> Vec<Section> {
-        let checks = |kind: Kind| with_checks(Section::headed(kind.name()), self.of_kind(kind));
-        let plot = svg.map(|svg| Block::Plot {
-            id: Some("pairs"),
-            svg,
-        });
-        vec![
-            settings(context).with_all(
-                context
-                    .other_release
-                    .iter()
-                    .chain(&context.other_trace)
-                    .map(|text| document::prose(text)),
-            ),
-            match context.rows.as_slice() {
-                [] => checks(Kind::Exact),
-                rows => with_table(Section::headed(Kind::Exact.name()), rows),
-            },
-            checks(Kind::Objective),
-            match context.ab_test_of(self) {
-                Some(result) => self.ab_test(&result).with_all(plot),
-                None => checks(Kind::Comparison),
-            },
-        ]
     }
 }
 

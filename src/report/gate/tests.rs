@@ -1,10 +1,11 @@
 //! Tests the result of gates in every output format, with recordings and pairs that are made up.
 
 use super::{GateFigures, Kind, Parts, Passage, junit, markdown, text};
-use crate::gate::ab_decision::{Figures, Pair, decide};
-use crate::model::recording::fixture::{hostile, lru_flood, zipf_read};
-use crate::model::recording::records::Outcome;
-use crate::verdicts::gate::{Contested, exact};
+use cachebench_model::recording::fixture::{hostile, lru_flood, zipf_read};
+use cachebench_model::recording::records::Outcome;
+use cachebench_verdicts::gate::ab_decision::{Figures, Pair};
+use cachebench_verdicts::gate::released::decide;
+use cachebench_verdicts::gate::{Contested, exact};
 
 fn contested(cost: f64) -> Contested {
     let figures = |cost: f64| Figures {
@@ -132,7 +133,7 @@ fn every_format_names_the_errors_of_an_ab_test() {
         contest: Some(&contest),
         ..Parts::default()
     });
-    let page = crate::output::report::document::html::render(&figures.describe(None));
+    let page = crate::document::html::render(&figures.describe(None));
     for shown in [
         text::summary(&figures, 200),
         markdown::summary(&figures),
@@ -197,8 +198,8 @@ fn an_incomplete_gate_does_not_pass() {
 #[test]
 fn a_tolerance_is_recommended_only_if_none_was_given() {
     let mut recording = zipf_read();
-    let clock = crate::model::plan::ClockKind::Real;
-    recording.plan.target = crate::model::plan::Target::Embedded { clock };
+    let clock = cachebench_model::plan::ClockKind::Real;
+    recording.plan.target = cachebench_model::plan::Target::Embedded { clock };
     let advice = |has_tolerance| {
         let figures = GateFigures::new(&Parts {
             recording: Some(&recording),
@@ -283,7 +284,7 @@ fn names_are_escaped_in_every_format() {
 /// The JSON output must be valid under the schema that `cachebench schema` prints.
 #[test]
 fn the_json_output_matches_its_schema() {
-    let schema = crate::output::report::schema_of::<GateFigures>();
+    let schema = crate::schema_of::<GateFigures>();
     let printed = serde_json::to_value(whole_gate(1.2)).unwrap();
     jsonschema::validate(&schema.to_value(), &printed).unwrap();
 }

@@ -1,7 +1,7 @@
 //! Formats the result of a gate for the terminal.
 
 use super::GateFigures;
-use crate::output::report::document::terminal;
+use crate::document::terminal;
 
 /// Formats the result of a gate in lines of at most `columns` characters.
 #[must_use]

@@ -5,17 +5,17 @@ use serde::Serialize;
 
 use super::sections::{mark, with_checks};
 use super::{Check, Context, Explained, GateFigures, Kind, Passage, SCHEMA, passage};
-use crate::model::recording::records::Outcome;
-use crate::model::stats::format;
-use crate::model::usage::{NO_KEY, PatternUsage, Usage};
-use crate::output::report::document::{
+use crate::document::{
     self, Block, Cell, Column, MISSING, Section, TableOf, Text, Tone, literal, prose,
 };
-use crate::output::report::key_patterns::ttls;
-use crate::prediction::usage::table::PatternRow;
-use crate::support::words::counted;
-use crate::verdicts::gate::traces::limits::Objective;
-use crate::verdicts::gate::traces::{Comparison, Finding, Pair, Unjudged, Verdict};
+use crate::key_patterns::ttls;
+use cachebench_model::recording::records::Outcome;
+use cachebench_model::stats::format;
+use cachebench_model::usage::{NO_KEY, PatternUsage, Usage};
+use cachebench_support::words::counted;
+use cachebench_traces::usage::table::PatternRow;
+use cachebench_verdicts::gate::traces::limits::Objective;
+use cachebench_verdicts::gate::traces::{Comparison, Finding, Pair, Unjudged, Verdict};
 
 /// Of the patterns without a finding, the terminal shows so many, and pages fold the others.
 const PATTERNS_SHOWN: usize = 15;
@@ -26,7 +26,7 @@ const MONITOR_NOTE: &str = "A log of MONITOR shows neither pipelines nor replies
 
 /// The comparison of two traces.
 #[derive(Debug, Clone, Serialize, JsonSchema)]
-pub(crate) struct ByPattern {
+pub struct ByPattern {
     /// Whether both traces show round trips and replies, which a log of MONITOR does not.
     has_round_trips: bool,
     /// What has changed, regressions first.
@@ -56,11 +56,7 @@ struct BeforeAndAfter {
 }
 
 impl Explained {
-    pub(crate) fn of_traces(
-        name: &str,
-        comparison: &Comparison<'_>,
-        objectives: &[Objective],
-    ) -> Self {
+    pub fn of_traces(name: &str, comparison: &Comparison<'_>, objectives: &[Objective]) -> Self {
         let Comparison {
             baseline,
             candidate,
@@ -124,7 +120,7 @@ impl Explained {
     }
 
     /// The verdict on the `objectives` of a trace without a baseline.
-    pub(crate) fn of_one_trace(name: &str, trace: &Usage, objectives: &[Objective]) -> Self {
+    pub fn of_one_trace(name: &str, trace: &Usage, objectives: &[Objective]) -> Self {
         let nothing = Comparison {
             baseline: trace,
             candidate: trace,

@@ -1,12 +1,14 @@
 //! Inconclusive checks for what a run did not do as written, or could not verify. A count of 0 must not pass for a check that never ran.
 
 use super::{Check, Kind, Passage};
-use crate::model::plan::metric::{AnyMetric, PhaseMeasure};
-use crate::model::plan::{Effect, Operation};
-use crate::model::recording::records::{Recording, Repetition};
-use crate::model::recording::warning::{self, Warning};
-use crate::support::words::counted;
-use crate::verdicts::gate::AbResult;
+use cachebench_model::OperationExt as _;
+use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure};
+use cachebench_model::plan::{Effect, Operation};
+use cachebench_model::recording::records::{Recording, Repetition};
+use cachebench_model::recording::warning::{self, Warning};
+use cachebench_support::words::counted;
+use cachebench_verdicts::AbResultExt as _;
+use cachebench_verdicts::gate::AbResult;
 
 fn inconclusive(name: &str, detail: String) -> Check {
     Check {
@@ -30,7 +32,7 @@ pub(super) fn of_run(recording: &Recording) -> Vec<Check> {
 
 /// Requests that wait for an allowance measure the free memory of a server, and not its speed.
 pub(super) fn held_back(result: &AbResult) -> impl Iterator<Item = Check> {
-    (result.held_back.iter()).map(|why| inconclusive("speed", why.clone()))
+    (result.held_back().iter()).map(|why| inconclusive("speed", why.clone()))
 }
 
 /// The name of the check for a warning after which the results are not those of the workload as it was written.

@@ -1,11 +1,11 @@
 //! The checks and notes that the whole runs of an A/B test add to the result of a gate.
 
 use super::{Check, Kind, Passage, failures, unchecked};
-use crate::model::plan::Plan;
-use crate::support::words::counted;
-use crate::verdicts::gate::Contested;
-use crate::verdicts::gate::ab::whole::WholeRuns;
-use crate::verdicts::gate::failures::unexpected;
+use cachebench_model::plan::Plan;
+use cachebench_support::words::counted;
+use cachebench_verdicts::gate::Contested;
+use cachebench_verdicts::gate::ab::whole::WholeRuns;
+use cachebench_verdicts::gate::failures::unexpected;
 
 /// `is_checked` says whether the gate has the checks of the candidate's run already.
 pub(super) fn checks(runs: &WholeRuns, is_checked: bool) -> Vec<Check> {

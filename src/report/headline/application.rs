@@ -7,11 +7,11 @@ use super::ranking::{self, Entry, labels, listing};
 use super::run::{Run, Variant};
 use super::subject::Subject;
 use super::words::{capitalized, list, quoted};
-use crate::model::plan::metric::PhaseMeasure;
-use crate::model::plan::{Phase, Unit};
-use crate::model::recording::records::Repetition;
-use crate::model::stats::{Summary, format};
-use crate::output::report::application::ApplicationFigures;
+use crate::application::ApplicationFigures;
+use cachebench_model::plan::metric::PhaseMeasure;
+use cachebench_model::plan::{Phase, Unit};
+use cachebench_model::recording::records::Repetition;
+use cachebench_model::stats::{Summary, format};
 
 pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
     let has_run = |phase: &&Phase| !entries(run, phase, |_| Some(0.0)).is_empty();

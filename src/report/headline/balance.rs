@@ -7,8 +7,8 @@ use super::ranking::{self, Entry, listing, values};
 use super::run::Run;
 use super::subject::Subject;
 use super::words::{capitalized, join};
-use crate::model::plan::metric::PhaseMeasure;
-use crate::model::recording::metric::Scope;
+use cachebench_model::plan::metric::PhaseMeasure;
+use cachebench_model::recording::metric::Scope;
 
 /// A node with this multiple of an even share is worth a sentence in an answer about something else.
 const UNEVEN: f64 = 1.25;

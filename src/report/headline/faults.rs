@@ -7,12 +7,12 @@ use super::run::{Run, Variant};
 use super::subject::Subject;
 use super::words::{capitalized, counted, join, list, quoted};
 use super::{hit_ratio, lost_writes, outage, phases, speed};
-use crate::model::plan::Unit;
-use crate::model::plan::metric::{PhaseMeasure, RunMeasure};
-use crate::model::recording::metric::Scope;
-use crate::model::recording::warning;
-use crate::model::stats::format;
-use crate::verdicts::gate::exact::SAMPLE;
+use cachebench_model::plan::Unit;
+use cachebench_model::plan::metric::{PhaseMeasure, RunMeasure};
+use cachebench_model::recording::metric::Scope;
+use cachebench_model::recording::warning;
+use cachebench_model::stats::format;
+use cachebench_verdicts::gate::exact::SAMPLE;
 
 /// It comes before everything else, also in the verdict of a gate.
 pub(crate) const EVICTED_OTHERS: &str = "The server evicted keys during the run, and other applications' keys may be among them; see below.";

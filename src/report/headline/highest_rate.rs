@@ -6,9 +6,9 @@ use super::run::Run;
 use super::subject::Subject;
 use super::words::capitalized;
 use super::{ranking, speed};
-use crate::model::plan::metric::PhaseMeasure;
-use crate::model::recording::search::{Found, Limit};
-use crate::model::stats::format::short;
+use cachebench_model::plan::metric::PhaseMeasure;
+use cachebench_model::recording::search::{Found, Limit};
+use cachebench_model::stats::format::short;
 
 /// The results of all searches that are no warm-up.
 pub(super) fn found(run: &Run<'_>) -> Vec<Found> {

@@ -6,8 +6,8 @@ use super::run::{Run, Variant};
 use super::subject::Subject;
 use super::words::{join, quoted};
 use super::{balance, objective, phases, speed, survival};
-use crate::model::plan::Phase;
-use crate::model::plan::metric::PhaseMeasure;
+use cachebench_model::plan::Phase;
+use cachebench_model::plan::metric::PhaseMeasure;
 
 /// The number of phases or key spaces that a sentence lists.
 const PARTS_MAX: usize = 4;
@@ -72,7 +72,9 @@ fn other_leader(
         let limit = |variant: Variant<'_>| {
             let first = variant.record.repetitions.first();
             first.map(|one| match run.plan.of_label(variant.label).capacity {
-                crate::model::plan::Capacity::Keys(keys) if !run.is_simulated() => (Some(keys), 0),
+                cachebench_model::plan::Capacity::Keys(keys) if !run.is_simulated() => {
+                    (Some(keys), 0)
+                }
                 _ => (one.capacity_keys, one.maxmemory_bytes),
             })
         };

@@ -6,8 +6,9 @@ use super::ranking::{Entry, leaders, show};
 use super::run::{Run, Variant};
 use super::subject::Subject;
 use super::words::{capitalized, join, list};
-use crate::model::plan::{Better, Phase, compared::Dimension};
-use crate::model::stats::format;
+use cachebench_model::plan::compared::Dimension;
+use cachebench_model::plan::{Better, Phase};
+use cachebench_model::stats::format;
 
 /// More values do not fit into a sentence.
 const LOADS_MAX: usize = 6;

@@ -5,11 +5,12 @@ use super::model::{Rating, Topic};
 use super::ranking::{Entry, counts};
 use super::run::{Run, Variant};
 use super::words::{capitalized, counted, join, list};
-use crate::model::plan::metric::PhaseMeasure;
-use crate::model::plan::{Operation, Plan, Ttl};
-use crate::model::recording::records::Repetition;
-use crate::model::stats::format;
-use crate::output::report::lost_writes::ReadBackFigures;
+use crate::lost_writes::ReadBackFigures;
+use cachebench_model::OperationExt as _;
+use cachebench_model::plan::metric::PhaseMeasure;
+use cachebench_model::plan::{Operation, Plan, Ttl};
+use cachebench_model::recording::records::Repetition;
+use cachebench_model::stats::format;
 
 fn sum(run: &Run<'_>, count: fn(&ReadBackFigures) -> u64) -> f64 {
     let checked = run

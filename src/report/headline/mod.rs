@@ -30,16 +30,17 @@ mod warm_log;
 mod words;
 
 pub(crate) use self::faults::EVICTED_OTHERS;
-pub(crate) use self::model::{Headline, Rating, Series, Topic};
+pub(crate) use self::model::{Headline, Rating};
+pub use self::model::{Series, Topic};
 
 use self::draft::Draft;
 use self::run::Run;
 use self::subject::Subject;
 use super::figures::{VariantFigures, variants_of};
-use crate::model::plan::metric::{AnyMetric, Part};
-use crate::model::recording::records::Recording;
+use cachebench_model::plan::metric::{AnyMetric, Part};
+use cachebench_model::recording::records::Recording;
 
-pub(crate) fn of(recording: &Recording) -> Headline {
+pub fn of(recording: &Recording) -> Headline {
     with_figures(recording, &variants_of(recording))
 }
 

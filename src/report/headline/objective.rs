@@ -7,10 +7,10 @@ use super::run::{Run, Variant};
 use super::size_search;
 use super::sizes;
 use super::subject::Subject;
-use crate::model::plan::compared::Dimension;
-use crate::model::plan::{Better, Capacity, Comparison, Expectation, Plan, Side};
-use crate::output::report::needed_sizes;
-use crate::verdicts::gate::expectations::verdict;
+use crate::needed_sizes;
+use cachebench_model::plan::compared::Dimension;
+use cachebench_model::plan::{Better, Capacity, Comparison, Expectation, Plan, Side};
+use cachebench_verdicts::gate::expectations::verdict;
 
 /// Returns the expectations that ask for a good enough result. Others, such as `errors == 0`, only guard a run.
 pub(super) fn all(plan: &Plan) -> impl Iterator<Item = (&Expectation, Subject<'_>)> {

@@ -7,11 +7,12 @@ use super::run::{Run, Variant};
 use super::subject::Subject;
 use super::words::{counted, join, quoted};
 use super::{hit_ratio, phases, survival};
-use crate::model::plan::metric::{AnyMetric, Part, PhaseMeasure};
-use crate::model::plan::{ClusterAction, ClusterNode, Phase};
-use crate::model::recording::metric::Scope;
-use crate::model::recording::records::{EventRecord, RecoveryRecord};
-use crate::model::stats::format;
+use cachebench_model::ClusterLoadExt as _;
+use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure};
+use cachebench_model::plan::{ClusterAction, ClusterNode, Phase};
+use cachebench_model::recording::metric::Scope;
+use cachebench_model::recording::records::{EventRecord, RecoveryRecord};
+use cachebench_model::stats::format;
 
 /// A smaller fall of the hit ratio is no effect of an event.
 const FALL_MIN: f64 = 0.01;

@@ -1,11 +1,11 @@
 //! Tells the phases that a workload measures from those that prepare the cache for them.
 
 use super::objective;
-use crate::model::plan::{KeyDistribution, Load, Phase, PhaseEnd, Plan, Rate};
+use cachebench_model::plan::{KeyDistribution, Load, Phase, PhaseEnd, Plan, Rate};
 
 /// Returns the phases that send requests and are no warm-up. If the workload marks none, these count as one, unless they are
 /// the last or have an objective: a phase that writes each key once, and one whose requests the next phase repeats.
-pub(in crate::output::report) fn measured(plan: &Plan) -> Vec<&Phase> {
+pub(crate) fn measured(plan: &Plan) -> Vec<&Phase> {
     let has_marks = plan.phases.iter().any(|phase| plan.is_warm_up(&phase.name));
     let is_measured = |(index, phase): &(usize, &Phase)| {
         let Some(load) = phase.load() else {

@@ -6,8 +6,8 @@ use super::run::{Run, Variant};
 use super::subject::Subject;
 use super::words::{LISTED_MAX, capitalized, join, list as list_of};
 use super::{loads, sizes};
-use crate::model::plan::{Better, Unit};
-use crate::model::recording::starved::suffers;
+use cachebench_model::plan::{Better, Unit};
+use cachebench_model::recording::starved::suffers;
 
 /// The policy of a simulation that knows the future. It is a bound, and nothing that one could choose.
 const OPTIMAL: &str = "belady";

@@ -3,8 +3,8 @@
 use super::draft::Draft;
 use super::ranking::{listing, values};
 use super::run::Run;
-use crate::model::plan::metric::PhaseMeasure;
-use crate::model::plan::{Phase, ReadFrom};
+use cachebench_model::plan::metric::PhaseMeasure;
+use cachebench_model::plan::{Phase, ReadFrom};
 
 /// Gives the longest lag in the last phase that read from replicas, if it was measured.
 pub(super) fn longest(run: &Run<'_>, draft: &mut Draft) -> Option<String> {

@@ -4,8 +4,8 @@ use super::draft::Draft;
 use super::ranking;
 use super::run::Run;
 use super::subject::Subject;
-use crate::model::plan::Phase;
-use crate::model::plan::metric::PhaseMeasure;
+use cachebench_model::plan::Phase;
+use cachebench_model::plan::metric::PhaseMeasure;
 
 /// The metrics of the answer. The first is that of the phase with the events, the others those of the first phase that shows their result.
 const MEASURES: [PhaseMeasure; 3] = [

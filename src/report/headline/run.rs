@@ -2,14 +2,15 @@
 
 use super::subject::Subject;
 use super::words::{list, quoted};
-use crate::model::plan::metric::PhaseMeasure;
-use crate::model::plan::{Phase, Plan, compared::Matrix};
-use crate::model::recording::metric::{Scope, Selector};
-use crate::model::recording::pauses::single_pause_s;
-use crate::model::recording::records::{Outcome, Recording, VariantRecord};
-use crate::model::recording::warning;
-use crate::output::report::figures::{LoadFigures, VariantFigures};
-use crate::verdicts::gate::exact::SIMULATED;
+use crate::figures::{LoadFigures, VariantFigures};
+use cachebench_model::plan::compared::Matrix;
+use cachebench_model::plan::metric::PhaseMeasure;
+use cachebench_model::plan::{Phase, Plan};
+use cachebench_model::recording::metric::{Scope, Selector};
+use cachebench_model::recording::pauses::single_pause_s;
+use cachebench_model::recording::records::{Outcome, Recording, VariantRecord};
+use cachebench_model::recording::warning;
+use cachebench_verdicts::gate::exact::SIMULATED;
 
 /// The errors by which a server says that it accepts no writes.
 const REFUSALS: [&str; 3] = ["OOM", "MISCONF", "NOREPLICAS"];

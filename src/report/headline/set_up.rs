@@ -5,9 +5,11 @@ use super::model::Topic;
 use super::run::{Run, Variant};
 use super::subject::Subject;
 use super::{ranking, size_search, sizes};
-use crate::model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
-use crate::model::plan::{KeyDistribution, Load, Operation, PhaseEnd, compared::Dimension};
-use crate::model::recording::metric::Scope;
+use cachebench_model::OperationExt as _;
+use cachebench_model::plan::compared::Dimension;
+use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
+use cachebench_model::plan::{KeyDistribution, Load, Operation, PhaseEnd};
+use cachebench_model::recording::metric::Scope;
 
 /// A cause that explains the misses of a smaller share of the reads is not worth a sentence.
 const SHARE_MIN: f64 = 0.01;

@@ -6,13 +6,13 @@ use super::run::{Run, Variant};
 use super::subject::Subject;
 use super::words::list;
 use super::{ranking, sizes};
-use crate::model::plan::compared::SEPARATOR;
-use crate::model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
-use crate::model::plan::{Comparison, Expectation, Side};
-use crate::model::recording::size_search::{
+use crate::needed_sizes;
+use cachebench_model::plan::compared::SEPARATOR;
+use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
+use cachebench_model::plan::{Comparison, Expectation, Side};
+use cachebench_model::recording::size_search::{
     AS_WRITTEN, COLD, GIVEN, SIZES, STEADY, UNSTEADY, WARM_UP,
 };
-use crate::output::report::needed_sizes;
 
 /// Returns the metric of the first objective, or `None` if the recording is not that of a search.
 pub(super) fn tell<'a>(run: &Run<'a>, draft: &mut Draft) -> Option<Subject<'a>> {

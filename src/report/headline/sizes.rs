@@ -6,8 +6,8 @@ use super::ranking::{Entry, is_optimal, leaders, show};
 use super::run::{Run, Variant};
 use super::subject::Subject;
 use super::words::{capitalized, join, list};
-use crate::model::plan::Better;
-use crate::model::stats::format;
+use cachebench_model::plan::Better;
+use cachebench_model::stats::format;
 
 /// More sizes would turn a sentence into a list.
 const SIZES_MAX: usize = 3;

@@ -7,9 +7,9 @@ use super::run::Run;
 use super::subject::Subject;
 use super::words::join;
 use super::{balance, hit_ratio, loads, objective, phases};
-use crate::model::plan::metric::{PhaseMeasure, RunMeasure};
-use crate::model::plan::{Load, Phase};
-use crate::model::stats::format;
+use cachebench_model::plan::metric::{PhaseMeasure, RunMeasure};
+use cachebench_model::plan::{Load, Phase};
+use cachebench_model::stats::format;
 
 /// The number of phases that a sentence lists.
 pub(super) const PHASES_MAX: usize = 3;

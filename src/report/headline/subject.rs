@@ -3,12 +3,13 @@
 use super::model::{Series, Topic};
 use super::run::{in_phase, is_flattered};
 use super::words::quoted;
-use crate::model::plan::metric::{self, AnyMetric, Part, PhaseMeasure, RunMeasure};
-use crate::model::plan::{Better, Plan, Unit};
-use crate::model::recording::metric::{Scope, Selector};
-use crate::model::recording::pauses::{single_pause_s, usual_p99_s};
-use crate::model::recording::records::VariantRecord;
-use crate::model::stats::{Summary, welch};
+use cachebench_model::SurvivalExt as _;
+use cachebench_model::plan::metric::{self, AnyMetric, Part, PhaseMeasure, RunMeasure};
+use cachebench_model::plan::{Better, Plan, Unit};
+use cachebench_model::recording::metric::{Scope, Selector};
+use cachebench_model::recording::pauses::{single_pause_s, usual_p99_s};
+use cachebench_model::recording::records::VariantRecord;
+use cachebench_model::stats::{Summary, welch};
 
 /// An answer picks the best of several variants, so the usual 95% would crown one of a few equal variants too often.
 const LEVEL: f64 = 0.99;
@@ -20,9 +21,9 @@ const RATE_FACTOR: f64 = 1.5;
 const AMOUNT_FACTOR: f64 = 1.05;
 
 #[derive(Debug, Clone)]
-pub(in crate::output::report) struct Subject<'a> {
-    pub(in crate::output::report) selector: Selector<'a>,
-    pub(in crate::output::report) phase: Option<&'a str>,
+pub(crate) struct Subject<'a> {
+    pub(crate) selector: Selector<'a>,
+    pub(crate) phase: Option<&'a str>,
     /// `None` if the plan has no such phase or key space.
     pub(super) metric: Option<AnyMetric>,
     /// Such as `hit ratio`.
@@ -40,7 +41,7 @@ impl<'a> Subject<'a> {
         metrics.filter_map(|one| Self::of(plan, one)).collect()
     }
 
-    pub(in crate::output::report) fn of(plan: &'a Plan, metric: AnyMetric) -> Option<Self> {
+    pub(crate) fn of(plan: &'a Plan, metric: AnyMetric) -> Option<Self> {
         let (phase, part, measure) = match metric {
             AnyMetric::Phase(index, part, measure) => (plan.phases.get(index)?, part, measure),
             AnyMetric::Run(measure) => return Some(Self::of_run(plan, measure)),
@@ -58,11 +59,7 @@ impl<'a> Subject<'a> {
         })
     }
 
-    pub(in crate::output::report) fn of_phase(
-        plan: &Plan,
-        phase: &'a str,
-        measure: PhaseMeasure,
-    ) -> Self {
+    pub(crate) fn of_phase(plan: &Plan, phase: &'a str, measure: PhaseMeasure) -> Self {
         Self {
             selector: Scope::phase(phase).metric(measure),
             phase: Some(phase),
@@ -73,7 +70,7 @@ impl<'a> Subject<'a> {
         }
     }
 
-    pub(in crate::output::report) fn of_space(plan: &Plan, phase: &'a str, space: &'a str) -> Self {
+    pub(crate) fn of_space(plan: &Plan, phase: &'a str, space: &'a str) -> Self {
         let index = plan.keys.spaces.iter().position(|one| one.name == space);
         Self {
             selector: Scope::phase(phase)
@@ -87,7 +84,7 @@ impl<'a> Subject<'a> {
         }
     }
 
-    pub(in crate::output::report) fn of_run(plan: &Plan, measure: RunMeasure) -> Self {
+    pub(crate) fn of_run(plan: &Plan, measure: RunMeasure) -> Self {
         let groups = plan.survival.group_names();
         let noun = match measure {
             RunMeasure::GroupSurvival(group) => match groups.get(group).copied() {
@@ -108,7 +105,7 @@ impl<'a> Subject<'a> {
         }
     }
 
-    pub(in crate::output::report) fn title(&self) -> String {
+    pub(crate) fn title(&self) -> String {
         format!("{}{}{}", self.noun, self.part, self.place)
     }
 
@@ -139,16 +136,16 @@ impl<'a> Subject<'a> {
         self.selector.definition().unit
     }
 
-    pub(in crate::output::report) fn format(&self, value: f64) -> String {
+    pub(crate) fn format(&self, value: f64) -> String {
         self.unit().format(value)
     }
 
-    pub(in crate::output::report) fn is_speed(&self) -> bool {
+    pub(crate) fn is_speed(&self) -> bool {
         self.selector.definition().kind == metric::FigureKind::Speed
     }
 
     /// Groups of keys compete for memory, so that more of one group is not better.
-    pub(in crate::output::report) fn better(&self) -> Better {
+    pub(crate) fn better(&self) -> Better {
         match self.selector {
             Selector::Run(RunMeasure::GroupSurvival(_)) => Better::Neither,
             other => other.definition().better,
@@ -156,12 +153,12 @@ impl<'a> Subject<'a> {
     }
 
     /// Whether the errors of a variant make this metric look better than it is.
-    pub(in crate::output::report) fn is_flattered(&self, variant: &VariantRecord) -> bool {
+    pub(crate) fn is_flattered(&self, variant: &VariantRecord) -> bool {
         !self.is_of_faults() && is_flattered(variant, self.phase)
     }
 
     /// Whether the metric counts failures, or says how clients got over them.
-    pub(in crate::output::report) fn is_of_faults(&self) -> bool {
+    pub(crate) fn is_of_faults(&self) -> bool {
         matches!(self.topic(), Topic::Errors | Topic::Outage)
     }
 
@@ -183,11 +180,7 @@ impl<'a> Subject<'a> {
     }
 
     /// Whether the metric differs between two variants by more than chance.
-    pub(in crate::output::report) fn differs(
-        &self,
-        one: &VariantRecord,
-        other: &VariantRecord,
-    ) -> bool {
+    pub(crate) fn differs(&self, one: &VariantRecord, other: &VariantRecord) -> bool {
         let (Some(a), Some(b)) = (self.selector.summary(one), self.selector.summary(other)) else {
             return false;
         };

@@ -6,11 +6,11 @@ use super::ranking::{self, contenders, tells_apart};
 use super::run::{Run, Variant};
 use super::subject::Subject;
 use super::words::{list, quoted};
-use crate::model::plan::compared::Dimension;
-use crate::model::plan::metric::RunMeasure;
-use crate::model::recording::metric::Selector;
-use crate::model::stats::format;
-use crate::output::report::sampled_lru::{SAMPLES, differs_from_lru, directive};
+use crate::sampled_lru::{SAMPLES, differs_from_lru, directive};
+use cachebench_model::plan::compared::Dimension;
+use cachebench_model::plan::metric::RunMeasure;
+use cachebench_model::recording::metric::Selector;
+use cachebench_model::stats::format;
 
 /// Returns the survival rates that were measured, in the order of the workload.
 pub(super) fn groups<'a>(run: &Run<'a>) -> Vec<Subject<'a>> {

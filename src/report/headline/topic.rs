@@ -3,8 +3,10 @@
 use super::model::Topic;
 use super::run::Run;
 use super::{balance, faults, objective, outage, phases, ranking, resize, survival};
-use crate::model::plan::metric::PhaseMeasure;
-use crate::model::plan::{Directive, Load, Phase, Unit, compared::Dimension};
+use cachebench_model::DirectiveExt as _;
+use cachebench_model::plan::compared::Dimension;
+use cachebench_model::plan::metric::PhaseMeasure;
+use cachebench_model::plan::{Directive, Load, Phase, Unit};
 
 pub(super) fn choose(run: &Run<'_>) -> Topic {
     let measured = phases::measured(run.plan);

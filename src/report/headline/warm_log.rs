@@ -5,10 +5,10 @@ use super::model::{Rating, Topic};
 use super::run::{Run, Variant};
 use super::subject::Subject;
 use super::{hit_ratio, objective, ranking, speed};
-use crate::model::recording::metric::Scope;
-use crate::model::recording::warm_start::{HitRange, HitRanges, WarmStart};
-use crate::model::stats::format;
-use crate::verdicts::gate::expectations::{open_range, verdict};
+use cachebench_model::recording::metric::Scope;
+use cachebench_model::recording::warm_start::{HitRange, HitRanges, WarmStart};
+use cachebench_model::stats::format;
+use cachebench_verdicts::gate::expectations::{open_range, verdict};
 
 const CAPTURE: &str = "cachebench capture redis://HOST --for 60s --with-log --out keys.json";
 

@@ -1,7 +1,7 @@
 //! Lists and names in sentences.
 
-use crate::model::stats::format;
-use crate::output::report::unit::Unit;
+use cachebench_model::plan::Unit;
+use cachebench_model::stats::format;
 
 /// More items than these make a sentence unreadable. The tables have all.
 pub(super) const LISTED_MAX: usize = 5;

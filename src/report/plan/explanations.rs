@@ -3,16 +3,15 @@
 
 use super::sections::{layout, rate};
 use super::sentence::{detailed_sentence, duration};
-use crate::model::stats::format;
-use crate::output::plot::plan::words;
-use crate::output::report::document::{
+use crate::document::{
     Block, Cell, Column, MISSING, RowStyle, Section, TableOf, Text, Tone, detail, either, literal,
     prose,
 };
-use crate::prediction::sizing::answer::{Answer, Order};
-use crate::prediction::sizing::details::{
-    Compared, Details, PatternFigures, PatternResult, TodayCheck,
-};
+use cachebench_model::stats::format;
+use cachebench_sizing::KeyGrowthExt as _;
+use cachebench_sizing::answer::{Answer, Order};
+use cachebench_sizing::details::{Compared, Details, PatternFigures, PatternResult, TodayCheck};
+use cachebench_sizing::words;
 
 /// Fewer keys per second are shown as none.
 const RATE_MIN: f64 = 0.001;

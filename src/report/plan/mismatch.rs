@@ -3,21 +3,17 @@
 use std::path::{Path, PathBuf};
 
 use super::explanations;
-use crate::model::stats::format;
-use crate::output::plot::{self, Plot};
-use crate::output::report::ReportError;
-use crate::output::report::document::{Document, Section, detail, prose};
-use crate::output::report::plot_files::Pngs;
-use crate::prediction::sizing::details::{Mismatch, Quantity};
+use crate::ReportError;
+use crate::document::{Document, Section, detail, prose};
+use crate::plot_files::Pngs;
+use cachebench_model::stats::format;
+use cachebench_plot::{self as plot, Plot};
+use cachebench_sizing::details::{Mismatch, Quantity};
 
 const TITLE: &str = "No recommendation: the sources disagree";
 
 /// Writes the page and its plot into `folder`. Returns the names of the files, that of the page first.
-pub(crate) fn write(
-    mismatch: &Mismatch,
-    folder: &Path,
-    pngs: Pngs,
-) -> Result<Vec<PathBuf>, ReportError> {
+pub fn write(mismatch: &Mismatch, folder: &Path, pngs: Pngs) -> Result<Vec<PathBuf>, ReportError> {
     let plots = plot::plan::of_mismatch(mismatch);
     super::write_page(
         &describe(mismatch, &plots),

@@ -2,15 +2,15 @@
 //! answer, for the terminal ([`text`]) and as an HTML page for somebody who signs orders ([`page`]).
 
 mod explanations;
-pub(crate) mod mismatch;
-pub(crate) mod page;
-pub(crate) mod sections;
-pub(crate) mod sentence;
+pub mod mismatch;
+pub mod page;
+pub mod sections;
+pub mod sentence;
 mod start;
 mod steps;
 #[cfg(test)]
 mod tests;
-pub(crate) mod text;
+pub mod text;
 
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
@@ -18,11 +18,11 @@ use std::path::{Path, PathBuf};
 use super::ReportError;
 use super::document::Document;
 use super::plot_files::{self, Pngs};
-use crate::output::plot::{self, Plot};
-use crate::prediction::sizing::answer::Answer;
-use crate::prediction::sizing::details::Details;
-use crate::stored::own_files::finish_report;
-use crate::stored::write::write_file;
+use cachebench_files::own_files::finish_report;
+use cachebench_files::write::write_file;
+use cachebench_plot::{self as plot, Plot};
+use cachebench_sizing::answer::Answer;
+use cachebench_sizing::details::Details;
 
 /// The file name of the HTML page.
 pub const PAGE_FILE: &str = "plan.html";
@@ -35,7 +35,7 @@ pub fn write(answer: &Answer, folder: &Path) -> Result<Vec<PathBuf>, ReportError
     write_detailed(answer, &Details::default(), folder, Pngs::Answer)
 }
 
-pub(crate) fn write_detailed(
+pub fn write_detailed(
     answer: &Answer,
     details: &Details,
     folder: &Path,
@@ -51,7 +51,7 @@ pub(crate) fn write_detailed(
     )
 }
 
-pub(crate) fn write_page(
+pub fn write_page(
     document: &Document,
     plots: &[Plot],
     folder: &Path,

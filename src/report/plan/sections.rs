@@ -3,22 +3,21 @@
 use super::sentence::{detailed_sentence, duration, recovery_s, second_answer};
 use super::steps::{first_steps, steps};
 use super::{explanations, start};
-use crate::model::stats::format;
-use crate::output::plot::Plot;
-use crate::output::plot::plan::{selection, words};
-use crate::output::report::document::{
+use crate::document::{
     Block, Cell, Column, Document, Notice, RowStyle, Section, TableOf, Text, Tile, Tone, brief,
     detail, either, prose, strong,
 };
-use crate::prediction::sizing::answer::{
-    Answer, Assumption, AssumptionCase, Goal, Order, SourceKind,
-};
-use crate::prediction::sizing::details::Details;
+use cachebench_model::stats::format;
+use cachebench_plot::Plot;
+use cachebench_plot::plan::selection;
+use cachebench_sizing::answer::{Answer, Assumption, AssumptionCase, Goal, Order, SourceKind};
+use cachebench_sizing::details::Details;
+use cachebench_sizing::words;
 
 const CAPTION: &str = "The hit ratio is the share of reads that find their key in the cache. The database gets a query for each \
     refill. An interval such as 91.2 to 94.4 contains the true value nine times in ten. 1 GB is 1024³ bytes.";
 
-pub(crate) fn describe(answer: &Answer, details: &Details, plots: &[Plot]) -> Document {
+pub fn describe(answer: &Answer, details: &Details, plots: &[Plot]) -> Document {
     let factor = words::traffic_factor(answer.question.traffic_factor);
     let title = format!("How much cache for {factor} traffic?");
     let notes = answer

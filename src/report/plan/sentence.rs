@@ -1,12 +1,12 @@
 //! Says in a few sentences what to order, what that achieves, and what is least certain.
 
-use crate::model::stats::format;
-use crate::output::plot::plan::selection::{is_undecided, may_be_enough};
-use crate::output::plot::plan::words;
-use crate::prediction::sizing::answer::{
+use cachebench_model::stats::format;
+use cachebench_plot::plan::selection::{is_undecided, may_be_enough};
+use cachebench_sizing::answer::{
     Answer, Assumption, AssumptionKind, Goal, Order, SourceKind, VisitorCase,
 };
-use crate::prediction::sizing::details::{Details, Verdict};
+use cachebench_sizing::details::{Details, Verdict};
+use cachebench_sizing::words;
 
 /// The longest time in seconds that counts as a moment.
 const MOMENT_S: f64 = 60.0;

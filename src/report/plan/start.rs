@@ -5,11 +5,11 @@ use std::time::Duration;
 use super::sections::rate;
 use super::sentence::duration;
 use super::steps::times;
-use crate::model::stats::format;
-use crate::output::report::document::{Section, Tile, prose};
-use crate::prediction::sizing::answer::{Answer, Goal};
-use crate::prediction::sizing::details::{Details, Overload, Relief, Start};
-use crate::support::words;
+use crate::document::{Section, Tile, prose};
+use cachebench_model::stats::format;
+use cachebench_sizing::answer::{Answer, Goal};
+use cachebench_sizing::details::{Details, Overload, Relief, Start};
+use cachebench_support::words;
 
 /// The start of a sale whose order is enough for the steady state, but not for all times.
 struct Overloaded<'a> {

@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
-use crate::model::stats::format;
-use crate::prediction::sizing::answer::{Answer, Goal, Order};
-use crate::prediction::sizing::details::{Details, KeySpaceName};
-use crate::support::shell;
+use cachebench_model::stats::format;
+use cachebench_sizing::answer::{Answer, Goal, Order};
+use cachebench_sizing::details::{Details, KeySpaceName};
+use cachebench_support::shell;
 
 const MEGABYTE: u64 = 1 << 20;
 const GIGABYTE: u64 = 1 << 30;

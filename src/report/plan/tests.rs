@@ -3,12 +3,12 @@
 use super::page::page;
 use super::sentence::sentence;
 use super::text::summary;
-use crate::output::plot;
-use crate::output::plot::plan::words;
-use crate::output::plot::svg_checks::elements;
-use crate::prediction::sizing::answer::{Answer, AssumptionKind, SourceKind};
-use crate::prediction::sizing::details::{Details, Verdict};
-use crate::prediction::sizing::fixture;
+use cachebench_plot as plot;
+use cachebench_plot::svg_checks::elements;
+use cachebench_sizing::answer::{Answer, AssumptionKind, SourceKind};
+use cachebench_sizing::details::{Details, Verdict};
+use cachebench_sizing::fixture;
+use cachebench_sizing::words;
 
 fn text(answer: &Answer, columns: usize) -> String {
     anstream::adapter::strip_str(&summary(answer, columns)).to_string()
@@ -36,7 +36,7 @@ fn the_sentence_names_the_order_for_keys_of_visitors() {
         let sentence = sentence(&answer);
         sentence.split_once("each. ").unwrap().1.to_owned()
     };
-    fn case(answer: &mut Answer) -> &mut crate::prediction::sizing::answer::Order {
+    fn case(answer: &mut Answer) -> &mut cachebench_sizing::answer::Order {
         &mut answer.if_visitors.as_mut().unwrap().order
     }
     assert_eq!(

@@ -1,9 +1,9 @@
 //! Formats the answer of `cachebench plan` for the terminal. The text contains ANSI styles; the caller removes them if stdout is not
 //! a terminal.
 
-use crate::output::report::document::terminal;
-use crate::prediction::sizing::answer::Answer;
-use crate::prediction::sizing::details::Details;
+use crate::document::terminal;
+use cachebench_sizing::answer::Answer;
+use cachebench_sizing::details::Details;
 
 /// Formats the answer in lines of at most `columns` characters.
 #[must_use]

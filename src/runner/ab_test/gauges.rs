@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use super::servers::AbServers;
-use crate::load::runner::StopFlag;
-use crate::load::targets::{CpuTimes, Info, RunningTarget};
+use crate::StopFlag;
+use crate::targets::{CpuTimes, Info, RunningTarget};
 
 /// Time for a few runs of a server's background tasks, which free the hash table of keys that were just deleted.
 const SETTLE: Duration = Duration::from_millis(300);

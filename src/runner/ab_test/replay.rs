@@ -8,13 +8,14 @@ use std::time::Duration;
 
 use super::gauges::{Gauges, Usage};
 use super::{AbProgress, AbRun, AbServers, SLICE_IN_MEDIANS, resized};
-use crate::load::loadgen::schedule::nanoseconds;
-use crate::load::loadgen::{InterleavedLoad, SliceResult, TraceReplay};
-use crate::load::runner::RunError;
-use crate::load::targets::Info;
-use crate::model::plan::{Action, Phase};
-use crate::verdicts::gate::ab_decision::PAIRS_A_LAUNCH;
-use crate::verdicts::gate::{CacheFigures, Replayed};
+use crate::RunError;
+use crate::targets::Info;
+use cachebench_loadgen::InterleavedLoadExt as _;
+use cachebench_loadgen::schedule::nanoseconds;
+use cachebench_loadgen::{InterleavedLoad, SliceResult, TraceReplay};
+use cachebench_model::plan::{Action, Phase};
+use cachebench_verdicts::gate::ab_decision::PAIRS_A_LAUNCH;
+use cachebench_verdicts::gate::{CacheFigures, Replayed};
 
 /// Maximum number of launches, that is, of replays on new servers. A short trace gives only one or two pairs per
 /// launch.

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use crate::load::runner::repetition::RepetitionState;
-use crate::load::runner::{NoObserver, Run, RunEnd, RunError, StopFlag, to_recording};
-use crate::load::targets::RunningTarget;
-use crate::model::plan::{Action, Phase, Plan};
-use crate::model::recording::records::Server;
+use crate::repetition::RepetitionState;
+use crate::targets::RunningTarget;
+use crate::{NoObserver, Run, RunEnd, RunError, StopFlag, to_recording};
+use cachebench_model::plan::{Action, Phase, Plan};
+use cachebench_model::recording::records::Server;
 
 /// The baseline or the candidate.
 #[derive(Clone, Copy)]

@@ -2,14 +2,15 @@
 
 use std::time::{Duration, Instant};
 
-use crate::load::runner::{RunError, StopFlag};
-use crate::model::plan::Plan;
-use crate::model::recording::records::{Outcome, Recording};
-use crate::verdicts::gate::ab::Rules;
-use crate::verdicts::gate::ab::whole::WholeRuns;
+use crate::{RunError, StopFlag};
+use cachebench_loadgen::StopFlagExt as _;
+use cachebench_model::plan::Plan;
+use cachebench_model::recording::records::{Outcome, Recording};
+use cachebench_verdicts::gate::ab::Rules;
+use cachebench_verdicts::gate::ab::whole::WholeRuns;
 
 /// The ordinary runner, with the caller's display of progress.
-pub(crate) type Runner<'a> = dyn FnMut(&Plan, &StopFlag) -> Result<Recording, RunError> + 'a;
+pub type Runner<'a> = dyn FnMut(&Plan, &StopFlag) -> Result<Recording, RunError> + 'a;
 
 /// Runs both plans, and repeats that with other seeds while chance may explain a worse figure. This may take half of the `time_limit`,
 /// which is then reduced by the time taken. `runs` keeps what was recorded, also if an error follows.

@@ -3,21 +3,23 @@
 use std::time::Duration;
 
 use super::Conclusion;
-use crate::load::runner::warnings::{BUSY, CROWDED, OFF};
-use crate::model::plan::Side;
-use crate::model::plan::metric::{AnyMetric, Part, PhaseMeasure, Topic};
-use crate::model::plan::{Expectation, Plan, Unit, search::Search};
-use crate::model::recording::delay::Delay;
-use crate::model::recording::metric::{Scope, Selector};
-use crate::model::recording::pauses::has_backlog;
-use crate::model::recording::records::{
+use crate::warnings::{BUSY, CROWDED, OFF};
+use cachebench_model::plan::Side;
+use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure, Topic};
+use cachebench_model::plan::search::Search;
+use cachebench_model::plan::{Expectation, Plan, Unit};
+use cachebench_model::recording::delay::Delay;
+use cachebench_model::recording::metric::{Scope, Selector};
+use cachebench_model::recording::pauses::has_backlog;
+use cachebench_model::recording::records::{
     FigureKind, Interval, Latency, PhaseRecord, Repetition, VariantRecord,
 };
-use crate::model::recording::search::{Limit, Purpose, SearchRecord, Trial};
-use crate::model::recording::starved::fails_too_often;
-use crate::model::recording::warning::{Kind, Warning};
-use crate::model::stats::format;
-use crate::verdicts::gate::expectations::verdict;
+use cachebench_model::recording::search::{Limit, Purpose, SearchRecord, Trial};
+use cachebench_model::recording::starved::fails_too_often;
+use cachebench_model::recording::warning::{Kind, Warning};
+use cachebench_model::stats::format;
+use cachebench_verdicts::gate::expectations::verdict;
+use cachebench_workload::objectives::conditions_of;
 
 /// A server that answers less than this share of the rate has not kept up, whatever the timeline says.
 const ANSWERED_MIN: f64 = 0.75;
@@ -28,7 +30,7 @@ const STARVED: f64 = 0.2;
 /// Such waits can look like a queue, but rarely lower the answered rate to this share.
 const CLEARLY_LESS: f64 = 0.9;
 
-pub(in crate::load::runner) struct Judge<'a> {
+pub(crate) struct Judge<'a> {
     plan: &'a Plan,
     search: &'a Search,
     conditions: Vec<Expectation>,
@@ -37,8 +39,8 @@ pub(in crate::load::runner) struct Judge<'a> {
 }
 
 impl<'a> Judge<'a> {
-    pub(in crate::load::runner) fn new(plan: &'a Plan, search: &'a Search) -> Self {
-        let conditions = plan.conditions_of(search);
+    pub(crate) fn new(plan: &'a Plan, search: &'a Search) -> Self {
+        let conditions = conditions_of(plan, search);
         let limited = conditions.iter().filter_map(|one| match one.sides {
             [Side::Metric(metric), Side::Number(limit)]
             | [Side::Number(limit), Side::Metric(metric)] => Some((metric, limit)),
@@ -56,7 +58,7 @@ impl<'a> Judge<'a> {
     }
 
     /// `record` and `timeline` are the results of a trial whose requests were scheduled for `length`.
-    pub(in crate::load::runner) fn trial(
+    pub(crate) fn trial(
         &self,
         (purpose, rate): (Purpose, f64),
         length: Duration,
@@ -93,7 +95,7 @@ impl<'a> Judge<'a> {
     }
 
     /// The record of a search; without a `conclusion`, it has ended early.
-    pub(in crate::load::runner) fn record(
+    pub(crate) fn record(
         &self,
         trials: Vec<Trial>,
         conclusion: Option<Conclusion>,
@@ -213,11 +215,7 @@ fn alone(record: PhaseRecord) -> VariantRecord {
 }
 
 /// Says what to change if the server was not the limit of the search in `phase`.
-pub(in crate::load::runner) fn warning(
-    variant: &str,
-    phase: &str,
-    conclusion: Conclusion,
-) -> Option<Warning> {
+pub(crate) fn warning(variant: &str, phase: &str, conclusion: Conclusion) -> Option<Warning> {
     let rate = format::short(conclusion.missed_rate?);
     let why = match conclusion.limit {
         Limit::Server | Limit::Maximum => return None,

@@ -13,8 +13,8 @@ mod tests;
 
 pub(super) use judge::{Judge, warning};
 
-use crate::model::plan::search::Search;
-use crate::model::recording::search::{Limit, Purpose, Trial};
+use cachebench_model::plan::search::Search;
+use cachebench_model::recording::search::{Limit, Purpose, Trial};
 
 /// A rate counts as too high after this many misses, and as the end of a range after one more.
 const MISSES: usize = 2;

@@ -5,9 +5,9 @@ use std::time::Duration;
 use hdrhistogram::Histogram;
 
 use super::*;
-use crate::model::limits;
-use crate::model::recording::pauses::tests::served;
-use crate::model::recording::records::{Latency, PhaseRecord};
+use cachebench_model::limits;
+use cachebench_model::recording::fixture::served;
+use cachebench_model::recording::records::{Latency, PhaseRecord};
 
 fn settings() -> Search {
     Search {
@@ -219,7 +219,7 @@ fn a_result_of_0_is_not_blamed_on_the_server_if_the_machine_has_spoilt_trials() 
 fn a_search_ends_also_if_the_server_answers_at_random() {
     for seed in 0..200_u64 {
         let is_lucky = |number: usize| {
-            crate::requests::traffic::rng::derive(seed, &[number as u64]).is_multiple_of(2)
+            cachebench_traffic::rng::derive(seed, &[number as u64]).is_multiple_of(2)
         };
         let (conclusion, trials) = search(&settings(), |number, step| {
             limited(step, if is_lucky(number) { 1e5 } else { 1.0 })
@@ -245,7 +245,7 @@ fn all_of(microseconds: u64) -> Latency {
 fn a_busy_machine_is_blamed_only_for_what_its_delays_explain() {
     let yaml =
         "keys: { count: 9 }\nphases: [ mix: { operations: get, rate: { highest: p99 < 500ms } } ]";
-    let plan = crate::requests::workload::parse(yaml).unwrap();
+    let plan = cachebench_workload::parse(yaml).unwrap();
     let search = plan.search("mix").unwrap();
     for (service_us, limit) in [(499_000, Limit::Machine), (2_000_000, Limit::Server)] {
         let record = PhaseRecord {
@@ -275,7 +275,7 @@ fn a_busy_machine_is_blamed_only_for_what_its_delays_explain() {
 
 #[test]
 fn a_miss_is_blamed_on_its_cause() {
-    let plan = crate::requests::workload::parse(
+    let plan = cachebench_workload::parse(
         "keys: { count: 9 }\nphases: [ mix: { operations: get, rate: { highest: p99 < 2ms } } ]",
     )
     .unwrap();

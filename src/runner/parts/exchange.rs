@@ -9,9 +9,9 @@ use serde::{Deserialize, Serialize};
 
 use super::meeting_server::KEPT_S;
 use super::{Meeting, PartsError, name};
-use crate::load::loadgen::KeyHistory;
-use crate::model::recording::records::Repetition;
-use crate::model::recording::warning::Warning;
+use cachebench_loadgen::KeyHistory;
+use cachebench_model::recording::records::Repetition;
+use cachebench_model::recording::warning::Warning;
 
 /// Number of keys whose accesses are sent at once. A block takes up to 55 MB before compression.
 const BLOCK_KEYS: usize = 1 << 16;
@@ -168,9 +168,9 @@ mod tests {
     use super::super::meeting_server::MeetingServer;
     use super::super::server_clock::ServerClock;
     use super::*;
-    use crate::load::loadgen::StopFlag;
-    use crate::load::targets::LocalMeetingServer;
-    use crate::model::plan::Endpoint;
+    use crate::targets::LocalMeetingServer;
+    use cachebench_loadgen::StopFlag;
+    use cachebench_model::plan::Endpoint;
 
     fn part(rank: u32, endpoint: &Endpoint) -> Meeting {
         let mut server = MeetingServer::connect(endpoint, "run").unwrap();
@@ -195,7 +195,7 @@ mod tests {
         let free = TcpListener::bind("127.0.0.1:0").unwrap();
         let url = format!("redis://{}", free.local_addr().unwrap());
         drop(free);
-        let endpoint = crate::requests::workload::endpoint(&url).unwrap();
+        let endpoint = cachebench_workload::endpoint(&url).unwrap();
         let _server = LocalMeetingServer::launch(&endpoint).unwrap();
         let (mut first, mut second) = (part(0, &endpoint), part(1, &endpoint));
         let (mut history, count) = (KeyHistory::default(), BLOCK_KEYS as u64 + 1);

@@ -8,17 +8,17 @@ use std::hash::{DefaultHasher, Hash, Hasher as _};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use crate::stored::plan::frozen;
 use super::barrier::{BEGUN, SILENCE, STOP, Stop, until_next_look};
 use super::heartbeat::Heartbeat;
 use super::measured::Measured;
 use super::meeting_server::{KEPT_S, Key, MeetingServer};
 use super::server_clock::ServerClock;
 use super::{Invitation, Meeting, Member, PartsError, name, own_threads};
-use crate::load::loadgen::StopFlag;
-use crate::load::loadgen::server_address::Peer;
-use crate::load::targets::{Control, LocalMeetingServer, TargetError, external};
-use crate::model::plan::{Plan, Target};
+use crate::targets::{Control, LocalMeetingServer, TargetError, external};
+use cachebench_loadgen::StopFlag;
+use cachebench_loadgen::server_address::Peer;
+use cachebench_model::plan::{Plan, Target};
+use cachebench_stored::plan::frozen;
 
 /// Time between two attempts to reach the meeting server.
 const RETRY: Duration = Duration::from_millis(200);
@@ -68,7 +68,7 @@ pub(super) fn join(
         rank,
         size: place.size,
         member: Member {
-            host: crate::support::system::host_name(),
+            host: cachebench_support::system::host_name(),
             process: std::process::id(),
             nonce: nonce(),
             size: place.size,
@@ -480,7 +480,12 @@ impl Joining<'_> {
 fn nonce() -> String {
     let now = jiff::Timestamp::now().as_nanosecond();
     let mut hasher = DefaultHasher::new();
-    (crate::support::system::host_name(), std::process::id(), now).hash(&mut hasher);
+    (
+        cachebench_support::system::host_name(),
+        std::process::id(),
+        now,
+    )
+        .hash(&mut hasher);
     format!("{:016x}", hasher.finish())
 }
 
@@ -500,19 +505,22 @@ fn hash(value: &impl Hash) -> String {
 }
 
 fn digest_of_one(plan: &Plan) -> String {
-    hash(&serde_json::to_string(&frozen::Plan::from(&plan.clone().on_any_machine())).unwrap_or_default())
+    hash(
+        &serde_json::to_string(&frozen::Plan::from(&plan.clone().on_any_machine()))
+            .unwrap_or_default(),
+    )
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::plan::{Action, TraceContent};
+    use cachebench_model::plan::{Action, TraceContent};
 
     #[test]
     fn a_copy_of_a_trace_in_another_folder_is_the_same_workload() {
         let digest_of = |file: &str, hash: &str| {
             let yaml = format!("phases: [ replay: {{ file: {file}, format: ids }} ]");
-            let mut plan = crate::requests::workload::parse(&yaml).unwrap();
+            let mut plan = cachebench_workload::parse(&yaml).unwrap();
             let Action::Load(load) = &mut plan.phases[0].action else {
                 panic!("a replay")
             };

@@ -3,9 +3,10 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::load::loadgen::Access;
-use crate::load::targets::{Control, external};
-use crate::model::plan::{Plan, Target};
+use crate::targets::{Control, external};
+use cachebench_loadgen::Access;
+use cachebench_loadgen::AccessExt as _;
+use cachebench_model::plan::{Plan, Target};
 
 /// The measured server, as one part sees it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -7,10 +7,10 @@ use std::collections::BTreeMap;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use crate::load::loadgen::LoadError;
-use crate::load::loadgen::resp::value::FromReply;
-use crate::load::targets::{Control, TargetError, external};
-use crate::model::plan::Endpoint;
+use crate::targets::{Control, TargetError, external};
+use cachebench_loadgen::LoadError;
+use cachebench_loadgen::resp::value::FromReply;
+use cachebench_model::plan::Endpoint;
 
 use super::PartsError;
 
@@ -292,7 +292,7 @@ mod tests {
     use std::path::PathBuf;
 
     use super::*;
-    use crate::load::loadgen::server_address::Peer;
+    use cachebench_loadgen::server_address::Peer;
 
     #[test]
     fn advice_is_about_the_meeting_server() {

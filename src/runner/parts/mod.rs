@@ -8,7 +8,6 @@
 //! 2. [`barrier`]: before every phase, all parts wait for each other and start at the same time.
 //! 3. [`exchange`]: after a repetition, part 1 gets the results of the others and adds them to its own.
 
-pub(crate) mod released;
 mod barrier;
 mod exchange;
 mod heartbeat;
@@ -16,6 +15,7 @@ mod join;
 mod measured;
 mod meeting_server;
 mod place;
+pub mod released;
 mod server_clock;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,11 +23,11 @@ use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 
-use crate::load::loadgen::{StopFlag, SubscriberShare};
-use crate::load::targets::{LocalMeetingServer, TargetError};
-use crate::model::plan::{Endpoint, Plan, Threads};
-use crate::model::recording::records::PartRecord;
-use crate::requests::traffic::worker_share;
+use crate::targets::{LocalMeetingServer, TargetError};
+use cachebench_loadgen::{StopFlag, SubscriberShare};
+use cachebench_model::plan::{Endpoint, Plan, Threads};
+use cachebench_model::recording::records::PartRecord;
+use cachebench_traffic::worker_share;
 use heartbeat::Heartbeat;
 use measured::Measured;
 use meeting_server::{MeetingServer, explain};
@@ -89,7 +89,7 @@ pub struct LostPart {
 
 /// The settings with which a part joins a run.
 #[derive(Debug)]
-pub(crate) struct Invitation<'a> {
+pub struct Invitation<'a> {
     /// The server at which the parts meet.
     pub server: &'a Endpoint,
     /// The rank of this part, the number of parts, and the name of the run.
@@ -121,19 +121,6 @@ pub struct Meeting {
 }
 
 impl Meeting {
-    /// Meets the other parts of the run of `plan`.
-    ///
-    /// # Errors
-    ///
-    /// When the meeting server cannot be used, a part is missing, or the parts do not fit together.
-    pub(crate) fn enter(
-        plan: &Plan,
-        invitation: &Invitation<'_>,
-        interrupt: &StopFlag,
-    ) -> Result<Self, PartsError> {
-        join::join(plan, invitation, interrupt)
-    }
-
     /// Whether this is part 1, which starts and observes the server, and writes the report.
     #[must_use]
     pub fn is_first(&self) -> bool {
@@ -256,6 +243,25 @@ impl Meeting {
     pub fn clock_error(&self) -> Duration {
         let longest = self.members.iter().map(|member| member.round_trip_us).max();
         Duration::from_micros(longest.unwrap_or(0))
+    }
+}
+
+#[easy_ext::ext(MeetingExt)]
+pub impl Meeting
+where
+    Self: Sized,
+{
+    /// Meets the other parts of the run of `plan`.
+    ///
+    /// # Errors
+    ///
+    /// When the meeting server cannot be used, a part is missing, or the parts do not fit together.
+    fn enter(
+        plan: &Plan,
+        invitation: &Invitation<'_>,
+        interrupt: &StopFlag,
+    ) -> Result<Self, PartsError> {
+        join::join(plan, invitation, interrupt)
     }
 }
 

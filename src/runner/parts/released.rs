@@ -6,10 +6,11 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::{Meeting, PartsError, Place};
-use crate::load::loadgen::{KeyHistory, StopFlag};
-use crate::stored::records::Repetition;
-use crate::stored::warnings::{self, Doubt};
-use crate::stored::plan::frozen::{Endpoint, Plan};
+use crate::MeetingExt as _;
+use cachebench_loadgen::{KeyHistory, StopFlag};
+use cachebench_stored::plan::frozen::{Endpoint, Plan};
+use cachebench_stored::records::Repetition;
+use cachebench_stored::warnings::{self, Doubt};
 
 impl Meeting {
     pub fn hand_in(&mut self, contribution: &Contribution) -> Result<(), PartsError> {
@@ -40,7 +41,7 @@ impl Meeting {
             patience,
             workers,
         } = *invitation;
-        let own = crate::load::parts::Invitation {
+        let own = crate::parts::Invitation {
             server: &server.into(),
             place,
             patience,
@@ -59,7 +60,7 @@ pub struct Contribution {
     pub doubts: Vec<Doubt>,
 }
 
-impl From<&Contribution> for crate::load::parts::Contribution {
+impl From<&Contribution> for crate::parts::Contribution {
     fn from(old: &Contribution) -> Self {
         let warnings = warnings::read(&old.warnings, &old.doubts, Vec::new(), &[]);
         Self {
@@ -71,8 +72,8 @@ impl From<&Contribution> for crate::load::parts::Contribution {
     }
 }
 
-impl From<&crate::load::parts::Contribution> for Contribution {
-    fn from(own: &crate::load::parts::Contribution) -> Self {
+impl From<&crate::parts::Contribution> for Contribution {
+    fn from(own: &crate::parts::Contribution) -> Self {
         Self {
             number: own.number,
             repetition: (&own.repetition).into(),
@@ -90,4 +91,3 @@ pub struct Invitation<'a> {
     pub patience: Duration,
     pub workers: u64,
 }
-

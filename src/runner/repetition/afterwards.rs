@@ -2,21 +2,23 @@
 
 use std::time::Duration;
 
-use crate::load::loadgen::StoredValue;
-use crate::load::loadgen::applied_writes::AppliedWrites;
-use crate::load::loadgen::journal::Journal;
-use crate::load::read_back::applied_writes;
-use crate::load::read_back::journal;
-use crate::load::read_back::lost_writes;
-use crate::load::read_back::possible::Circumstances;
-use crate::load::runner::evictions;
-use crate::load::runner::{Event, Run, RunEnd, warnings};
-use crate::load::targets::TargetError;
-use crate::model::plan::{Client, CountingKey, Operation};
-use crate::requests::traffic::KeyNames;
-use crate::verdicts::survival::score;
+use crate::evictions;
+use crate::targets::TargetError;
+use crate::{Event, Run, RunEnd, warnings};
+use cachebench_loadgen::AckedWritesExt as _;
+use cachebench_loadgen::StoredValue;
+use cachebench_loadgen::applied_writes::AppliedWrites;
+use cachebench_loadgen::durability::applied_writes;
+use cachebench_loadgen::durability::journal;
+use cachebench_loadgen::durability::lost_writes;
+use cachebench_loadgen::durability::possible::Circumstances;
+use cachebench_loadgen::journal::Journal;
+use cachebench_model::plan::{Client, CountingKey, Operation};
+use cachebench_traffic::KeyNames;
+use cachebench_traffic::survival::score;
 
 use super::RepetitionState;
+use cachebench_model::OperationExt as _;
 
 /// Servers read their clocks once for many commands, and a key that moves to another node gains the time of the move.
 const TTL_ERROR: Duration = Duration::from_millis(100);
@@ -84,7 +86,7 @@ impl Run<'_> {
             keys.extend(applied_writes.keys(CountingKey::List));
             keys.sort_unstable();
         }
-        match &acked_writes.journal {
+        match acked_writes.journal() {
             Some(written) => self.read_back_journal(state, written, &keys, evicts),
             None => Ok(()),
         }

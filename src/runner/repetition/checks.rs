@@ -2,15 +2,15 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use crate::load::runner::{Run, RunEnd, evictions, warnings};
-use crate::load::targets::Info;
-use crate::load::targets::calibrate_maxmemory::directives;
-use crate::load::targets::memory_overhead::MemoryOverhead;
-use crate::model::plan::{Capacity, Directive, Phase};
-use crate::model::recording::warning::{Kind, Warning};
-use crate::requests::workload::POLICY;
-use crate::requests::workload::nominal_rate;
-use crate::verdicts::assumed_rate;
+use crate::targets::Info;
+use crate::targets::calibrate_maxmemory::directives;
+use crate::targets::memory_overhead::MemoryOverhead;
+use crate::{Run, RunEnd, evictions, warnings};
+use cachebench_model::plan::{Capacity, Directive, Phase};
+use cachebench_model::recording::warning::{Kind, Warning};
+use cachebench_verdicts::assumed_rate;
+use cachebench_workload::POLICY;
+use cachebench_workload::nominal_rate;
 
 use super::RepetitionState;
 

@@ -9,12 +9,13 @@ use std::thread;
 use std::time::Instant;
 
 use super::End;
-use crate::load::loadgen::StopFlag;
-use crate::load::runner::{Event, Observer, Run, RunEnd, RunError};
-use crate::model::plan::Plan;
-use crate::model::recording::records::Server;
-use crate::model::recording::warning::Warning;
-use crate::support::system;
+use crate::{Event, Observer, Run, RunEnd, RunError};
+use cachebench_loadgen::StopFlag;
+use cachebench_loadgen::StopFlagExt as _;
+use cachebench_model::plan::Plan;
+use cachebench_model::recording::records::Server;
+use cachebench_model::recording::warning::Warning;
+use cachebench_support::system;
 
 /// What a thread needs to run a repetition.
 struct Task<'a> {
@@ -40,7 +41,7 @@ type Ended = (End, Vec<Warning>, Option<Server>);
 
 impl Run<'_> {
     /// Runs the repetitions in `order`, each of which is a variant and a number. If one fails, no further one begins.
-    pub(in crate::load::runner) fn run_concurrently(
+    pub(crate) fn run_concurrently(
         &mut self,
         order: impl Iterator<Item = (usize, u32)>,
     ) -> Result<(), RunEnd> {
@@ -245,8 +246,8 @@ impl Observer for Relay {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::load::runner::NoObserver;
-    use crate::requests::workload::parse;
+    use crate::NoObserver;
+    use cachebench_workload::parse;
 
     const WORKLOAD: &str = "keys: 600
 values: 500b

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use super::RepetitionState;
-use crate::load::runner::{Run, RunEnd, free_memory};
-use crate::load::targets::{RunningTarget, TargetError};
-use crate::model::recording::records::FigureKind;
-use crate::model::recording::warning::{Concern, Kind, Warning};
+use crate::targets::{RunningTarget, TargetError};
+use crate::{Run, RunEnd, free_memory};
+use cachebench_model::recording::records::FigureKind;
+use cachebench_model::recording::warning::{Concern, Kind, Warning};
 
 /// Returns for how long requests have waited for the allowance so far.
 pub(super) fn waited(server: &RunningTarget) -> Duration {
@@ -30,7 +30,7 @@ impl Run<'_> {
     }
 
     /// Returns the number of processes that send the load.
-    pub(in crate::load::runner) fn sharers(&self) -> u64 {
+    pub(crate) fn sharers(&self) -> u64 {
         self.parts.as_ref().map_or(1, |parts| parts.size()).into()
     }
 

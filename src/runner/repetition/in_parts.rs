@@ -8,13 +8,14 @@ use std::time::{Duration, Instant};
 use super::super::warnings;
 use super::super::{Event, Run, RunEnd, RunError};
 use super::{RepetitionState, record_slot_load};
-use crate::load::loadgen::StopFlag;
-use crate::load::parts::{Contribution, END, LostPart, Meeting, PartsError, Step};
-use crate::load::targets::RunningTarget;
-use crate::model::recording::merge::add_repetition;
-use crate::model::recording::records::PhaseRecord;
-use crate::model::recording::warning::{Kind, Warning};
-use crate::model::stats::format::seconds;
+use crate::parts::{Contribution, END, LostPart, Meeting, PartsError, Step};
+use crate::targets::RunningTarget;
+use cachebench_loadgen::KeyHistoryExt as _;
+use cachebench_loadgen::StopFlag;
+use cachebench_model::recording::merge::add_repetition;
+use cachebench_model::recording::records::PhaseRecord;
+use cachebench_model::recording::warning::{Kind, Warning};
+use cachebench_model::stats::format::seconds;
 
 /// Largest difference between the clocks of two parts without a remark. LRU clocks of servers tick once a second.
 const CLOCK_ERROR_MAX: Duration = Duration::from_millis(50);

@@ -2,14 +2,15 @@
 
 use super::jobs::{job, replaying};
 use super::state::RepetitionState;
-use crate::load::loadgen::{KeyHistory, LoadError, Share, StopFlag, run_share};
-use crate::load::runner::threads::needs_one_core;
-use crate::model::plan::{PhaseEnd, Plan};
-use crate::requests::traces;
+use crate::threads::needs_one_core;
+use cachebench_loadgen::TraceReplayExt as _;
+use cachebench_loadgen::{KeyHistory, LoadError, Share, StopFlag, run_share};
+use cachebench_model::plan::{PhaseEnd, Plan};
+use cachebench_traces::traces;
 
 /// Loads the initial keys of the replays among the `phases` with these indices. The load generator sends them, so the prefix and the
 /// memory guard apply. A full server may refuse some, which it then lacks as it would have in production.
-pub(in crate::load::runner) fn load(
+pub(crate) fn load(
     plan: &Plan,
     state: &RepetitionState,
     phases: std::ops::Range<usize>,

@@ -1,15 +1,16 @@
 //! Builds the load generator's parameters for a phase, and opens its trace.
 
-use crate::load::loadgen::{Job, Limits, LoadError, TraceReplay};
-use crate::model::plan::{Client, Load, Phase, Plan, Threads};
-use crate::requests::phase::phase_traffic::PhaseTraffic;
-use crate::requests::traces;
-use crate::requests::workload::nominal_rate;
+use cachebench_loadgen::{Job, Limits, LoadError, TraceReplay};
+use cachebench_model::plan::{Client, Load, Phase, Plan, Threads};
+use cachebench_traces::traces;
+use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
+use cachebench_workload::nominal_rate;
 
 use super::state::RepetitionState;
+use cachebench_loadgen::TraceReplayExt as _;
 
 /// Returns the parameters of the load generator for the phases that start together with the phase `index`.
-pub(in crate::load::runner) fn jobs<'a>(
+pub(crate) fn jobs<'a>(
     plan: &'a Plan,
     state: &'a RepetitionState,
     index: usize,
@@ -27,7 +28,7 @@ pub(in crate::load::runner) fn jobs<'a>(
 }
 
 /// Returns the parameters of the load generator for phase `index`.
-pub(in crate::load::runner) fn job<'a>(
+pub(crate) fn job<'a>(
     plan: &'a Plan,
     state: &'a RepetitionState,
     index: usize,
@@ -62,7 +63,7 @@ pub(in crate::load::runner) fn job<'a>(
 }
 
 /// Opens the trace that `job` replays. Returns `None` if the job generates its requests.
-pub(in crate::load::runner) fn replaying(job: &Job<'_>) -> Result<Option<TraceReplay>, LoadError> {
+pub(crate) fn replaying(job: &Job<'_>) -> Result<Option<TraceReplay>, LoadError> {
     let Some(recorded) = &job.traffic.load.recorded else {
         return Ok(None);
     };

@@ -4,30 +4,31 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use super::in_parts::{OtherParts, start_of};
-use crate::load::loadgen::Job;
+use cachebench_loadgen::Job;
+use cachebench_loadgen::counters::MeasuredExt as _;
 
-use crate::load::loadgen::server_address::Peer;
-use crate::load::loadgen::{LoadError, PhaseProgress, PhaseResult, Share, TraceReplay, run_share};
-use crate::load::runner::events::{of_cluster, with_events};
-use crate::load::runner::last_second::LastSecond;
-use crate::load::runner::node_figures::NodeFigures;
-use crate::load::runner::threads::needs_one_core;
-use crate::load::runner::to_recording::{Counters, Seen};
-use crate::load::runner::unclear_reads::ServerReads;
-use crate::load::runner::{
-    Event, PhaseLength, Progress, Run, RunEnd, detect_cluster, to_recording, warnings,
-};
-use crate::load::targets::calibrate_maxmemory::calibrated_start;
-use crate::load::targets::{ClusterControl, RunningTarget, SharedCore};
-use crate::model::plan::{Action, Capacity, Phase, PhaseEnd};
-use crate::model::recording::counts::Portion;
-use crate::model::recording::warning::{Kind, Warning};
-use crate::requests::phase::own_data::OwnData;
-use crate::requests::traces;
+use crate::events::{of_cluster, with_events};
+use crate::last_second::LastSecond;
+use crate::node_figures::NodeFigures;
+use crate::targets::calibrate_maxmemory::calibrated_start;
+use crate::targets::{ClusterControl, RunningTarget, SharedCore};
+use crate::threads::needs_one_core;
+use crate::to_recording::{Counters, Seen};
+use crate::unclear_reads::ServerReads;
+use crate::{Event, PhaseLength, Progress, Run, RunEnd, detect_cluster, to_recording, warnings};
+use cachebench_loadgen::server_address::Peer;
+use cachebench_loadgen::{LoadError, PhaseProgress, PhaseResult, Share, TraceReplay, run_share};
+use cachebench_model::plan::{Action, Capacity, Phase, PhaseEnd};
+use cachebench_model::recording::counts::Portion;
+use cachebench_model::recording::warning::{Kind, Warning};
+use cachebench_traces::traces;
+use cachebench_traffic::phase::own_data::OwnData;
 
 use super::RepetitionState;
 use super::jobs::{jobs, replaying};
 use super::{guarded, initial_keys};
+use cachebench_loadgen::StopFlagExt as _;
+use cachebench_loadgen::TraceReplayExt as _;
 
 /// Time between two checks during a pause whether the user has stopped the run.
 const TICK: Duration = Duration::from_millis(100);
@@ -62,7 +63,7 @@ impl Run<'_> {
     }
 
     /// Runs the phases that start together with the phase `index`. Usually this is a single phase.
-    pub(in crate::load::runner) fn together(
+    pub(crate) fn together(
         &mut self,
         state: &mut RepetitionState,
         index: usize,
@@ -171,7 +172,7 @@ impl Run<'_> {
         state.has_uncounted = driven.iter().any(|one| one.fault.is_some());
         let fields: Vec<_> = driven
             .iter()
-            .map(|one| one.measured.fields.clone())
+            .map(|one| one.measured.fields().clone())
             .collect();
         let mut end = Ok(());
         for (index, (phase, driven)) in (index..).zip(phases.iter().zip(driven)) {
@@ -220,7 +221,7 @@ impl Run<'_> {
         record.batched =
             self.takes_turns() && load.recorded.as_ref().is_some_and(|trace| trace.is_log());
         let reactions = traces::starting_reactions(self.plan, index).unwrap_or_default();
-        let open = driven.measured.totals.open_lookups;
+        let open = driven.measured.totals().open_lookups;
         record.warm_start = reactions.and_then(|reactions| reactions.warm_start(open));
         let intervals = &driven.measured.intervals;
         state.repetition.timeline.extend(to_recording::timeline(

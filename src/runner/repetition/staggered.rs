@@ -8,11 +8,11 @@ use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
 use super::{End, RepetitionState, Sampling};
-use crate::load::runner::concurrency::MEMORY_PARTS;
-use crate::load::runner::{Run, RunEnd};
-use crate::model::recording::warning::Warning;
-use crate::support::system::memory_limit;
-use crate::support::words::counted;
+use crate::concurrency::MEMORY_PARTS;
+use crate::{Run, RunEnd};
+use cachebench_model::recording::warning::Warning;
+use cachebench_support::system::memory_limit;
+use cachebench_support::words::counted;
 
 /// The time between the starts of two repetitions, as a multiple of the longest step.
 const DISTANCE: f64 = 1.2;
@@ -38,10 +38,7 @@ struct Needed {
 impl Run<'_> {
     /// Runs the repetitions in `order`, each of which is a variant and a number. If one fails, the others of its group that have not
     /// ended are left out.
-    pub(in crate::load::runner) fn stagger(
-        &mut self,
-        mut order: VecDeque<(usize, u32)>,
-    ) -> Result<(), RunEnd> {
+    pub(crate) fn stagger(&mut self, mut order: VecDeque<(usize, u32)>) -> Result<(), RunEnd> {
         let mut before = None;
         while !order.is_empty() {
             let mut needed = Needed::default();

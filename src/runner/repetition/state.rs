@@ -4,26 +4,27 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
-use crate::load::application::Application;
-use crate::load::loadgen::replay::{Batching, Databases, TraceReplay};
-use crate::load::loadgen::{KeyHistory, Share, SubscriberShare};
-use crate::load::runner::events::MissedEvent;
-use crate::load::runner::slot_load::SlotLoad;
-use crate::load::targets::RunningTarget;
-use crate::model::recording::records::Repetition;
+use crate::events::MissedEvent;
+use crate::slot_load::SlotLoad;
+use crate::targets::RunningTarget;
+use cachebench_application::Application;
+use cachebench_loadgen::TraceReplayExt as _;
+use cachebench_loadgen::replay::{Batching, Databases, TraceReplay};
+use cachebench_loadgen::{KeyHistory, Share, SubscriberShare};
+use cachebench_model::recording::records::Repetition;
 
 /// The state of the repetition that is running.
-pub(in crate::load::runner) struct RepetitionState {
-    pub(in crate::load::runner) variant: usize,
+pub(crate) struct RepetitionState {
+    pub(crate) variant: usize,
     pub(super) number: u32,
     /// The number of the current trial of a search, counted from 1; 0 outside of a search.
     pub(super) trial: u64,
-    pub(in crate::load::runner) server: RunningTarget,
+    pub(crate) server: RunningTarget,
     /// The application servers; `None` if the requests go to the cache itself.
-    pub(in crate::load::runner) application: Option<Application>,
+    pub(crate) application: Option<Application>,
     /// The start of the repetition, from which all recorded times are counted.
-    pub(in crate::load::runner) origin: Instant,
-    pub(in crate::load::runner) known: KeyHistory,
+    pub(crate) origin: Instant,
+    pub(crate) known: KeyHistory,
     /// The keys that replays of logs have written.
     pub(super) databases: Arc<Mutex<Databases>>,
     /// For each of the current phases, how many commands of its log were left out, and how many it has.
@@ -37,9 +38,9 @@ pub(in crate::load::runner) struct RepetitionState {
     /// Whether a phase has begun whose requests are not all in `taken`, because it is running or has failed.
     pub(super) has_uncounted: bool,
     /// Whether the server may have contained keys before the first request.
-    pub(in crate::load::runner) had_keys: bool,
+    pub(crate) had_keys: bool,
     /// Number of threads that send the requests of a phase, in all processes of the run together.
-    pub(in crate::load::runner) workers: u64,
+    pub(crate) workers: u64,
     /// The numbers of the workers in this process; `None` for all of them.
     pub(super) own_workers: Option<Vec<u64>>,
     /// The cores for the thread that reads a trace, if the load generator and the server are pinned to one core.
@@ -51,10 +52,10 @@ pub(in crate::load::runner) struct RepetitionState {
     /// Counts the requests by cluster node and hash slot; `None` without a cluster.
     pub(super) slot_load: Option<SlotLoad>,
     /// The events that did not happen, because their phases ended before.
-    pub(in crate::load::runner) missed_events: Vec<MissedEvent>,
+    pub(crate) missed_events: Vec<MissedEvent>,
     /// Whether the recording does not get this repetition, because results of other parts are missing.
     pub(super) is_left_out: bool,
-    pub(in crate::load::runner) repetition: Repetition,
+    pub(crate) repetition: Repetition,
 }
 
 impl RepetitionState {

@@ -1,13 +1,13 @@
 //! Adds to each phase of a finished repetition how its requests were distributed over keys, and its optimal hit ratio.
 
-use crate::load::runner::Run;
-use crate::load::runner::key_statistics::{RequestAnalysis, UNKNOWN_KEYS, has_other_keys};
-use crate::load::runner::optimum::{self, NoOptimum};
-use crate::model::plan::{Action, Capacity, KeySpace, Operation, Phase, Plan};
-use crate::model::recording::records::{PhaseRecord, Repetition, Sample};
-use crate::requests::phase::phase_traffic::PhaseTraffic;
-use crate::requests::traffic::optimum::Budget;
-use crate::requests::traffic::{KeyNames, slot};
+use crate::Run;
+use cachebench_loadgen::key_statistics::{RequestAnalysis, UNKNOWN_KEYS, has_other_keys};
+use cachebench_loadgen::optimum::{self, NoOptimum};
+use cachebench_model::plan::{Action, Capacity, KeySpace, Operation, Phase, Plan};
+use cachebench_model::recording::records::{PhaseRecord, Repetition, Sample};
+use cachebench_traffic::optimum::Budget;
+use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
+use cachebench_traffic::{KeyNames, slot};
 
 use super::RepetitionState;
 
@@ -47,7 +47,7 @@ impl Run<'_> {
 /// # Errors
 ///
 /// The reason why the bounds remain.
-pub(crate) fn complete_optimums(
+pub fn complete_optimums(
     plan: &Plan,
     number: u64,
     repetition: &mut Repetition,

@@ -3,14 +3,15 @@
 use std::time::Duration;
 
 use super::RepetitionState;
-use crate::load::loadgen::PhaseResult;
-use crate::load::runner::highest_rate::{History, Judge, warning};
-use crate::load::runner::to_recording::{self, Counters, Seen};
-use crate::load::runner::{Event, PhaseLength, Run, RunEnd};
-use crate::model::limits;
-use crate::model::plan::{Action, Load, Phase, PhaseEnd, Rate, search::Search};
-use crate::model::recording::search::{Purpose, Trial};
-use crate::model::stats::format;
+use crate::highest_rate::{History, Judge, warning};
+use crate::to_recording::{self, Counters, Seen};
+use crate::{Event, PhaseLength, Run, RunEnd};
+use cachebench_loadgen::PhaseResult;
+use cachebench_model::limits;
+use cachebench_model::plan::search::Search;
+use cachebench_model::plan::{Action, Load, Phase, PhaseEnd, Rate};
+use cachebench_model::recording::search::{Purpose, Trial};
+use cachebench_model::stats::format;
 
 /// A trial with more requests in flight has this many times as many.
 const MORE: u32 = 4;

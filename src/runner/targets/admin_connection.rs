@@ -14,13 +14,16 @@ use tokio::time::timeout;
 use super::error::TargetError;
 use super::error::{CLOSED, WRONG_TYPE};
 use super::{held_leases, hidden_figures};
-use crate::load::loadgen::cluster::Map;
-use crate::load::loadgen::resp::scan::{Scanner, Step};
-use crate::load::loadgen::resp::value::{FromReply, Value};
-use crate::load::loadgen::server_address::{LoginCommand, Peer};
-use crate::load::loadgen::transport::Stream;
-use crate::load::loadgen::{Access, open_unguarded};
-use crate::requests::phase::encode::append_command;
+use cachebench_loadgen::AccessExt as _;
+use cachebench_loadgen::MapExt as _;
+use cachebench_loadgen::PeerExt as _;
+use cachebench_loadgen::cluster::Map;
+use cachebench_loadgen::resp::scan::{Scanner, Step};
+use cachebench_loadgen::resp::value::{FromReply, Value};
+use cachebench_loadgen::server_address::{LoginCommand, Peer};
+use cachebench_loadgen::transport::Stream;
+use cachebench_loadgen::{Access, open_unguarded};
+use cachebench_traffic::phase::encode::append_command;
 
 /// Time limit for the reply to an administrative command.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -102,21 +105,6 @@ impl Control {
         self.access
             .login_commands
             .retain(|command| *command != ping());
-    }
-
-    pub(crate) fn with_reply_limit(self, reply_limit: Duration) -> Self {
-        Self {
-            reply_limit,
-            ..self
-        }
-    }
-
-    /// Adds the bytes of all further commands and replies to a counter.
-    pub(crate) fn counting(self, transferred_bytes: Arc<AtomicU64>) -> Self {
-        Self {
-            transferred_bytes,
-            ..self
-        }
     }
 
     /// Returns the server that has got the last command.
@@ -363,6 +351,24 @@ impl Control {
     }
 }
 
+#[easy_ext::ext(ControlExt)]
+pub impl Control {
+    fn with_reply_limit(self, reply_limit: Duration) -> Self {
+        Self {
+            reply_limit,
+            ..self
+        }
+    }
+
+    /// Adds the bytes of all further commands and replies to a counter.
+    fn counting(self, transferred_bytes: Arc<AtomicU64>) -> Self {
+        Self {
+            transferred_bytes,
+            ..self
+        }
+    }
+}
+
 impl Connection {
     async fn exchange(&mut self, requests: &[u8], count: usize) -> io::Result<Vec<Value>> {
         self.stream.write_all(requests).await?;
@@ -450,15 +456,6 @@ impl Info {
         self.0.get(name).map_or("", String::as_str)
     }
 
-    /// Returns the values of the fields whose names end with `suffix`.
-    pub(crate) fn values_ending(&self, suffix: &str) -> impl Iterator<Item = &str> {
-        let fields = self
-            .0
-            .iter()
-            .filter(move |(name, _)| name.ends_with(suffix));
-        fields.map(|(_, value)| value.as_str())
-    }
-
     /// Whether the INFO reply contains the field `name`.
     #[must_use]
     pub fn has_field(&self, name: &str) -> bool {
@@ -503,17 +500,6 @@ impl Info {
         self.keys_where(|name| name != own)
     }
 
-    /// Returns the number of keys with a TTL in all databases together.
-    pub(crate) fn keys_with_ttl(&self) -> u64 {
-        let databases = self
-            .0
-            .keys()
-            .filter_map(|name| name.strip_prefix("db")?.parse().ok());
-        databases
-            .map(|number| self.of_database(number, "expires"))
-            .sum()
-    }
-
     /// Returns a count such as `keys` or `expires` from the line of a database.
     pub(super) fn of_database(&self, database: u32, name: &str) -> u64 {
         let mut counts = self.text(&format!("db{database}")).split(',');
@@ -550,11 +536,6 @@ impl Info {
         keys.sum()
     }
 
-    /// Whether the server runs in cluster mode.
-    pub(crate) fn is_cluster_node(&self) -> bool {
-        self.count("cluster_enabled") == 1
-    }
-
     /// Whether the server evicts keys when it reaches its memory limit.
     #[must_use]
     pub fn evicts(&self) -> bool {
@@ -567,6 +548,34 @@ impl Info {
         let seconds = |name| self.text(name).parse::<f64>().ok();
         // Redis Cloud always shows 0.
         Some(seconds("used_cpu_sys")? + seconds("used_cpu_user")?).filter(|sum| *sum > 0.0)
+    }
+}
+
+#[easy_ext::ext(InfoExt)]
+pub impl Info {
+    /// Returns the values of the fields whose names end with `suffix`.
+    fn values_ending(&self, suffix: &str) -> impl Iterator<Item = &str> {
+        let fields = self
+            .0
+            .iter()
+            .filter(move |(name, _)| name.ends_with(suffix));
+        fields.map(|(_, value)| value.as_str())
+    }
+
+    /// Returns the number of keys with a TTL in all databases together.
+    fn keys_with_ttl(&self) -> u64 {
+        let databases = self
+            .0
+            .keys()
+            .filter_map(|name| name.strip_prefix("db")?.parse().ok());
+        databases
+            .map(|number| self.of_database(number, "expires"))
+            .sum()
+    }
+
+    /// Whether the server runs in cluster mode.
+    fn is_cluster_node(&self) -> bool {
+        self.count("cluster_enabled") == 1
     }
 }
 

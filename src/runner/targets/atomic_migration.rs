@@ -7,7 +7,7 @@ use std::time::Duration;
 use super::admin_connection::Control;
 use super::cluster_faults::Wait;
 use super::move_slots::End;
-use crate::load::loadgen::resp::value::Value;
+use cachebench_loadgen::resp::value::Value;
 
 /// Time between two checks whether a migration has finished.
 const LOOK_EVERY: Duration = Duration::from_millis(2);

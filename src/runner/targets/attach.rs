@@ -3,8 +3,8 @@
 use super::delete_keys::Clearing;
 use super::external::ExternalServer;
 use super::{Kind, RunningTarget, TargetError};
-use crate::load::loadgen::{Limits, StopFlag};
-use crate::model::plan::{Plan, Target};
+use cachebench_loadgen::{Limits, StopFlag};
+use cachebench_model::plan::{Plan, Target};
 
 impl RunningTarget {
     /// Connects to the plan's server without changing anything on it. The other process deletes the keys of the run and

@@ -14,16 +14,16 @@ use std::time::{Duration, Instant};
 
 use super::memory_overhead::{MemoryOverhead, counted_memory};
 use super::{Info, RunningTarget, TargetError};
-use crate::load::loadgen::{
+use cachebench_loadgen::{
     Job, KeyHistory, Limits, LoadError, StopFlag, TraceReplay, VirtualTime, drive,
 };
-use crate::model::plan::{
+use cachebench_model::plan::{
     Action, Capacity, Directive, Effect, KeyChoice, KeySpace, Load, Operation, PhaseEnd, Plan,
     Speed, Ttl, Variant,
 };
-use crate::requests::phase::own_data::OwnData;
-use crate::requests::phase::phase_traffic::PhaseTraffic;
-use crate::requests::traffic::ValueGenerator;
+use cachebench_traffic::ValueGenerator;
+use cachebench_traffic::phase::own_data::OwnData;
+use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
 
 /// Maximum number of trials in the search for a `maxmemory` setting.
 const TRIALS: u32 = 12;
@@ -82,7 +82,7 @@ impl Calibration {
 
 /// The keys that the start of a trace writes.
 #[derive(Clone, Copy)]
-pub(crate) struct TraceKeys<'a> {
+pub struct TraceKeys<'a> {
     /// The phase of the workload that replays the trace.
     pub load: &'a Load,
     /// Number of different keys that a trial writes: all keys of the trace, or twice the wanted number.
@@ -100,7 +100,7 @@ pub(crate) struct TraceKeys<'a> {
 /// # Errors
 ///
 /// When a server cannot be started or written to, or when the user stops the run.
-pub(crate) fn calibrate(
+pub fn calibrate(
     plan: &Plan,
     (variant, shared): (Option<&Variant>, Option<u64>),
     wanted: u64,
@@ -482,7 +482,9 @@ fn pipeline(own: u32, requests: u64) -> u32 {
     }
 }
 
-fn lasting_options(options: &crate::model::plan::PhaseOptions) -> crate::model::plan::PhaseOptions {
+fn lasting_options(
+    options: &cachebench_model::plan::PhaseOptions,
+) -> cachebench_model::plan::PhaseOptions {
     let mut options = options.clone();
     options
         .space_ttls
@@ -505,7 +507,7 @@ fn lasting(ttl: Ttl) -> Ttl {
 
 /// Returns the directives of the plan, followed by those of the variant, which take precedence.
 #[must_use]
-pub(crate) fn directives(plan: &Plan, variant: Option<&Variant>) -> Vec<Directive> {
+pub fn directives(plan: &Plan, variant: Option<&Variant>) -> Vec<Directive> {
     let own = variant
         .map(|variant| variant.directives.as_slice())
         .unwrap_or_default();

@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 use super::admin_connection::{Control, Info};
 use super::config_file::ConfigFile;
 use super::replication;
-use crate::load::loadgen::Access;
-use crate::load::loadgen::server_address::Peer;
+use cachebench_loadgen::Access;
+use cachebench_loadgen::server_address::Peer;
 
 /// Why the directives of a server cannot be restored if the target no longer leads to it.
 pub(super) const NOT_FOUND: &str =

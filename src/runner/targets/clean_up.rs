@@ -7,11 +7,13 @@ use std::time::{Duration, Instant};
 use super::delete_keys::{self, Clearing, Way};
 use super::lease::{self, Keys};
 use super::{KeyList, KeyNumbers, Kind, RunningTarget, TargetError, restore_config};
-use crate::load::loadgen::server_address::Peer;
-use crate::load::loadgen::{Access, StopFlag, run_for_keys};
-use crate::model::plan::clean_up::CleanUp;
-use crate::model::plan::{Operation, Plan};
-use crate::requests::phase::encode::Encoder;
+use cachebench_loadgen::AccessExt as _;
+use cachebench_loadgen::MapExt as _;
+use cachebench_loadgen::server_address::Peer;
+use cachebench_loadgen::{Access, StopFlag, run_for_keys};
+use cachebench_model::plan::clean_up::CleanUp;
+use cachebench_model::plan::{Operation, Plan};
+use cachebench_traffic::phase::encode::Encoder;
 
 /// Time between two attempts to delete the keys of a run from a cluster.
 const RETRY: Duration = Duration::from_millis(100);

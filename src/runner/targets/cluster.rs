@@ -7,12 +7,12 @@ use std::time::{Duration, Instant};
 use super::admin_connection::{Control, Info};
 use super::cluster_faults::Layout;
 use super::error::TargetError;
-use crate::load::loadgen::cluster::Map;
-use crate::load::loadgen::cluster::topology;
-use crate::load::loadgen::cluster::topology::Shard;
-use crate::load::loadgen::resp::value::Value;
-use crate::load::loadgen::server_address::{Access, Peer};
-use crate::load::loadgen::{LoadError, StopFlag};
+use cachebench_loadgen::cluster::Map;
+use cachebench_loadgen::cluster::topology;
+use cachebench_loadgen::cluster::topology::Shard;
+use cachebench_loadgen::resp::value::Value;
+use cachebench_loadgen::server_address::{Access, Peer};
+use cachebench_loadgen::{LoadError, StopFlag};
 
 /// Time between two checks whether a cluster, or a new replica, is ready.
 const LOOK_AGAIN: Duration = Duration::from_millis(100);

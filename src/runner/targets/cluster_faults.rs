@@ -14,10 +14,11 @@ use super::local_cluster::{LocalNodes, Shared, locked};
 use super::move_slots::{End, Reshard};
 use super::sentinel::SentinelClient;
 use super::{cluster, rebalance};
-use crate::load::loadgen::Access;
-use crate::load::loadgen::cluster::Map;
-use crate::load::loadgen::server_address::Peer;
-use crate::model::plan::{ClusterAction, ClusterNode, Endpoint, Resize, SlotMove};
+use cachebench_loadgen::Access;
+use cachebench_loadgen::MapExt as _;
+use cachebench_loadgen::cluster::Map;
+use cachebench_loadgen::server_address::Peer;
+use cachebench_model::plan::{ClusterAction, ClusterNode, Endpoint, Resize, SlotMove};
 
 /// Time limit for moving the hash slots of an added or removed master.
 const RESIZE_LIMIT: Duration = Duration::from_secs(600);

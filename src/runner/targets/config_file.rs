@@ -8,7 +8,8 @@ use serde::{Deserialize, Serialize};
 
 use super::admin_connection::{Control, Info};
 use super::sentinel::is_master;
-use crate::load::loadgen::Access;
+use cachebench_loadgen::Access;
+use cachebench_loadgen::AccessExt as _;
 
 /// What a server has reported about its configuration file at one time.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

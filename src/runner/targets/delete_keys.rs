@@ -7,11 +7,14 @@ use super::cluster;
 use super::error::TargetError;
 use super::key_list::KeyList;
 use super::lease;
-use crate::load::loadgen::server_address::Peer;
-use crate::load::loadgen::{Access, LoadError, StopFlag};
-use crate::model::plan::clean_up::CleanUp;
-use crate::model::plan::{Endpoint, Plan};
-use crate::requests::workload::permission::{Footprint, flush, footprint};
+use cachebench_loadgen::AccessExt as _;
+use cachebench_loadgen::AccessWireExt as _;
+use cachebench_loadgen::server_address::Peer;
+use cachebench_loadgen::{Access, LoadError, StopFlag};
+use cachebench_model::plan::clean_up::CleanUp;
+use cachebench_model::plan::{Endpoint, Plan};
+use cachebench_workload::permission::prefix_of;
+use cachebench_workload::permission::{Footprint, flush, footprint};
 
 /// The COUNT option of SCAN. The value is small, so that a SCAN does not block other clients for long.
 const KEYS_A_STEP: &str = "1000";
@@ -53,7 +56,7 @@ impl Clearing {
         Self {
             way,
             when: plan.clean_up,
-            pattern: format!("{}*", literal(&plan.key_prefix())),
+            pattern: format!("{}*", literal(&prefix_of(plan))),
             lease: lease::key_of(plan),
             names: None,
             has_leftovers: false,

@@ -2,9 +2,10 @@
 
 use super::error::TargetError;
 use super::{cluster, external, replication, sentinel};
-use crate::load::loadgen::StopFlag;
-use crate::load::loadgen::server_address::Peer;
-use crate::model::plan::{Endpoint, Timeouts};
+use crate::InfoExt as _;
+use cachebench_loadgen::StopFlag;
+use cachebench_loadgen::server_address::Peer;
+use cachebench_model::plan::{Endpoint, Timeouts};
 
 /// How a server that was given as a single one shares its keys with others.
 #[derive(Debug, Clone, PartialEq, Eq)]

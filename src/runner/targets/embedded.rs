@@ -11,12 +11,12 @@ use embedded_server::{Clock, Config, Handle, Options, Server};
 use tempfile::TempDir;
 
 use super::admin_connection::Control;
-use super::child_process::wait_for_exit;
 use super::error::TargetError;
 use super::local_cluster::Resume;
-use crate::load::loadgen::Access;
-use crate::model::plan::{ClockKind, Directive, Target};
-use crate::support::system;
+use cachebench_loadgen::Access;
+use cachebench_model::plan::{ClockKind, Directive, Target};
+use cachebench_support::child_process::wait_for_exit;
+use cachebench_support::system;
 
 /// An embedded server on its own thread. It stops when this value is dropped.
 #[derive(Debug)]
@@ -288,15 +288,12 @@ fn invalid_directive(name: &str, value: &str, error: &ConfigError) -> String {
 /// # Errors
 ///
 /// A message if the directive is unknown, has no effect, or does not accept the value.
-pub(crate) fn try_directive(target: &Target, directive: &Directive) -> Result<(), String> {
+pub fn try_directive(target: &Target, directive: &Directive) -> Result<(), String> {
     directive_support(target, directive)?.map_or(Ok(()), Err)
 }
 
 /// Like [`try_directive`], but the message about a directive without effect is the result and no error.
-pub(crate) fn directive_support(
-    target: &Target,
-    directive: &Directive,
-) -> Result<Option<String>, String> {
+pub fn directive_support(target: &Target, directive: &Directive) -> Result<Option<String>, String> {
     let Directive { name, value } = directive;
     let Some((_, known)) = directives::find(name) else {
         return Err(format!(

@@ -8,7 +8,7 @@ use tempfile::TempDir;
 
 use super::error::TargetError;
 use super::local_cluster::{LocalNodes, Resume};
-use crate::model::plan::Directive;
+use cachebench_model::plan::Directive;
 
 /// A cluster of embedded servers, each on its own thread.
 #[derive(Debug)]

@@ -2,7 +2,7 @@
 
 use std::io;
 
-use crate::requests::workload::permission::WITHOUT_CONFIG;
+use cachebench_workload::permission::WITHOUT_CONFIG;
 
 /// The text for the reply in [`TargetError::Command`] if the server closed the connection.
 pub(super) const CLOSED: &str = "the server closed the connection instead of replying";
@@ -66,7 +66,7 @@ pub enum TargetError {
     Embedded(String),
     /// The load generator reported an error while it wrote, looked up or deleted keys.
     #[error(transparent)]
-    Drive(#[from] crate::load::loadgen::LoadError),
+    Drive(#[from] cachebench_loadgen::LoadError),
     /// The cluster does not report any master.
     #[error(
         "the target reports no master with hash slots; create the cluster first (`redis-cli --cluster create HOST:PORT …`), or \

@@ -5,8 +5,9 @@ use std::collections::BTreeSet;
 use super::admin_connection::Control;
 use super::error::TargetError;
 use super::{RunningTarget, delete_keys, external};
-use crate::load::loadgen::{Access, LoadError, StopFlag};
-use crate::model::plan::{KeySearch, Plan, Target};
+use cachebench_loadgen::AccessExt as _;
+use cachebench_loadgen::{Access, LoadError, StopFlag};
+use cachebench_model::plan::{KeySearch, Plan, Target};
 
 /// The number of keys that one call of SCAN looks at.
 const KEYS_A_STEP: &str = "1000";

@@ -11,14 +11,17 @@ use super::error::TargetError;
 use super::other_keys::{self, Own};
 use super::sentinel::SentinelClient;
 use super::{cluster, held_leases, shard_map};
-use crate::load::loadgen::resp::value::Value;
-use crate::load::loadgen::server_address::{LoginCommand, Peer};
-use crate::load::loadgen::tls::Connector;
-use crate::load::loadgen::{Access, LoadError, StopFlag, name_lookup};
-use crate::model::plan::{
+use crate::InfoExt as _;
+use cachebench_loadgen::AccessExt as _;
+use cachebench_loadgen::AccessWireExt as _;
+use cachebench_loadgen::resp::value::Value;
+use cachebench_loadgen::server_address::{LoginCommand, Peer};
+use cachebench_loadgen::tls::Connector;
+use cachebench_loadgen::{Access, LoadError, StopFlag, name_lookup};
+use cachebench_model::plan::{
     Address, Capacity, Endpoint, Plan, Protocol, ReadFrom, Servers, Timeouts, Tls,
 };
-use crate::requests::workload::permission::{WITHOUT_CONFIG, unknown_commands};
+use cachebench_workload::permission::{WITHOUT_CONFIG, unknown_commands};
 
 /// The number of further connections that must reach the same keys. A balancer may send several in a row to one server.
 const CONNECTIONS_COMPARED: usize = 4;
@@ -245,7 +248,7 @@ pub(super) fn check_maxclients(
 /// # Errors
 ///
 /// When the server cannot be reached or refuses the connection.
-pub(crate) fn connect(endpoint: &Endpoint) -> Result<(Access, Control), TargetError> {
+pub fn connect(endpoint: &Endpoint) -> Result<(Access, Control), TargetError> {
     let reached = reach(endpoint, &Timeouts::default(), &StopFlag::new());
     let (access, control, _) = reached?;
     Ok((
@@ -259,10 +262,7 @@ pub(crate) fn connect(endpoint: &Endpoint) -> Result<(Access, Control), TargetEr
 }
 
 /// Like [`connect`], for a use that memcached does not support.
-pub(crate) fn connect_to_redis(
-    endpoint: &Endpoint,
-    what: &str,
-) -> Result<(Access, Control), TargetError> {
+pub fn connect_to_redis(endpoint: &Endpoint, what: &str) -> Result<(Access, Control), TargetError> {
     if endpoint.deployment.wire.is_memcached() {
         return Err(TargetError::NotAllowed(format!(
             "{what} needs commands that memcached does not have; write the address of a Redis server instead of {endpoint}"

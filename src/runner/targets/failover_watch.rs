@@ -9,9 +9,10 @@ use std::time::{Duration, Instant};
 
 use super::cluster_view::ClusterView;
 use super::{Kind, RunningTarget, TargetError, cluster};
-use crate::load::loadgen::cluster::Map;
-use crate::load::loadgen::cluster::topology::{self, Shard};
-use crate::load::loadgen::server_address::Peer;
+use cachebench_loadgen::MapExt as _;
+use cachebench_loadgen::cluster::Map;
+use cachebench_loadgen::cluster::topology::{self, Shard};
+use cachebench_loadgen::server_address::Peer;
 
 /// Time between two questions to the cluster.
 const LOOK_EVERY: Duration = Duration::from_millis(250);

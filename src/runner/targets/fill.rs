@@ -3,9 +3,9 @@
 //! That needs only SET, EXISTS and DEL, and is also right where INFO hides the limit or a part of the memory is reserved.
 
 use super::{KeyNumbers, RunningTarget, TargetError};
-use crate::load::loadgen::{LoadError, StopFlag, run_for_keys};
-use crate::model::plan::Operation;
-use crate::requests::phase::encode::Encoder;
+use cachebench_loadgen::{LoadError, StopFlag, run_for_keys};
+use cachebench_model::plan::Operation;
+use cachebench_traffic::phase::encode::Encoder;
 
 /// Number of keys that are written first, and that are looked up after each step.
 const SAMPLE: u64 = 500;

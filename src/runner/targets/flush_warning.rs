@@ -2,9 +2,10 @@
 
 use super::other_keys::{self, Own};
 use super::{delete_keys, external};
-use crate::load::loadgen::StopFlag;
-use crate::model::plan::{Endpoint, Plan};
-use crate::requests::workload::permission::flush;
+use cachebench_loadgen::AccessExt as _;
+use cachebench_loadgen::StopFlag;
+use cachebench_model::plan::{Endpoint, Plan};
+use cachebench_workload::permission::flush;
 
 /// Says what `flush` does to the target of `plan`, and to how many keys if the server tells.
 pub(crate) fn flush_warning(plan: &Plan, interrupt: &StopFlag) -> Option<String> {

@@ -6,11 +6,12 @@ use super::error::TargetError;
 use super::memcached::slabs;
 use super::other_keys::{self, Own};
 use super::{RunningTarget, external, hidden_figures, lease};
-use crate::load::loadgen::allowance::Slabs;
-use crate::load::loadgen::server_address::Peer;
-use crate::load::loadgen::{Access, StopFlag};
-use crate::model::plan::memcached_options::PAGE_BYTES;
-use crate::model::plan::{Endpoint, Plan, Timeouts};
+use cachebench_loadgen::AccessWireExt as _;
+use cachebench_loadgen::allowance::Slabs;
+use cachebench_loadgen::server_address::Peer;
+use cachebench_loadgen::{Access, StopFlag};
+use cachebench_model::plan::memcached_options::PAGE_BYTES;
+use cachebench_model::plan::{Endpoint, Plan, Timeouts};
 
 const NO_EVICTION: &str = "noeviction";
 /// Dragonfly in cache mode keeps this part of its limit free, as a divisor: its `eviction_memory_budget_threshold` is 0.1 by default.
@@ -253,7 +254,7 @@ pub(super) fn free_bytes(info: &Info, limit: u64) -> u64 {
 }
 
 /// Returns the memory at which a server with this `info` and the `maxmemory` of `limit` begins to evict keys or to reject writes.
-pub(crate) fn usable_limit(info: &Info, limit: u64) -> u64 {
+pub fn usable_limit(info: &Info, limit: u64) -> u64 {
     let kept_free =
         match info.text("cache_mode") == "cache" || info.text("maxmemory_policy") == "eviction" {
             true => limit / KEPT_FREE_IN_CACHE_MODE,

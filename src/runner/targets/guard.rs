@@ -10,10 +10,11 @@ use std::time::Duration;
 use super::admin_connection::{Control, Info};
 use super::error::TargetError;
 use super::{RunningTarget, free_memory, replication};
-use crate::load::loadgen::allowance::{Allowance, Shortage};
-use crate::load::loadgen::server_address::Peer;
-use crate::load::loadgen::{Access, Allowances, LoadError, StopFlag, ask_for_sizes, enforce};
-use crate::model::stats::format;
+use crate::ControlExt as _;
+use cachebench_loadgen::allowance::{Allowance, Shortage};
+use cachebench_loadgen::server_address::Peer;
+use cachebench_loadgen::{Access, Allowances, LoadError, StopFlag, ask_for_sizes, enforce};
+use cachebench_model::stats::format;
 pub(crate) use grant::{ADMINISTRATION_BYTES, Demand, readers_max};
 use grant::{First, granted};
 

@@ -2,8 +2,9 @@
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use crate::load::loadgen::Access;
-use crate::load::loadgen::server_address::Peer;
+use cachebench_loadgen::Access;
+use cachebench_loadgen::AccessExt as _;
+use cachebench_loadgen::server_address::Peer;
 
 /// The lease key of runs that change directives with CONFIG SET. There is one per server, in database 0.
 pub(super) const SETTINGS: &str = "cachebench:settings";

@@ -12,10 +12,10 @@ use std::time::{Duration, Instant};
 
 use super::admin_connection::{Control, Info};
 use super::error::TargetError;
-use crate::load::loadgen::Access;
-use crate::load::loadgen::server_address::Peer;
-use crate::model::recording::records::Sample;
-use crate::support::system::{resident_bytes, set_idle_priority};
+use cachebench_loadgen::Access;
+use cachebench_loadgen::server_address::Peer;
+use cachebench_model::recording::records::Sample;
+use cachebench_support::system::{resident_bytes, set_idle_priority};
 
 /// Time between the first INFO samples if the length of the run is unknown.
 const FIRST_INTERVAL: Duration = Duration::from_millis(10);

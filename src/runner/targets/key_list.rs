@@ -7,7 +7,7 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::load::loadgen::{Access, LoadError, StopFlag, delete_named};
+use cachebench_loadgen::{Access, LoadError, StopFlag, delete_named};
 
 /// Number of names that are deleted over one connection.
 const NAMES_AT_ONCE: usize = 50_000;

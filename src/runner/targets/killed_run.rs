@@ -4,8 +4,8 @@ use super::admin_connection::Control;
 use super::changed_server::{ChangedServer, NOT_FOUND};
 use super::config_file::{self, ConfigFile, Saved};
 use super::error::TargetError;
-use crate::load::loadgen::Access;
-use crate::load::loadgen::server_address::Peer;
+use cachebench_loadgen::Access;
+use cachebench_loadgen::server_address::Peer;
 
 /// A directive changed by a run. It is written to the lease, so that a later run can restore it if this one is killed.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -16,12 +16,14 @@ use super::held_leases::{Held, held, with};
 pub(super) use super::held_leases::{Keys, SETTINGS, count_on};
 use super::killed_run::{self, Change};
 use super::sentinel::SentinelClient;
-use crate::load::loadgen::cluster::Redirection;
-use crate::load::loadgen::resp::value::{FromReply, Value};
-use crate::load::loadgen::server_address::Peer;
-use crate::load::loadgen::{Access, LoadError, StopFlag};
-use crate::model::plan::{Endpoint, Plan};
-use crate::requests::workload::permission::flush;
+use cachebench_loadgen::AccessExt as _;
+use cachebench_loadgen::cluster::Redirection;
+use cachebench_loadgen::resp::value::{FromReply, Value};
+use cachebench_loadgen::server_address::Peer;
+use cachebench_loadgen::{Access, LoadError, StopFlag};
+use cachebench_model::plan::{Endpoint, Plan};
+use cachebench_workload::permission::flush;
+use cachebench_workload::permission::{may_store, prefix_of};
 
 /// Time between two renewals of a lease.
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(1);
@@ -44,7 +46,7 @@ const ENDED: &str = "ended";
 
 /// Returns the lease key of a workload.
 pub(super) fn key_of(plan: &Plan) -> String {
-    format!("{}cachebench-run", plan.key_prefix())
+    format!("{}cachebench-run", prefix_of(plan))
 }
 
 /// Whether another run of `plan` has a lease on its server, so that keys there may be those of the workload.
@@ -114,7 +116,7 @@ pub(super) fn note_change(access: &Access, change: &Change) {
     // Everybody who may read keys can read the lease, so it gets no password.
     if [&change.before, &change.now]
         .iter()
-        .any(|value| crate::support::mask::directive(&change.name, value) != **value)
+        .any(|value| cachebench_support::mask::directive(&change.name, value) != **value)
     {
         return;
     }
@@ -195,7 +197,7 @@ pub struct Reservation {
 /// # Errors
 ///
 /// When another run holds a lease, or when the server cannot be reached.
-pub(crate) fn reserve(plans: &[&Plan], interrupt: &StopFlag) -> Result<Reservation, TargetError> {
+pub fn reserve(plans: &[&Plan], interrupt: &StopFlag) -> Result<Reservation, TargetError> {
     let mut reservation = Reservation::default();
     let id = id();
     // A replica accepts no lease, and a run that only reads needs none.
@@ -219,7 +221,7 @@ pub(crate) fn reserve(plans: &[&Plan], interrupt: &StopFlag) -> Result<Reservati
             };
             let (access, mut control, _) = reach(&endpoint, &plan.timeouts, interrupt)?;
             // Such a run deletes nothing that it has written, and its lease would evict an item.
-            if !plan.may_store()
+            if !may_store(plan)
                 && plan.is_on_memcached()
                 && super::memcached::is_full(&mut control, plan, &key)?
             {
@@ -264,7 +266,7 @@ pub(crate) fn reserve(plans: &[&Plan], interrupt: &StopFlag) -> Result<Reservati
 
 /// Returns a text that identifies this run, with the process id, the host and the start time.
 fn id() -> String {
-    let host = crate::support::system::host_name();
+    let host = cachebench_support::system::host_name();
     let now = jiff::Timestamp::now();
     format!(
         "process {} on {host} since {}, sign of life {}-",
@@ -753,7 +755,7 @@ impl Lease {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::load::loadgen::server_address::LoginCommand;
+    use cachebench_loadgen::server_address::LoginCommand;
 
     #[test]
     fn a_lease_contains_its_holder_and_the_changed_directives() {

@@ -12,7 +12,8 @@ use super::cluster_faults::ClusterControl;
 use super::error::TargetError;
 use super::rebalance::wait_until_met;
 use super::spawned::Spawned;
-use crate::load::loadgen::{Access, LoadError, StopFlag};
+use cachebench_loadgen::MapExt as _;
+use cachebench_loadgen::{Access, LoadError, StopFlag};
 
 /// Time between two queries for the topology.
 const LOOK_AGAIN: Duration = Duration::from_millis(100);

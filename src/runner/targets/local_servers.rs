@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use super::admin_connection::Control;
-use super::child_process::START_LIMIT;
 use super::cluster_faults::{ClusterControl, layout_of};
 use super::embedded::Embedded;
 use super::error::TargetError;
@@ -14,13 +13,16 @@ use super::local_cluster::{LocalCluster, LocalNodes, Resume};
 use super::spawned::Spawned;
 use super::spawned_cluster::{SYNC_DELAY, SpawnedNodes};
 use super::{Kind, LOOKING_BYTES, MAXMEMORY, external, replication, shard_map, spawned_sentinels};
-use crate::load::loadgen::cluster::{Map, Ring};
-use crate::load::loadgen::server_address::Peer;
-use crate::load::loadgen::{Access, LoadError, StopFlag};
-use crate::model::plan::{
+use cachebench_loadgen::AccessExt as _;
+use cachebench_loadgen::MapExt as _;
+use cachebench_loadgen::cluster::{Map, Ring};
+use cachebench_loadgen::server_address::Peer;
+use cachebench_loadgen::{Access, LoadError, StopFlag};
+use cachebench_model::plan::{
     ClockKind, Directive, Plan, SENTINEL_DIRECTIVES, Servers, Sharding, Target,
 };
-use crate::requests::traffic::rng::derive;
+use cachebench_support::child_process::START_LIMIT;
+use cachebench_traffic::rng::derive;
 
 /// Time between two checks whether the replicas have the data of their master.
 const LOOK_AGAIN: Duration = Duration::from_millis(10);

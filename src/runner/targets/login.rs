@@ -2,14 +2,14 @@
 
 use super::error::TargetError;
 use super::external::reach;
-use crate::load::loadgen::{LoadError, StopFlag};
-use crate::model::plan::{Endpoint, Protocol, Timeouts};
+use cachebench_loadgen::{LoadError, StopFlag};
+use cachebench_model::plan::{Endpoint, Protocol, Timeouts};
 
 /// Completes the login of an endpoint without a password. `fallback` is the password for all servers, if the user has set one.
 ///
 /// In `redis://WORD@host`, redis-cli takes the word for a password and client libraries take it for a user, so the server is asked.
 /// A server that needs no password would reject `fallback`, and does not get it.
-pub(crate) fn complete(endpoint: &mut Endpoint, fallback: Option<String>, timeouts: &Timeouts) {
+pub fn complete(endpoint: &mut Endpoint, fallback: Option<String>, timeouts: &Timeouts) {
     if !endpoint.user.is_empty() {
         if accepts(endpoint, &endpoint.user, timeouts) == Some(true) {
             endpoint.password = std::mem::take(&mut endpoint.user);
@@ -24,7 +24,7 @@ pub(crate) fn complete(endpoint: &mut Endpoint, fallback: Option<String>, timeou
 }
 
 /// Sets a password from outside the URL. If `redis://WORD@host` has the same word, the server is asked whether that is a user.
-pub(crate) fn set_password(endpoint: &mut Endpoint, password: String, timeouts: &Timeouts) {
+pub fn set_password(endpoint: &mut Endpoint, password: String, timeouts: &Timeouts) {
     if endpoint.password.is_empty() && !password.is_empty() && endpoint.user == password {
         complete(endpoint, Some(password), timeouts);
     } else {

@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 
 use super::admin_connection::Control;
 use super::embedded::Embedded;
-use crate::load::loadgen::Access;
-use crate::model::plan::{Address, ClockKind, Directive, Endpoint, Tls};
+use cachebench_loadgen::Access;
+use cachebench_model::plan::{Address, ClockKind, Directive, Endpoint, Tls};
 
 /// Time limit for the server to start.
 const TIMEOUT: Duration = Duration::from_secs(5);

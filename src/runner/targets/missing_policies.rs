@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use super::TargetError;
-use super::child_process::START_LIMIT;
 use super::spawned::Spawned;
-use crate::model::plan::{Directive, Plan, Target};
+use cachebench_model::plan::{Directive, Plan, Target};
+use cachebench_support::child_process::START_LIMIT;
 
 const POLICY: &str = "maxmemory-policy";
 /// The policies of every Redis since 4.0, and of Valkey.
@@ -22,7 +22,7 @@ const COMMON: [&str; 8] = [
 ];
 
 /// One warning for each such policy. It is no error, because the workload may be simulated, or run on another machine.
-pub(crate) fn missing_policies(plan: &Plan) -> Vec<String> {
+pub fn missing_policies(plan: &Plan) -> Vec<String> {
     let mut unusual = BTreeSet::new();
     for own in plan.own_plans() {
         if let Target::Spawn { program } | Target::SpawnCluster { program, .. } = &own.target {

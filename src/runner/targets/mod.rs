@@ -4,13 +4,11 @@
 //! The embedded server and spawned programs are started anew for every repetition. On an external server, only the keys
 //! of the run are deleted, see [`external`].
 
-mod released;
-pub(crate) mod admin_connection;
+pub mod admin_connection;
 mod atomic_migration;
 mod attach;
-pub(crate) mod calibrate_maxmemory;
+pub mod calibrate_maxmemory;
 mod changed_server;
-pub(crate) mod child_process;
 mod clean_up;
 mod cluster;
 mod cluster_faults;
@@ -18,12 +16,12 @@ mod cluster_view;
 mod config_file;
 mod cpu_times;
 mod delete_keys;
-pub(crate) mod detect_cluster;
+pub mod detect_cluster;
 mod embedded;
 mod embedded_cluster;
 mod error;
 mod existing_keys;
-pub(crate) mod external;
+pub mod external;
 mod failover_watch;
 mod fill;
 mod flush_warning;
@@ -39,19 +37,20 @@ mod killed_run;
 mod lease;
 mod local_cluster;
 mod local_servers;
-pub(crate) mod login;
+pub mod login;
 mod meeting_server;
-pub(crate) mod memcached;
-pub(crate) mod memory_overhead;
+pub mod memcached;
+pub mod memory_overhead;
 mod missing_policies;
 mod move_slots;
 mod other_keys;
 mod probe_keys;
 mod rebalance;
+mod released;
 mod removals;
 mod replica_lag;
 mod replicas;
-pub(crate) mod replication;
+pub mod replication;
 mod restore_config;
 mod sentinel;
 mod shard_map;
@@ -66,36 +65,42 @@ use std::time::{Duration, Instant};
 pub use admin_connection::{Control, Info};
 pub use cluster_faults::{ClusterControl, Wait};
 pub use embedded::ServerSwitch;
-pub(crate) use embedded::try_directive;
-pub(crate) use embedded::{SharedCore, directive_support};
+pub(crate) use embedded::SharedCore;
+pub use embedded::directive_support;
+pub use embedded::try_directive;
 pub use error::TargetError;
 pub(crate) use failover_watch::{Failover, FailoverWatch};
 pub(crate) use flush_warning::flush_warning;
 pub use free_memory::Room;
-pub(crate) use free_memory::{Shared, Sharing, usable_limit};
-pub(crate) use guard::output_buffer::BufferAllowance;
+pub use free_memory::usable_limit;
+pub(crate) use free_memory::{Shared, Sharing};
+pub use guard::output_buffer::BufferAllowance;
 pub(crate) use guard::{ADMINISTRATION_BYTES, Demand, readers_max};
 pub use info_sampler::{Watch, Watched};
 pub(crate) use key_list::KeyList;
 pub(crate) use key_numbers::KeyNumbers;
 pub use lease::Reservation;
-pub(crate) use lease::reserve;
+pub use lease::reserve;
 pub use meeting_server::LocalMeetingServer;
-pub(crate) use missing_policies::missing_policies;
+pub use missing_policies::missing_policies;
 pub(crate) use removals::Removals;
 pub(crate) use replica_lag::ReplicaLag;
 pub use restore_config::restore_all;
-pub(crate) use restore_config::take_unrestored;
+pub use restore_config::take_unrestored;
 
-use crate::load::loadgen::cluster::RedirectCounts;
-use crate::load::loadgen::{Access, Limits, StopFlag, VirtualTime, run_for_each_key};
-use crate::model::plan::{
+use cachebench_loadgen::AccessExt as _;
+use cachebench_loadgen::AccessWireExt as _;
+use cachebench_loadgen::cluster::RedirectCounts;
+use cachebench_loadgen::{Access, Limits, StopFlag, VirtualTime, run_for_each_key};
+use cachebench_model::ClockKindExt as _;
+use cachebench_model::plan::clean_up::CleanUp;
+use cachebench_model::plan::{
     Capacity, ClockKind, Directive, Endpoint, KeySpace, MEMORY_LIKE, Operation, Plan, Servers,
-    Target, clean_up::CleanUp,
+    Target,
 };
-use crate::model::recording::records::Server;
-use crate::requests::phase::encode::Encoder;
-use crate::requests::workload::permission::{GivenIn, refusal_message};
+use cachebench_model::recording::records::Server;
+use cachebench_traffic::phase::encode::Encoder;
+use cachebench_workload::permission::{GivenIn, refusal_message};
 pub(crate) use cpu_times::CpuTimes;
 use delete_keys::Clearing;
 use embedded::Embedded;
@@ -228,13 +233,13 @@ pub fn left_behind() -> Vec<String> {
 /// # Errors
 ///
 /// [`TargetError::NotAllowed`] if a permission is missing. The message says how to give it.
-pub(crate) fn permit(plan: &Plan) -> Result<(), TargetError> {
+pub fn permit(plan: &Plan) -> Result<(), TargetError> {
     refusal_message(plan, GivenIn::Workload).map_or(Ok(()), |why| Err(TargetError::NotAllowed(why)))
 }
 
 /// Returns the name of the target that is stored in the recording. It contains no password.
 #[must_use]
-pub(crate) fn name(target: &Target) -> String {
+pub fn name(target: &Target) -> String {
     target.name()
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::admin_connection::{Control, Info};
 use super::cluster_faults::Wait;
 use super::error::TargetError;
-use crate::load::loadgen::server_address::Peer;
+use cachebench_loadgen::server_address::Peer;
 
 /// Number of keys per MIGRATE command, the same as in redis-cli.
 const KEYS: &str = "10";

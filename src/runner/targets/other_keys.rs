@@ -3,8 +3,10 @@
 use super::admin_connection::{Control, Info};
 use super::error::TargetError;
 use super::{lease, memcached};
-use crate::load::loadgen::Access;
-use crate::model::plan::{Endpoint, Plan};
+use cachebench_loadgen::Access;
+use cachebench_loadgen::AccessWireExt as _;
+use cachebench_model::plan::{Endpoint, Plan};
+use cachebench_workload::permission::prefix_of;
 
 /// Number of databases in which keys are counted with DBSIZE, if the server does not report key counts in INFO.
 const DATABASES: u32 = 1024;
@@ -26,7 +28,7 @@ impl Own {
         match endpoint.allow_flush {
             _ if plan.reads_existing_keys() => Self::Nothing,
             true => Self::Database(endpoint.database),
-            false => Self::Prefix(endpoint.database, plan.key_prefix()),
+            false => Self::Prefix(endpoint.database, prefix_of(plan)),
         }
     }
 }

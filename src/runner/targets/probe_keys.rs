@@ -4,9 +4,10 @@ use std::time::{Duration, Instant};
 
 use super::memcached::extstore::remove_dead_keys;
 use super::{Control, Kind, RunningTarget, TargetError};
-use crate::load::loadgen::{Access, Held, LoadError, StopFlag, StoredValue, read_back, read_cells};
-use crate::model::plan::Operation;
-use crate::requests::phase::encode::Encoder;
+use cachebench_loadgen::AccessWireExt as _;
+use cachebench_loadgen::{Access, Held, LoadError, StopFlag, StoredValue, read_back, read_cells};
+use cachebench_model::plan::Operation;
+use cachebench_traffic::phase::encode::Encoder;
 
 /// Error replies of a cluster in which some nodes are down or starting.
 const NODE_DOWN_ERRORS: [&str; 7] = [

@@ -4,11 +4,11 @@ use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use super::admin_connection::{Control, Info};
-use super::child_process::START_LIMIT;
 use super::error::TargetError;
-use crate::load::loadgen::cluster::topology::Shard;
-use crate::load::loadgen::server_address::Peer;
-use crate::load::loadgen::{Access, LoadError, StopFlag};
+use cachebench_loadgen::cluster::topology::Shard;
+use cachebench_loadgen::server_address::Peer;
+use cachebench_loadgen::{Access, LoadError, StopFlag};
+use cachebench_support::child_process::START_LIMIT;
 
 /// Time between two checks whether all nodes know each other.
 const LOOK_AGAIN: Duration = Duration::from_millis(10);

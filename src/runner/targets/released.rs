@@ -1,12 +1,14 @@
 //! Released methods and types that only outside programs use. Rust requires them in the crate of
 //! their type; all other released items are in `src/released/`.
 
-use super::{ClusterControl, Control, Info, LocalMeetingServer, Room, RunningTarget, TargetError, Wait};
-use crate::load::loadgen::cluster::RedirectCounts;
-use crate::load::loadgen::{StopFlag, VirtualTime};
-use crate::model::plan::{Directive, Timeouts};
-use crate::model::recording::records::Server;
-use crate::stored::plan::frozen::{ClusterAction, Endpoint, Plan, Target};
+use super::{
+    ClusterControl, Control, Info, LocalMeetingServer, Room, RunningTarget, TargetError, Wait,
+};
+use cachebench_loadgen::cluster::RedirectCounts;
+use cachebench_loadgen::{StopFlag, VirtualTime};
+use cachebench_model::plan::{Directive, Timeouts};
+use cachebench_model::recording::records::Server;
+use cachebench_stored::plan::frozen::{ClusterAction, Endpoint, Plan, Target};
 
 impl RunningTarget {
     pub fn attach(plan: &Plan, interrupt: &StopFlag) -> Result<Self, TargetError> {
@@ -75,4 +77,3 @@ impl RunningTarget {
         self.idle_memory_info()
     }
 }
-

@@ -1,9 +1,9 @@
 //! Reads what a server says about the keys that it has lost, so that a run can compare it with its own count.
 
 use super::{Control, Info, KeyNumbers, Kind, RunningTarget, TargetError};
-use crate::load::loadgen::memcached::STATS;
-use crate::load::loadgen::{Access, StopFlag, run_for_keys};
-use crate::requests::phase::encode::Encoder;
+use cachebench_loadgen::memcached::STATS;
+use cachebench_loadgen::{Access, StopFlag, run_for_keys};
+use cachebench_traffic::phase::encode::Encoder;
 
 /// The counters of all masters together, since their start.
 #[derive(Debug, Clone, PartialEq, Eq)]

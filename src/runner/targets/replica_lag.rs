@@ -10,7 +10,8 @@ use std::time::{Duration, Instant};
 
 use super::RunningTarget;
 use super::admin_connection::{Control, Info};
-use crate::load::loadgen::Access;
+use cachebench_loadgen::Access;
+use cachebench_loadgen::MapExt as _;
 
 /// Time between two samples of a replica.
 const INTERVAL: Duration = Duration::from_millis(10);

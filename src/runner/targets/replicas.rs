@@ -9,8 +9,9 @@ use std::time::Duration;
 use super::cluster;
 use super::cluster_view::ClusterView;
 use super::error::TargetError;
-use crate::load::loadgen::Access;
-use crate::load::loadgen::cluster::Map;
+use cachebench_loadgen::Access;
+use cachebench_loadgen::MapExt as _;
+use cachebench_loadgen::cluster::Map;
 
 /// Time between two updates of the list of replicas. Client libraries take some seconds, but runs are short.
 const LOOK_EVERY: Duration = Duration::from_secs(1);

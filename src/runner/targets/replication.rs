@@ -5,15 +5,17 @@ use std::time::Duration;
 
 use super::admin_connection::{Control, Info};
 use super::error::TargetError;
-use crate::load::loadgen::Access;
-use crate::load::loadgen::cluster::Map;
-use crate::load::loadgen::server_address::Peer;
+use cachebench_loadgen::Access;
+use cachebench_loadgen::AccessExt as _;
+use cachebench_loadgen::MapExt as _;
+use cachebench_loadgen::cluster::Map;
+use cachebench_loadgen::server_address::Peer;
 
 /// The time limit for a server that may have left the replication.
 const REPLY: Duration = Duration::from_secs(1);
 
 /// Returns the replicas that have the data of the master whose INFO is `info`.
-pub(crate) fn replicas(info: &Info) -> Vec<Peer> {
+pub fn replicas(info: &Info) -> Vec<Peer> {
     replicas_in(info, |state| state == "online")
 }
 

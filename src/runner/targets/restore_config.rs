@@ -13,8 +13,8 @@ use super::config_file::{self, ConfigFile};
 use super::error::TargetError;
 use super::killed_run::Change;
 use super::lease;
-use crate::load::loadgen::Access;
-use crate::model::plan::Directive;
+use cachebench_loadgen::Access;
+use cachebench_model::plan::Directive;
 
 /// The original value of a directive that was changed with CONFIG SET.
 #[derive(Debug, Clone)]
@@ -54,7 +54,7 @@ pub(super) fn change(
     let Some(found) = control.configuration(name)?.remove(name) else {
         return control.configure(name, value);
     };
-    crate::support::mask::remember_in_directive(name, &found);
+    cachebench_support::mask::remember_in_directive(name, &found);
     // The original value is recorded before the change, because the server may apply a command whose reply is lost.
     let server =
         last_of(access).map_or_else(|| ChangedServer::of(access, control), |one| one.server);
@@ -191,7 +191,7 @@ fn restore_values(access: &Access, control: &mut Control) -> Result<bool, String
 
 /// Returns the messages about all directives and files that this thread could not restore since the last call. A server that is only
 /// dropped, as in a calibration or an A/B test, cannot return them.
-pub(crate) fn take_unrestored() -> Vec<String> {
+pub fn take_unrestored() -> Vec<String> {
     UNRESTORED.take()
 }
 

@@ -9,11 +9,13 @@ use std::time::{Duration, Instant};
 use super::admin_connection::{Control, Info};
 use super::error::TargetError;
 use super::external;
-use crate::load::loadgen::cluster::Map;
-use crate::load::loadgen::resp::value::Value;
-use crate::load::loadgen::server_address::Peer;
-use crate::load::loadgen::{Access, LoadError, StopFlag};
-use crate::model::plan::{
+use crate::ControlExt as _;
+use cachebench_loadgen::MapExt as _;
+use cachebench_loadgen::cluster::Map;
+use cachebench_loadgen::resp::value::Value;
+use cachebench_loadgen::server_address::Peer;
+use cachebench_loadgen::{Access, LoadError, StopFlag};
+use cachebench_model::plan::{
     ADDRESSES_MAX, Address, Endpoint, Protocol, Sentinels, Servers, Timeouts, host_with_port,
 };
 

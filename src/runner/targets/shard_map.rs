@@ -6,9 +6,12 @@ use std::sync::Arc;
 use super::admin_connection::Control;
 use super::error::TargetError;
 use super::external;
-use crate::load::loadgen::cluster::{Map, Ring};
-use crate::load::loadgen::{Access, StopFlag};
-use crate::model::plan::{Address, Endpoint, Event, Resize, Sharding, Timeouts, host_with_port};
+use cachebench_loadgen::MapExt as _;
+use cachebench_loadgen::cluster::{Map, Ring};
+use cachebench_loadgen::{Access, StopFlag};
+use cachebench_model::plan::{
+    Address, Endpoint, Event, Resize, Sharding, Timeouts, host_with_port,
+};
 
 /// libmemcached and twemproxy leave this port out of the name of a server.
 const MEMCACHED_PORT: u16 = 11_211;

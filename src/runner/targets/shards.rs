@@ -3,10 +3,11 @@
 use super::error::TargetError;
 use super::shard_map::begin_without_added;
 use super::{KeyNumbers, Room, RunningTarget};
-use crate::load::loadgen::cluster::Ring;
-use crate::load::loadgen::{Access, StopFlag};
-use crate::model::plan::{Directive, Plan, Target};
-use crate::requests::traffic::KeyNames;
+use cachebench_loadgen::MapExt as _;
+use cachebench_loadgen::cluster::Ring;
+use cachebench_loadgen::{Access, StopFlag};
+use cachebench_model::plan::{Directive, Plan, Target};
+use cachebench_traffic::KeyNames;
 
 /// The servers of a sharded external target.
 #[derive(Debug, Default)]

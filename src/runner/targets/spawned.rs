@@ -9,12 +9,13 @@ use std::time::Duration;
 use tempfile::TempDir;
 
 use super::admin_connection::Control;
-use super::child_process::{Process, wait_for_exit};
 use super::error::TargetError;
 use super::free_port::{Port, free_port};
 use super::memcached::command_line;
-use crate::load::loadgen::Access;
-use crate::model::plan::{Directive, Wire, memcached_options};
+use cachebench_loadgen::Access;
+use cachebench_loadgen::AccessWireExt as _;
+use cachebench_model::plan::{Directive, Wire, memcached_options};
+use cachebench_support::child_process::{Process, wait_for_exit};
 
 /// Number of attempts to start a server, because another process may take the chosen port first.
 pub(super) const ATTEMPTS: usize = 3;
@@ -242,7 +243,7 @@ fn runnable(program: &Path) -> PathBuf {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::load::targets::child_process::START_LIMIT;
+    use cachebench_support::child_process::START_LIMIT;
 
     #[test]
     fn a_missing_program_is_named() {

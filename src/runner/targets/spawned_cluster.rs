@@ -9,14 +9,14 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use super::admin_connection::{Control, Info};
-use super::child_process::START_LIMIT;
 use super::error::TargetError;
 use super::free_port::{BUS, free_port};
 use super::local_cluster::{LocalNodes, Resume};
 use super::spawned::{ATTEMPTS, Spawned, configuration_text};
-use crate::load::loadgen::server_address::Peer;
-use crate::load::loadgen::{Access, LoadError, StopFlag};
-use crate::model::plan::{Directive, SLOTS};
+use cachebench_loadgen::server_address::Peer;
+use cachebench_loadgen::{Access, LoadError, StopFlag};
+use cachebench_model::plan::{Directive, SLOTS};
+use cachebench_support::child_process::START_LIMIT;
 
 /// The directive that delays full synchronizations until further replicas connect, and its default value in seconds.
 pub(super) const SYNC_DELAY: (&str, &str) = ("repl-diskless-sync-delay", "5");

@@ -7,14 +7,14 @@ use std::fmt::Write as _;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use super::child_process::START_LIMIT;
 use super::error::TargetError;
 use super::free_port::free_port;
 use super::sentinel::{Fields, SentinelClient};
 use super::spawned::Spawned;
-use crate::load::loadgen::server_address::Peer;
-use crate::load::loadgen::{LoadError, StopFlag};
-use crate::model::plan::{Address, Directive, Endpoint, Sentinels, Servers};
+use cachebench_loadgen::server_address::Peer;
+use cachebench_loadgen::{LoadError, StopFlag};
+use cachebench_model::plan::{Address, Directive, Endpoint, Sentinels, Servers};
+use cachebench_support::child_process::START_LIMIT;
 
 /// The name under which the Sentinels monitor the master.
 const NAME: &str = "cachebench";

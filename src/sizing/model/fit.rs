@@ -23,13 +23,13 @@ const AGE_STEPS: usize = 10;
 
 /// A pattern with what logs and samples show of it.
 #[derive(Debug, Clone)]
-pub(in crate::prediction::sizing) struct Observed {
-    pub(in crate::prediction::sizing) grid: Grid,
-    pub(in crate::prediction::sizing) rows: Vec<Row>,
+pub(crate) struct Observed {
+    pub(crate) grid: Grid,
+    pub(crate) rows: Vec<Row>,
     /// Rough counts that only guide where the fit begins.
-    pub(in crate::prediction::sizing) start_rows: Vec<Row>,
+    pub(crate) start_rows: Vec<Row>,
     /// Whether the figures of the [`Server`] include this pattern.
-    pub(in crate::prediction::sizing) is_counted: bool,
+    pub(crate) is_counted: bool,
 }
 
 impl Observed {
@@ -44,7 +44,7 @@ impl Observed {
 
 /// What the counters of a server count.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(in crate::prediction::sizing) enum Quantity {
+pub(crate) enum Quantity {
     Keys,
     Misses,
     /// Evicted and expired keys. Only their sum has a meaning, because a server also evicts keys that have expired.
@@ -63,13 +63,13 @@ impl Quantity {
 
 /// A number of keys, or a rate per second that was measured during `seconds`.
 #[derive(Debug, Clone, Copy)]
-pub(in crate::prediction::sizing) struct Figure {
-    pub(in crate::prediction::sizing) quantity: Quantity,
+pub(crate) struct Figure {
+    pub(crate) quantity: Quantity,
     /// The place of the only pattern that the figure counts; absent if it counts all.
-    pub(in crate::prediction::sizing) pattern: Option<usize>,
-    pub(in crate::prediction::sizing) value: f64,
+    pub(crate) pattern: Option<usize>,
+    pub(crate) value: f64,
     /// For a number of keys, the share of them that was counted.
-    pub(in crate::prediction::sizing) seconds: f64,
+    pub(crate) seconds: f64,
 }
 
 impl Figure {
@@ -80,7 +80,7 @@ impl Figure {
 
 /// What limits the keys of a server.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(in crate::prediction::sizing) enum Limit {
+pub(crate) enum Limit {
     /// It evicts, and has room for this number of keys.
     Keys(f64),
     /// It does not evict, and has been filled for this number of seconds.
@@ -89,26 +89,26 @@ pub(in crate::prediction::sizing) enum Limit {
 
 /// Today's server.
 #[derive(Debug, Clone)]
-pub(in crate::prediction::sizing) struct Server {
-    pub(in crate::prediction::sizing) limit: Limit,
+pub(crate) struct Server {
+    pub(crate) limit: Limit,
     /// Whether it evicts the oldest of a few random keys, instead of the oldest of all.
-    pub(in crate::prediction::sizing) samples_keys: bool,
+    pub(crate) samples_keys: bool,
     /// Its misses divided by those that it would have with LRU.
-    pub(in crate::prediction::sizing) policy_factor: f64,
+    pub(crate) policy_factor: f64,
     /// The expired keys that its number of keys includes, for each key that will expire.
-    pub(in crate::prediction::sizing) expired_kept: f64,
-    pub(in crate::prediction::sizing) figures: Vec<Figure>,
+    pub(crate) expired_kept: f64,
+    pub(crate) figures: Vec<Figure>,
     /// Whether the figures were counted during the sample. Those that the user gives are less exact.
-    pub(in crate::prediction::sizing) is_measured: bool,
+    pub(crate) is_measured: bool,
     /// By how many its keys grew per second, if that is known. It is then part of [`Quantity::Removed`]: expiries tell of the traffic
     /// one TTL ago, but with the growth they add up to what is stored now.
-    pub(in crate::prediction::sizing) growth_per_s: Option<f64>,
-    pub(in crate::prediction::sizing) day: Day,
+    pub(crate) growth_per_s: Option<f64>,
+    pub(crate) day: Day,
 }
 
 impl Server {
     /// The age of the exact LRU cache that comes closest to it.
-    pub(in crate::prediction::sizing) fn mean_age(&self, fit: &Fit) -> f64 {
+    pub(crate) fn mean_age(&self, fit: &Fit) -> f64 {
         match self.limit {
             Limit::Keys(_) if self.samples_keys => fit.age * sampled_eviction_age(),
             _ => fit.age,
@@ -157,30 +157,26 @@ impl Server {
 }
 
 /// The keys, misses per second and removals per second, in the order of [`Quantity`].
-pub(in crate::prediction::sizing) type Totals = [Members; 3];
+pub(crate) type Totals = [Members; 3];
 
 /// The result of a fit.
 #[derive(Debug, Clone)]
-pub(in crate::prediction::sizing) struct Fit {
+pub(crate) struct Fit {
     /// For each pattern, the keys of each class.
-    pub(in crate::prediction::sizing) keys: Vec<Vec<Members>>,
+    pub(crate) keys: Vec<Vec<Members>>,
     /// Misses per second that belong to no class: deletions that no source shows, and reads of keys that are never stored.
-    pub(in crate::prediction::sizing) other_misses: Members,
+    pub(crate) other_misses: Members,
     /// For each pattern, the mean deviance of its counts. It is about 1 if the model explains them.
-    pub(in crate::prediction::sizing) misfits: Vec<f64>,
+    pub(crate) misfits: Vec<f64>,
     /// What each pattern adds to the figures of the server; 0 without a server.
-    pub(in crate::prediction::sizing) today: Vec<Totals>,
+    pub(crate) today: Vec<Totals>,
     /// The age of today's server in seconds; 0 without a server.
-    pub(in crate::prediction::sizing) age: f64,
+    pub(crate) age: f64,
 }
 
 impl Fit {
     /// Returns what the model expects for a figure of the server.
-    pub(in crate::prediction::sizing) fn expected(
-        &self,
-        quantity: Quantity,
-        pattern: Option<usize>,
-    ) -> Members {
+    pub(crate) fn expected(&self, quantity: Quantity, pattern: Option<usize>) -> Members {
         let mut sum = match (quantity, pattern) {
             (Quantity::Misses, None) => self.other_misses,
             _ => Members::ZERO,

@@ -29,12 +29,12 @@ pub(super) fn pieces(
 }
 
 /// The ages in seconds for which caches are computed: three for each doubling from 1/32 s to a year.
-pub(in crate::prediction::sizing) fn ages() -> impl Iterator<Item = f64> {
+pub(crate) fn ages() -> impl Iterator<Item = f64> {
     (-15..=75).map(|third| (f64::from(third) / 3.0).exp2())
 }
 
 /// Turns the values of exact LRU caches at successive [`ages`] into those of real servers. `add` adds a share of a row to a sum.
-pub(in crate::prediction::sizing) fn with_sampled_eviction<Row: Clone>(
+pub(crate) fn with_sampled_eviction<Row: Clone>(
     exact: &[Row],
     zero: &Row,
     add: impl Fn(&mut Row, f64, &Row),
@@ -52,7 +52,7 @@ pub(in crate::prediction::sizing) fn with_sampled_eviction<Row: Clone>(
 }
 
 /// The mean age of the caches in a row of [`with_sampled_eviction`], divided by the age of that row.
-pub(in crate::prediction::sizing) fn sampled_eviction_age() -> f64 {
+pub(crate) fn sampled_eviction_age() -> f64 {
     let shares = EVICTION_SPREAD.iter().zip(0..);
     shares
         .map(|(share, later)| share * (f64::from(later) / 3.0).exp2())
@@ -61,26 +61,26 @@ pub(in crate::prediction::sizing) fn sampled_eviction_age() -> f64 {
 
 /// How one key of a class behaves.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(in crate::prediction::sizing) struct Rates {
-    pub(in crate::prediction::sizing) touches: f64,
-    pub(in crate::prediction::sizing) deaths: f64,
+pub(crate) struct Rates {
+    pub(crate) touches: f64,
+    pub(crate) deaths: f64,
     /// Takes the place of [`Usage::first_reads`], which a sample does not show.
-    pub(in crate::prediction::sizing) first_reads: f64,
+    pub(crate) first_reads: f64,
 }
 
 /// What a cache holds and does for each key that is in use. Keys that are out of use but still stored are included.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
-pub(in crate::prediction::sizing) struct Effect {
-    pub(in crate::prediction::sizing) keys: f64,
-    pub(in crate::prediction::sizing) misses_per_s: f64,
-    pub(in crate::prediction::sizing) evicted_per_s: f64,
-    pub(in crate::prediction::sizing) expired_per_s: f64,
+pub(crate) struct Effect {
+    pub(crate) keys: f64,
+    pub(crate) misses_per_s: f64,
+    pub(crate) evicted_per_s: f64,
+    pub(crate) expired_per_s: f64,
     /// Evictions of keys that would have been touched again before they expire.
-    pub(in crate::prediction::sizing) lost_per_s: f64,
+    pub(crate) lost_per_s: f64,
 }
 
 impl Effect {
-    pub(in crate::prediction::sizing) fn add(&mut self, share: f64, other: &Self) {
+    pub(crate) fn add(&mut self, share: f64, other: &Self) {
         self.keys += share * other.keys;
         self.misses_per_s += share * other.misses_per_s;
         self.evicted_per_s += share * other.evicted_per_s;
@@ -89,14 +89,14 @@ impl Effect {
     }
 
     /// Returns the keys with those that have expired but are not removed yet, of which there are `kept` for each that will expire.
-    pub(in crate::prediction::sizing) fn keys_with_expired(&self, kept: f64) -> f64 {
+    pub(crate) fn keys_with_expired(&self, kept: f64) -> f64 {
         let removed = self.expired_per_s + self.evicted_per_s + f64::MIN_POSITIVE;
         self.keys * (1.0 + kept * self.expired_per_s / removed)
     }
 }
 
 /// The integral of exp(-rate t) from 0 to `time`.
-pub(in crate::prediction::sizing) fn ramp(rate: f64, time: f64) -> f64 {
+pub(crate) fn ramp(rate: f64, time: f64) -> f64 {
     let rate = rate.max(1e-15);
     -(-rate * time).exp_m1() / rate
 }
@@ -142,14 +142,14 @@ impl Stay {
 }
 
 /// One key of a class in a cache with a given age.
-pub(in crate::prediction::sizing) struct Cached {
+pub(crate) struct Cached {
     rates: Rates,
     usage: Usage,
     stay: Stay,
     /// The chance that the key is not in the cache.
     absent: f64,
     /// Writes per second that start a TTL, or that store a missing key.
-    pub(in crate::prediction::sizing) starts_per_s: f64,
+    pub(crate) starts_per_s: f64,
     /// Other touches of the stored key per second, divided by the mean time of a stay.
     pub(super) keeping: f64,
     /// The rate of touches, deletions and deaths together.
@@ -157,7 +157,7 @@ pub(in crate::prediction::sizing) struct Cached {
 }
 
 impl Cached {
-    pub(in crate::prediction::sizing) fn new(rates: Rates, mut usage: Usage, age: f64) -> Self {
+    pub(crate) fn new(rates: Rates, mut usage: Usage, age: f64) -> Self {
         if usage.stale_s.is_finite() {
             // With this sliding TTL, a key is missing as often as if only stale hits restarted its own.
             let stale_s = usage.stale_s.min(usage.ttl_s);
@@ -218,7 +218,7 @@ impl Cached {
         dead * (until_s - from_s) + (1.0 - dead) * waiting
     }
 
-    pub(in crate::prediction::sizing) fn effect(&self) -> Effect {
+    pub(crate) fn effect(&self) -> Effect {
         let pieces = pieces(0.0, f64::INFINITY, self.stay.age.min(self.usage.ttl_s));
         let keys = pieces.map(|(begin, end)| {
             self.lasting_per_s(0.5 * (begin + end)) * self.untouched_s(begin, end)
@@ -254,7 +254,7 @@ impl Cached {
 
 impl Class {
     /// Returns the stored keys and the misses per second in an exact LRU cache that evicts keys after `age_s` idle seconds.
-    pub(crate) fn keys_and_misses(self, usage: Usage, age_s: f64) -> [f64; 2] {
+    pub fn keys_and_misses(self, usage: Usage, age_s: f64) -> [f64; 2] {
         let rates = Rates {
             touches: self.touches_per_s,
             deaths: self.deaths_per_s,
@@ -267,7 +267,7 @@ impl Class {
 
 impl Pattern {
     /// Returns the misses per second in an exact LRU cache that evicts keys after `age_s` idle seconds.
-    pub(crate) fn misses_per_s(&self, age_s: f64) -> f64 {
+    pub fn misses_per_s(&self, age_s: f64) -> f64 {
         let classes = self.classes.iter();
         classes
             .map(|class| class.keys_and_misses(self.usage, age_s)[1])
@@ -275,7 +275,7 @@ impl Pattern {
     }
 
     /// Returns the number of stored keys in an exact LRU cache that evicts keys after `age_s` idle seconds.
-    pub(crate) fn stored_keys(&self, age_s: f64) -> f64 {
+    pub fn stored_keys(&self, age_s: f64) -> f64 {
         let keys = |class: &Class| match self.is_preloaded {
             true => class.keys,
             false => class.keys_and_misses(self.usage, age_s)[0],

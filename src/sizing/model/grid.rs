@@ -12,7 +12,7 @@ const TOUCHES_IN_A_LIFE: [f64; 2] = [1.0 / 300.0, 3000.0];
 
 /// Which classes a pattern can have.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(in crate::prediction::sizing) enum Lifetimes {
+pub(crate) enum Lifetimes {
     /// All keys stay in use for ever.
     Endless,
     /// A catalogue, in which some keys are in use only for a while.
@@ -23,26 +23,26 @@ pub(in crate::prediction::sizing) enum Lifetimes {
 
 /// The times that the sources show.
 #[derive(Debug, Clone, Copy)]
-pub(in crate::prediction::sizing) struct Span {
+pub(crate) struct Span {
     /// The length of the log or the longest idle time, whichever is longer.
-    pub(in crate::prediction::sizing) longest_s: f64,
+    pub(crate) longest_s: f64,
     /// The length of the log, or without a log the longest idle time.
-    pub(in crate::prediction::sizing) detailed_s: f64,
+    pub(crate) detailed_s: f64,
     /// No key is touched more often per second.
-    pub(in crate::prediction::sizing) fastest: f64,
+    pub(crate) fastest: f64,
 }
 
 /// The classes of a pattern, and what touches do with its keys.
 #[derive(Debug, Clone)]
-pub(in crate::prediction::sizing) struct Grid {
-    pub(in crate::prediction::sizing) classes: Vec<Rates>,
-    pub(in crate::prediction::sizing) usage: Usage,
+pub(crate) struct Grid {
+    pub(crate) classes: Vec<Rates>,
+    pub(crate) usage: Usage,
     /// The TTLs in seconds, each with its share of the keys. They take the place of the TTL in `usage`.
-    pub(in crate::prediction::sizing) ttls: Vec<(f64, f64)>,
+    pub(crate) ttls: Vec<(f64, f64)>,
 }
 
 impl Grid {
-    pub(in crate::prediction::sizing) fn new(
+    pub(crate) fn new(
         lifetimes: Lifetimes,
         span: Span,
         usage: Usage,
@@ -79,7 +79,7 @@ impl Grid {
     }
 
     /// Adds a second class for each one whose keys die, in which the first touch does not read. The fit then chooses between them.
-    pub(in crate::prediction::sizing) fn allow_first_writes(&mut self) {
+    pub(crate) fn allow_first_writes(&mut self) {
         let dying = self.classes.iter().filter(|class| class.deaths > 0.0);
         let written: Vec<Rates> = dying
             .map(|class| Rates {
@@ -90,7 +90,7 @@ impl Grid {
         self.classes.extend(written);
     }
 
-    pub(in crate::prediction::sizing) fn longest_ttl_s(&self) -> f64 {
+    pub(crate) fn longest_ttl_s(&self) -> f64 {
         self.ttls
             .iter()
             .map(|(ttl_s, _)| *ttl_s)
@@ -98,11 +98,7 @@ impl Grid {
     }
 
     /// Returns a key with these `rates` in a cache with this `age` once for each TTL, with the share of that TTL.
-    pub(in crate::prediction::sizing) fn cached(
-        &self,
-        rates: Rates,
-        age: f64,
-    ) -> impl Iterator<Item = (f64, Cached)> {
+    pub(crate) fn cached(&self, rates: Rates, age: f64) -> impl Iterator<Item = (f64, Cached)> {
         self.ttls.iter().map(move |&(ttl_s, share)| {
             let usage = Usage {
                 ttl_s,
@@ -113,7 +109,7 @@ impl Grid {
     }
 
     /// The same after days with this curve.
-    pub(in crate::prediction::sizing) fn histories<'a>(
+    pub(crate) fn histories<'a>(
         &'a self,
         day: &'a Day,
         rates: Rates,
@@ -135,7 +131,7 @@ impl Grid {
             .map(move |&(ttl_s, share)| (share, history(ttl_s)))
     }
 
-    pub(in crate::prediction::sizing) fn effect(&self, rates: Rates, age: f64) -> Effect {
+    pub(crate) fn effect(&self, rates: Rates, age: f64) -> Effect {
         let mut sum = Effect::default();
         for (share, cached) in self.cached(rates, age) {
             sum.add(share, &cached.effect());
@@ -144,7 +140,7 @@ impl Grid {
     }
 
     /// Returns the grid whose misses are the refills of this one, if stale hits are refilled too.
-    pub(in crate::prediction::sizing) fn until_stale(&self) -> Option<Self> {
+    pub(crate) fn until_stale(&self) -> Option<Self> {
         let stale_s = self.usage.stale_s;
         self.usage.until_stale().map(|usage| Self {
             classes: self.classes.clone(),
@@ -158,7 +154,7 @@ impl Grid {
     }
 
     /// Returns the grid for a server that has been filled for only `oldest_s` seconds, in which longer TTLs have not ended yet.
-    pub(in crate::prediction::sizing) fn within(&self, oldest_s: f64) -> Self {
+    pub(crate) fn within(&self, oldest_s: f64) -> Self {
         let ttl = |&(ttl_s, share): &(f64, f64)| match ttl_s > oldest_s {
             true => (f64::INFINITY, share),
             false => (ttl_s, share),

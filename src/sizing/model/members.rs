@@ -3,7 +3,7 @@
 use std::ops::{Index, IndexMut};
 
 /// Number of fits.
-pub(in crate::prediction::sizing) const MEMBERS: usize = 32;
+pub(crate) const MEMBERS: usize = 32;
 
 /// Repeats a statement for each member. Most of the time of a fit is spent here, and without optimization a loop would take ten
 /// times as long.
@@ -21,52 +21,52 @@ macro_rules! for_each_member {
 
 /// A number for each fit.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
-pub(in crate::prediction::sizing) struct Members(pub(in crate::prediction::sizing) [f64; MEMBERS]);
+pub(crate) struct Members(pub(crate) [f64; MEMBERS]);
 
 impl Members {
-    pub(in crate::prediction::sizing) const ZERO: Self = Self([0.0; MEMBERS]);
+    pub(crate) const ZERO: Self = Self([0.0; MEMBERS]);
 
-    pub(in crate::prediction::sizing) fn all(value: f64) -> Self {
+    pub(crate) fn all(value: f64) -> Self {
         Self([value; MEMBERS])
     }
 
-    pub(in crate::prediction::sizing) fn of(value: impl FnMut(usize) -> f64) -> Self {
+    pub(crate) fn of(value: impl FnMut(usize) -> f64) -> Self {
         Self(std::array::from_fn(value))
     }
 
     #[inline]
-    pub(in crate::prediction::sizing) fn add_scaled(&mut self, factor: f64, other: &Self) {
+    pub(crate) fn add_scaled(&mut self, factor: f64, other: &Self) {
         for_each_member!(M => self.0[M] += factor * other.0[M]);
     }
 
     #[inline]
-    pub(in crate::prediction::sizing) fn add_product(&mut self, first: &Self, second: &Self) {
+    pub(crate) fn add_product(&mut self, first: &Self, second: &Self) {
         for_each_member!(M => self.0[M] += first.0[M] * second.0[M]);
     }
 
     /// Returns `self` divided by `other`, which may be 0.
     #[inline]
-    pub(in crate::prediction::sizing) fn over(mut self, other: &Self) -> Self {
+    pub(crate) fn over(mut self, other: &Self) -> Self {
         for_each_member!(M => self.0[M] /= other.0[M] + 1e-30);
         self
     }
 
-    pub(in crate::prediction::sizing) fn times(&self, factor: f64) -> Self {
+    pub(crate) fn times(&self, factor: f64) -> Self {
         let mut product = Self::ZERO;
         product.add_scaled(factor, self);
         product
     }
 
-    pub(in crate::prediction::sizing) fn quantile(mut self, share: f64) -> f64 {
+    pub(crate) fn quantile(mut self, share: f64) -> f64 {
         self.0.sort_by(f64::total_cmp);
         quantile(&self.0, share)
     }
 
-    pub(in crate::prediction::sizing) fn mean(self) -> f64 {
+    pub(crate) fn mean(self) -> f64 {
         self.0.iter().sum::<f64>() / MEMBERS as f64
     }
 
-    pub(in crate::prediction::sizing) fn median(self) -> f64 {
+    pub(crate) fn median(self) -> f64 {
         self.quantile(0.5)
     }
 }
@@ -86,7 +86,7 @@ impl IndexMut<usize> for Members {
 }
 
 /// Returns the value below which `share` of the `sorted` values lie, or 0 without values.
-pub(in crate::prediction::sizing) fn quantile(sorted: &[f64], share: f64) -> f64 {
+pub(crate) fn quantile(sorted: &[f64], share: f64) -> f64 {
     let place = share * sorted.len().saturating_sub(1) as f64;
     let at = |place: f64| sorted.get(place as usize).copied().unwrap_or(0.0);
     let (below, above) = (at(place.floor()), at(place.ceil()));
@@ -95,7 +95,7 @@ pub(in crate::prediction::sizing) fn quantile(sorted: &[f64], share: f64) -> f64
 
 /// A position between two successive rows of a table.
 #[derive(Debug, Clone, Copy, Default)]
-pub(in crate::prediction::sizing) struct Between {
+pub(crate) struct Between {
     below: usize,
     above: usize,
     part: f64,
@@ -103,7 +103,7 @@ pub(in crate::prediction::sizing) struct Between {
 
 impl Between {
     /// Finds for each member where the rising `table` reaches `target`. Positions outside of the table are moved to its ends.
-    pub(in crate::prediction::sizing) fn find(table: &[Members], target: f64) -> [Self; MEMBERS] {
+    pub(crate) fn find(table: &[Members], target: f64) -> [Self; MEMBERS] {
         std::array::from_fn(|member| {
             let next = table.partition_point(|row| row[member] < target);
             let above = next.min(table.len().saturating_sub(1));
@@ -119,7 +119,7 @@ impl Between {
     }
 
     /// Interpolates between the values that `row` returns for the two rows.
-    pub(in crate::prediction::sizing) fn value(self, row: impl Fn(usize) -> f64) -> f64 {
+    pub(crate) fn value(self, row: impl Fn(usize) -> f64) -> f64 {
         row(self.below) * (1.0 - self.part) + row(self.above) * self.part
     }
 }

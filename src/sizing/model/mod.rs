@@ -18,4 +18,4 @@ mod population;
 pub(super) mod rows;
 mod start;
 
-pub(crate) use population::{Class, Model, Pattern, Shape, Usage};
+pub use population::{Class, Model, Pattern, Shape, Usage};

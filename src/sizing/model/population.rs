@@ -2,43 +2,43 @@
 //!
 //! A *touch* is a read with the writes that belong to it, or a write alone.
 
-use crate::prediction::sizing::key_growth::KeyGrowth;
+use crate::key_growth::KeyGrowth;
 
 /// The traffic of a cache, without any name or value of a key.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Model {
-    pub(crate) patterns: Vec<Pattern>,
+pub struct Model {
+    pub patterns: Vec<Pattern>,
     /// Reads per second that miss with any memory and that no pattern explains, such as those of keys that are never stored.
-    pub(crate) other_misses_per_s: f64,
+    pub other_misses_per_s: f64,
 }
 
 impl Model {
-    pub(crate) fn reads_per_s(&self) -> f64 {
+    pub fn reads_per_s(&self) -> f64 {
         self.patterns.iter().map(Pattern::reads_per_s).sum::<f64>() + self.other_misses_per_s
     }
 }
 
 /// The keys whose names have the same pattern.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Pattern {
+pub struct Pattern {
     /// Such as `session:*`.
-    pub(crate) name: String,
-    pub(crate) growth: KeyGrowth,
-    pub(crate) shape: Shape,
-    pub(crate) usage: Usage,
+    pub name: String,
+    pub growth: KeyGrowth,
+    pub shape: Shape,
+    pub usage: Usage,
     /// See [`Usage::until_stale`]. `usage` has no stale keys, because a workload cannot have any.
-    pub(crate) until_stale: Option<Usage>,
+    pub until_stale: Option<Usage>,
     /// Whether all keys exist before the traffic begins, as data that was loaded in advance does.
-    pub(crate) is_preloaded: bool,
-    pub(crate) classes: Vec<Class>,
+    pub is_preloaded: bool,
+    pub classes: Vec<Class>,
     /// The touches per second that each key gets from traffic that does not grow.
-    pub(crate) constant_per_s: f64,
+    pub constant_per_s: f64,
     /// The part of [`Model::other_misses_per_s`] that asks for keys with this name.
-    pub(crate) other_misses_per_s: f64,
+    pub other_misses_per_s: f64,
 }
 
 impl Pattern {
-    pub(crate) fn reads_per_s(&self) -> f64 {
+    pub fn reads_per_s(&self) -> f64 {
         let usage = self.usage;
         let reads = |class: &Class| {
             class.keys
@@ -50,38 +50,38 @@ impl Pattern {
 
 /// The type and the sizes of the keys of a pattern.
 #[derive(Debug, Clone, Default, PartialEq)]
-pub(crate) struct Shape {
+pub struct Shape {
     /// The reply to TYPE, such as `hash`; empty if no source shows it.
-    pub(crate) value_type: String,
+    pub value_type: String,
     /// Mean length of a name in bytes.
-    pub(crate) name_bytes: u32,
+    pub name_bytes: u32,
     /// Equally likely lengths of strings that need as much memory as the values do, in ascending order.
-    pub(crate) value_bytes: Vec<u32>,
+    pub value_bytes: Vec<u32>,
     /// Mean memory of a key in bytes on the planned server, with its part of the hash tables.
-    pub(crate) memory_bytes: f64,
+    pub memory_bytes: f64,
 }
 
 /// What touches do with the keys of a pattern.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) struct Usage {
+pub struct Usage {
     /// The TTL in seconds that a key gets when it is stored; infinite without one.
-    pub(crate) ttl_s: f64,
+    pub ttl_s: f64,
     /// Share of the touches that read, apart from the first touch of a new key.
-    pub(crate) reads: f64,
+    pub reads: f64,
     /// Share of the first touches of new keys that read, and therefore miss.
-    pub(crate) first_reads: f64,
+    pub first_reads: f64,
     /// Share of the touches of a missing key that store it, apart from the first touch of a new key.
-    pub(crate) stores: f64,
+    pub stores: f64,
     /// Share of the first touches of new keys that store them.
-    pub(crate) first_stores: f64,
+    pub first_stores: f64,
     /// Share of the touches of a stored key that restart its TTL: 0 for a fixed TTL, 1 for a sliding one.
-    pub(crate) renews: f64,
+    pub renews: f64,
     /// Share of the touches of a stored key that write its value.
-    pub(crate) updates: f64,
+    pub updates: f64,
     /// Deletions for each touch.
-    pub(crate) deletes: f64,
+    pub deletes: f64,
     /// The age in seconds above which a hit is refilled too; infinite if there is none. Only those hits restart the TTL then.
-    pub(crate) stale_s: f64,
+    pub stale_s: f64,
 }
 
 impl Usage {
@@ -111,13 +111,13 @@ impl Usage {
 
 /// Keys that are equally popular and live equally long on average.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) struct Class {
+pub struct Class {
     /// Number of keys that are in use at any time, whether the cache has them or not.
-    pub(crate) keys: f64,
+    pub keys: f64,
     /// How often each key is touched, at random times.
-    pub(crate) touches_per_s: f64,
+    pub touches_per_s: f64,
     /// The rate at which each key goes out of use for ever. A new key takes its place and is touched at once. 0 for a catalogue.
-    pub(crate) deaths_per_s: f64,
+    pub deaths_per_s: f64,
 }
 
 impl Class {
@@ -141,7 +141,7 @@ impl Class {
     }
 
     /// Touches per second of all keys of the class, including the first touches of new keys.
-    pub(crate) fn all_touches_per_s(self) -> f64 {
+    pub fn all_touches_per_s(self) -> f64 {
         self.keys * (self.touches_per_s + self.deaths_per_s)
     }
 }

@@ -2,10 +2,10 @@
 
 use super::course::{Course, Way};
 use super::timeline::STEP_SHARE;
-use crate::prediction::sizing::details::{LoadedKeys, Preload, Relief, SlowRise, Start};
-use crate::prediction::sizing::fitted::Fitted;
-use crate::prediction::sizing::model::day::DAY_S;
-use crate::prediction::sizing::warming::WARM;
+use crate::details::{LoadedKeys, Preload, Relief, SlowRise, Start};
+use crate::fitted::Fitted;
+use crate::model::day::DAY_S;
+use crate::warming::WARM;
 
 pub(super) struct Adviser<'a> {
     course: &'a Course<'a>,

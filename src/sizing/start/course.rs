@@ -4,12 +4,12 @@ use super::followed::{Followed, Lacking, Step};
 use super::past::Past;
 use super::room::Room;
 use super::timeline::{STEP_MAX_S, STEP_SHARE};
-use crate::prediction::sizing::fitted::Fitted;
-use crate::prediction::sizing::forecast::Forecast;
-use crate::prediction::sizing::model::day::DAY_S;
-use crate::prediction::sizing::model::formulas::sampled_eviction_age;
-use crate::prediction::sizing::model::history::GENERATIONS;
-use crate::prediction::sizing::situation::Outcome;
+use crate::fitted::Fitted;
+use crate::forecast::Forecast;
+use crate::model::day::DAY_S;
+use crate::model::formulas::sampled_eviction_age;
+use crate::model::history::GENERATIONS;
+use crate::situation::Outcome;
 
 /// Misses and requests to the database per second.
 #[derive(Debug, Clone, Copy, Default)]
@@ -124,9 +124,8 @@ impl<'a> Course<'a> {
                 }
             }
         }
-        self.classes.sort_by(|(_, a), (_, b)| {
-            b.class.touches_per_s.total_cmp(&a.class.touches_per_s)
-        });
+        self.classes
+            .sort_by(|(_, a), (_, b)| b.class.touches_per_s.total_cmp(&a.class.touches_per_s));
         self.today = self.load(&today, captured(fitted) / sale.scenario.factor);
         self.steady = self.load(&steady, 1.0);
     }

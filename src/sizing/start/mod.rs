@@ -6,7 +6,7 @@
 mod advice;
 mod course;
 mod followed;
-pub(crate) mod past;
+pub mod past;
 mod room;
 mod stays;
 mod timeline;
@@ -21,16 +21,16 @@ use past::Past;
 
 /// What a workload needs to run the start, and to skip from there to the steady state.
 #[derive(Debug, Clone)]
-pub(crate) struct Beginning {
-    pub(crate) past: Past,
+pub struct Beginning {
+    pub past: Past,
     /// The age of the ordered cache in the steady sale, and that of one which evicts nothing.
-    pub(crate) ages_s: [f64; 2],
+    pub ages_s: [f64; 2],
     jump: Vec<([f64; 2], Load)>,
 }
 
 impl Beginning {
     /// The misses in the first `seconds` after the traffic has jumped.
-    pub(crate) fn misses(&self, seconds: f64) -> f64 {
+    pub fn misses(&self, seconds: f64) -> f64 {
         let steps = self
             .jump
             .iter()

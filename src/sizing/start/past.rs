@@ -2,15 +2,15 @@
 
 use super::followed::{Followed, Lacking, Step};
 use super::timeline::{STEP_MAX_S, Timeline};
-use crate::prediction::sizing::key_growth::KeyGrowth;
-use crate::prediction::sizing::model::day::{DAY_S, Day};
-use crate::prediction::sizing::model::formulas::ages;
-use crate::prediction::sizing::model::history::GENERATIONS;
-use crate::prediction::sizing::model::{Class, Pattern};
+use crate::key_growth::KeyGrowth;
+use crate::model::day::{DAY_S, Day};
+use crate::model::formulas::ages;
+use crate::model::history::GENERATIONS;
+use crate::model::{Class, Pattern};
 
 /// The days before the time 0.
 #[derive(Debug, Clone)]
-pub(crate) struct Past {
+pub struct Past {
     pub(super) timeline: Timeline,
     /// For how long the cache has kept a key that was not used.
     pub(super) age_s: f64,
@@ -20,11 +20,11 @@ pub(crate) struct Past {
 
 /// What a cache holds of a class of the sale.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Held {
+pub struct Held {
     /// The share of its keys whose next read would miss.
-    pub(crate) absent: f64,
+    pub absent: f64,
     /// Its stored keys, with those that are no longer in use.
-    pub(crate) keys: f64,
+    pub keys: f64,
 }
 
 impl Past {
@@ -61,7 +61,7 @@ impl Past {
     }
 
     /// The sale has always lasted, in a cache with this age.
-    pub(crate) fn steady(&self, age_s: f64) -> Self {
+    pub fn steady(&self, age_s: f64) -> Self {
         Self::new(&Day::default(), 1.0, age_s, self.lasts_s)
     }
 
@@ -75,7 +75,7 @@ impl Past {
         (followed, misses)
     }
 
-    pub(crate) fn held(&self, pattern: &Pattern, class: Class) -> Held {
+    pub fn held(&self, pattern: &Pattern, class: Class) -> Held {
         let (followed, usage) = (self.follow(pattern, class).0, pattern.usage);
         let level = self.timeline.level(self.age_s.min(usage.ttl_s));
         let [keys, _] = class

@@ -3,9 +3,9 @@
 //! The keys that were touched within some time need as much memory as they do under steady traffic with the mean level of that time.
 
 use super::timeline::between;
-use crate::prediction::sizing::fitted::Fitted;
-use crate::prediction::sizing::forecast::{Forecast, Scenario};
-use crate::prediction::sizing::model::bisection::least;
+use crate::fitted::Fitted;
+use crate::forecast::{Forecast, Scenario};
+use crate::model::bisection::least;
 
 /// A pattern that can be evicted.
 struct Needs {

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use crate::prediction::sizing::model::formulas::ramp;
+use crate::model::formulas::ramp;
 
 /// The keys whose TTL began between two times. Towards the earlier one, they thin out at the rate `slope`.
 #[derive(Debug, Clone, Copy)]

@@ -12,10 +12,10 @@ use serde_json::Value;
 
 use super::notes::{json_note, note, take};
 use super::{frozen, patch, single, stored_single};
-use crate::model::limits;
-use crate::model::plan::Plan;
-use crate::model::plan::compared::{Compared, Matrix};
-use crate::support::json;
+use cachebench_model::limits;
+use cachebench_model::plan::Plan;
+use cachebench_model::plan::compared::{Compared, Matrix};
+use cachebench_support::json;
 
 const DIMENSION: &str = "compare.setting";
 const POSITION: &str = "compare.variant";

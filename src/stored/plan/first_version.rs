@@ -5,7 +5,8 @@
 
 use serde::{Deserialize, Deserializer};
 
-use crate::model::plan::{Argument, ArgumentPart, Effect, Operation};
+use cachebench_model::OperationExt as _;
+use cachebench_model::plan::{Argument, ArgumentPart, Effect, Operation};
 
 /// An operation as any version of cachebench writes it to a recording.
 #[derive(Deserialize)]

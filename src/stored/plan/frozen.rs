@@ -7,7 +7,7 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::model::plan::{
+use cachebench_model::plan::{
     Address, Application, Capacity, Client, ClockKind, ClusterNode, Comparison, Directive, FanOut,
     KeyDistribution, KeySpace, LostReplies, Metric, Operation, PhaseEnd, Protocol, Rate, ReadFrom,
     SlotMove, Speed, Survival, Threads, Timeouts, Tls, TraceContent, TraceOperation, Ttl, Values,

@@ -6,7 +6,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::Later;
 use super::notes::{json_note, setting};
-use crate::support::json;
+use cachebench_support::json;
 
 const KEY: &str = "further settings";
 

@@ -1,23 +1,23 @@
 //! Converts a plan to and from its [`frozen`] form, which files contain and programs know.
 
-mod released;
 mod compared;
 mod first_version;
-pub(crate) mod frozen;
+pub mod frozen;
 mod later;
-pub(super) mod notes;
-mod parts;
+pub mod notes;
+pub(crate) mod parts;
 mod patch;
+mod released;
 
-use std::borrow::Cow;
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use schemars::JsonSchema;
-use serde::{Deserialize, Serialize, Serializer};
+use serde::{Deserialize, Serialize};
 
-use crate::model::plan::clean_up::CleanUp;
-use crate::model::plan::{
+use crate::ExpectationExt as _;
+use cachebench_model::plan::clean_up::CleanUp;
+use cachebench_model::plan::{
     Action, Deployment, Event, Phase, Plan, RateSource, Servers, SurvivalCsv, TraceColumns,
     TraceFormat, ValueOptions,
 };
@@ -255,7 +255,7 @@ fn single(stored: frozen::Plan) -> Plan {
 }
 
 /// The format as a file of an earlier release gives it, which cannot tell a column `time (in days)` from the column `time` in days.
-pub(crate) fn as_stored(format: &TraceFormat) -> TraceFormat {
+pub fn as_stored(format: &TraceFormat) -> TraceFormat {
     (&frozen::TraceFormat::from(format)).into()
 }
 
@@ -282,5 +282,3 @@ impl From<&frozen::Phase> for Phase {
         Self::new(stored.name.clone(), stored.beside, action)
     }
 }
-
-

@@ -5,10 +5,10 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde::de::value::{Error, StrDeserializer};
 
-use crate::model::plan::search::Search;
-use crate::model::plan::{Deployment, Load, Phase, Plan, RateSource, Scaling};
-use crate::requests::workload::expression;
-use crate::support::json;
+use cachebench_model::plan::search::Search;
+use cachebench_model::plan::{Deployment, Load, Phase, Plan, RateSource, Scaling};
+use cachebench_support::json;
+use cachebench_workload::expression;
 
 const SETS: &str = "the workload sets `";
 /// It stands between the key and the value.
@@ -17,21 +17,21 @@ const TO: &str = "` to ";
 pub(super) const EVICT: &str = "the run has the permission `evict`";
 pub(super) const NOMINAL_RATE: &str = "the workload sets `nominal_rate`";
 
-pub(in crate::stored) fn note(key: &str, value: &str) -> String {
+pub(crate) fn note(key: &str, value: &str) -> String {
     format!("{SETS}{key}{TO}{value}")
 }
 
-pub(in crate::stored) fn json_note(key: &str, value: &impl Serialize) -> String {
+pub(crate) fn json_note(key: &str, value: &impl Serialize) -> String {
     note(key, &serde_json::to_string(value).unwrap_or_default())
 }
 
 /// The key and the value of a note with a setting.
-pub(in crate::stored) fn setting(note: &str) -> Option<(&str, &str)> {
+pub(crate) fn setting(note: &str) -> Option<(&str, &str)> {
     note.strip_prefix(SETS)?.split_once(TO)
 }
 
 /// Removes the notes about `key`, and returns their values.
-pub(in crate::stored) fn take(notes: &mut Vec<String>, key: &str) -> Vec<String> {
+pub(crate) fn take(notes: &mut Vec<String>, key: &str) -> Vec<String> {
     let taken = notes.extract_if(.., |note| setting(note).is_some_and(|(own, _)| own == key));
     taken
         .filter_map(|note| Some(setting(&note)?.1.to_owned()))

@@ -3,13 +3,13 @@
 use std::path::PathBuf;
 
 use super::frozen;
-use crate::model::plan::{
+use cachebench_model::plan::{
     Address, ClusterAction, ClusterNode, Deployment, Endpoint, Expectation, Listed, Load, Measure,
     Metric, PhaseOptions, Plan, RecordedTrace, Resize, Side, SlotMove, Target, TimeNotation,
     TraceColumns, TraceFormat,
 };
-use crate::requests::workload::expression;
-use crate::support::url::Url;
+use cachebench_support::url::Url;
+use cachebench_workload::expression;
 use frozen::{Operand, TimeUnit};
 
 /// Converts both ways between two enums with the same variants, except for those whose arms are given.
@@ -294,7 +294,6 @@ impl From<&frozen::TraceColumns> for TraceColumns {
     }
 }
 
-
 /// Stands for a metric that [`Metric`] has no variant for, and that is read from the text of the expectation instead. No plan has this
 /// phase, so a program that looks only at the operand finds the metric not measured, and the expectation not met.
 const IN_TEXT: Operand = Operand::Metric(Metric::Phase(u32::MAX as usize, Measure::Operations));
@@ -321,8 +320,9 @@ impl From<&Expectation> for frozen::Expectation {
     }
 }
 
-impl frozen::Expectation {
-    pub(crate) fn in_plan(&self, plan: &Plan) -> Expectation {
+#[easy_ext::ext(ExpectationExt)]
+pub impl frozen::Expectation {
+    fn in_plan(&self, plan: &Plan) -> Expectation {
         let Self {
             text,
             variants,

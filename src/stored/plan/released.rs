@@ -4,9 +4,11 @@ use std::fmt;
 use std::ops::Range;
 use std::time::Duration;
 
-use crate::model::plan as own;
-use crate::model::plan::{Address, Application, Client, ClusterNode, KeySpace, Operation, Space, Values, Variant};
 use super::frozen::{Action, ClusterAction, Endpoint, Load, Phase, Plan, Target, TraceFormat};
+use cachebench_model::plan as own;
+use cachebench_model::plan::{
+    Address, Application, Client, ClusterNode, KeySpace, Operation, Space, Values, Variant,
+};
 
 impl Plan {
     /// The keys and values that `load` uses. For a phase that publishes, they are the channels and the messages.
@@ -227,14 +229,7 @@ impl Plan {
     pub fn most_clients(&self) -> u64 {
         self.max_clients()
     }
-    pub fn subjects_of<'a>(
-        &'a self,
-        load: &'a Load,
-    ) -> (
-        &'a KeySpace,
-        &'a Values,
-    ) {
+    pub fn subjects_of<'a>(&'a self, load: &'a Load) -> (&'a KeySpace, &'a Values) {
         self.keys_and_values(load)
     }
 }
-

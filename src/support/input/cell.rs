@@ -6,7 +6,7 @@ use super::number::{DecimalMark, Numeral};
 
 /// Why the digits in a cell are no number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
-pub(crate) enum NumberError {
+pub enum NumberError {
     #[error("the point or comma can separate thousands or decimals")]
     Unclear,
     #[error("the digits are not in groups of three")]
@@ -15,17 +15,17 @@ pub(crate) enum NumberError {
 
 /// A cell with a number, such as `$1,234.50 per month`.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Number<'a> {
+pub struct Number<'a> {
     /// The text before the number, such as a currency or a sign.
-    pub(crate) before: &'a str,
+    pub before: &'a str,
     numeral: Numeral<'a>,
     /// The text after the number, such as a unit.
-    pub(crate) after: &'a str,
+    pub after: &'a str,
 }
 
 impl<'a> Number<'a> {
     /// Finds the first number in `cell`.
-    pub(crate) fn within(cell: &'a str) -> Option<Self> {
+    pub fn within(cell: &'a str) -> Option<Self> {
         let (before, rest) = split_at_number(cell)?;
         let (numeral, after) = Numeral::split(rest)?;
         Some(Self {
@@ -36,12 +36,12 @@ impl<'a> Number<'a> {
     }
 
     /// Whether the number is like `1.310` or `100,000`, which can be read in two ways.
-    pub(crate) fn is_ambiguous(&self) -> bool {
+    pub fn is_ambiguous(&self) -> bool {
         self.numeral.read(None).is_err()
     }
 
     /// `mark` decides if the number is [ambiguous](Self::is_ambiguous).
-    pub(crate) fn value(&self, mark: Option<DecimalMark>) -> Result<f64, NumberError> {
+    pub fn value(&self, mark: Option<DecimalMark>) -> Result<f64, NumberError> {
         let decimal = self.numeral.read(mark).map_err(|_| NumberError::Unclear)?;
         let value = decimal.and_then(|decimal| decimal.float());
         value.ok_or(NumberError::Malformed)
@@ -49,7 +49,7 @@ impl<'a> Number<'a> {
 }
 
 /// Returns the decimal mark that the numbers in `cells` show, wherever they begin.
-pub(crate) fn decimal_mark<'a>(cells: impl IntoIterator<Item = &'a str>) -> Option<DecimalMark> {
+pub fn decimal_mark<'a>(cells: impl IntoIterator<Item = &'a str>) -> Option<DecimalMark> {
     let numbers = cells.into_iter().filter_map(split_at_number);
     DecimalMark::shown_by(numbers.map(|(_, number)| number))
 }

@@ -13,14 +13,14 @@ const COMPACT_YEARS: std::ops::Range<i16> = 1990..2100;
 
 /// The order of the first two numbers in a date such as `01/02/2024`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum DateOrder {
+pub enum DateOrder {
     DayFirst,
     MonthFirst,
 }
 
 /// Returns the nanoseconds since 1970. A time without a zone, or with an abbreviation such as `CET`, counts as UTC. A date alone is no
 /// time, because all requests of a day would have the same.
-pub(crate) fn nanoseconds(text: &str, order: DateOrder) -> Option<u128> {
+pub fn nanoseconds(text: &str, order: DateOrder) -> Option<u128> {
     let time = match text.contains(':') {
         true => with_colons(text, order).or_else(|| text.parse().ok()),
         false => compact(text),
@@ -104,7 +104,7 @@ fn time(clock: &str, is_afternoon: Option<bool>) -> Option<Time> {
 }
 
 /// Converts the digits after a decimal mark to billionths.
-pub(crate) fn billionths(decimals: &str) -> Option<u32> {
+pub fn billionths(decimals: &str) -> Option<u32> {
     let digits = decimals.bytes().chain(std::iter::repeat(b'0')).take(9);
     let are_digits = decimals.bytes().all(|digit| digit.is_ascii_digit());
     are_digits.then(|| digits.fold(0, |sum, digit| sum * 10 + u32::from(digit - b'0')))

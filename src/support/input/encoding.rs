@@ -8,18 +8,18 @@ use encoding_rs_io::DecodeReaderBytesBuilder;
 use thiserror::Error;
 
 /// Editors on Windows write it at the start of a file in UTF-8.
-pub(crate) const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
+pub const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 /// Number of characters by which UTF-16 without a byte order mark is recognized.
 const CHARACTERS_LOOKED_AT: usize = 64;
 
 /// A file contains a zero byte, which no text does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 #[error("the file is binary, not text")]
-pub(crate) struct Binary;
+pub struct Binary;
 
 /// Returns the text of a file without its byte order mark. Bytes that are not UTF-8 count as Latin-1, in the variant of Windows, so one such
 /// comment does not change the rest of a file. If all lines end with a carriage return only, they get a line feed instead.
-pub(crate) fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, Binary> {
+pub fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, Binary> {
     let text = match utf16_of(bytes) {
         Some(encoding) => encoding.decode_with_bom_removal(bytes).0,
         None => utf8_or_latin1(bytes.strip_prefix(BYTE_ORDER_MARK).unwrap_or(bytes)),
@@ -35,7 +35,7 @@ pub(crate) fn decode(bytes: &[u8]) -> Result<Cow<'_, str>, Binary> {
 
 /// Like [`decode`], for a file of any size. Bytes that are not UTF-8 stay as they are, because they may belong to keys. Also returns the
 /// first `length` bytes, which the reader returns again.
-pub(crate) fn decoded(
+pub fn decoded(
     bytes: Box<dyn BufRead + Send>,
     length: u64,
 ) -> io::Result<(Vec<u8>, Box<dyn BufRead + Send>)> {
@@ -76,7 +76,7 @@ fn to_line_feeds(text: &mut [u8]) {
     returns.for_each(|byte| *byte = b'\n');
 }
 
-pub(crate) fn is_utf16(begin: &[u8]) -> bool {
+pub fn is_utf16(begin: &[u8]) -> bool {
     utf16_of(begin).is_some()
 }
 

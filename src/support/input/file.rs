@@ -20,7 +20,7 @@ static STDIN_COPY: LazyLock<Mutex<SpooledTempFile>> =
 
 /// Why a text file cannot be read. Each message names the file and says what to do.
 #[derive(Debug, Error)]
-pub(crate) enum TextError {
+pub enum TextError {
     #[error("cannot read {name}: {reason}; give the path of a readable file")]
     Io { name: String, reason: io::Error },
     #[error(
@@ -36,12 +36,12 @@ pub(crate) enum TextError {
 }
 
 /// Whether a path on the command line stands for the standard input.
-pub(crate) fn is_stdin(path: &Path) -> bool {
+pub fn is_stdin(path: &Path) -> bool {
     path.as_os_str() == "-"
 }
 
 /// Opens the file at `path`, or the standard input for `-`. Like a file, the standard input can be read from its start several times.
-pub(crate) fn open(path: &Path) -> io::Result<Box<dyn Read + Send>> {
+pub fn open(path: &Path) -> io::Result<Box<dyn Read + Send>> {
     Ok(match is_stdin(path) {
         true => Box::new(Stdin { position: 0 }),
         false => Box::new(super::opened::open_file(path)?),
@@ -72,11 +72,7 @@ impl Read for Stdin {
 
 /// Reads and [decodes](decode) the file at `path`, or the standard input for `-`. It may have `limit` bytes. `kind` says in messages what
 /// the file should be, such as "a price list".
-pub(crate) fn read_text(
-    path: &Path,
-    limit: usize,
-    kind: &'static str,
-) -> Result<String, TextError> {
+pub fn read_text(path: &Path, limit: usize, kind: &'static str) -> Result<String, TextError> {
     let mut bytes = Vec::new();
     let result = open(path).and_then(|file| file.take(limit as u64 + 1).read_to_end(&mut bytes));
     let name = match is_stdin(path) {

@@ -1,7 +1,7 @@
 //! Reads the headings of columns, such as `Memory (GiB)`, `elapsed_ms` or `requests/s`, as a name and a unit.
 
 /// Returns the words of a heading in lower case, with single spaces between them. A slash becomes `per`.
-pub(crate) fn words(heading: &str) -> String {
+pub fn words(heading: &str) -> String {
     let letters: Vec<char> = heading.chars().collect();
     let is_lower = |place: usize| letters.get(place).is_some_and(|one| one.is_lowercase());
     let mut spaced = String::new();
@@ -20,7 +20,7 @@ pub(crate) fn words(heading: &str) -> String {
 }
 
 /// If `heading` begins with one of `names`, returns the [words] after the longest such name. They usually are a unit.
-pub(crate) fn after(heading: &str, names: &[&str]) -> Option<String> {
+pub fn after(heading: &str, names: &[&str]) -> Option<String> {
     let words = words(heading);
     let rests = names.iter().filter_map(|name| words.strip_prefix(name));
     let rests = rests.filter(|rest| rest.is_empty() || rest.starts_with(' '));
@@ -29,7 +29,7 @@ pub(crate) fn after(heading: &str, names: &[&str]) -> Option<String> {
 
 /// Finds the column whose heading is one of `names`, followed by nothing or by words that `unit` knows. Returns its position and its unit.
 /// Earlier names are preferred, and then headings without a unit.
-pub(crate) fn find<T>(
+pub fn find<T>(
     headings: &[String],
     names: &[&str],
     unit: impl Fn(&str) -> Option<T>,
@@ -46,17 +46,17 @@ pub(crate) fn find<T>(
 }
 
 /// The `unit` of [`find`] for a column that has none.
-pub(crate) fn no_unit(words: &str) -> Option<()> {
+pub fn no_unit(words: &str) -> Option<()> {
     words.is_empty().then_some(())
 }
 
 /// Returns the last word of a heading with several words, which may be its unit.
-pub(crate) fn last_word(heading: &str) -> Option<String> {
+pub fn last_word(heading: &str) -> Option<String> {
     Some(words(heading).rsplit_once(' ')?.1.to_owned())
 }
 
 /// Returns the symbol that workloads have for a unit that headings may spell out, such as `ms` for `millis`.
-pub(crate) fn symbol(unit: &str) -> &str {
+pub fn symbol(unit: &str) -> &str {
     match unit.strip_suffix('s').unwrap_or(unit) {
         "nano" | "nsec" | "nanosecond" => "ns",
         "µ" | "μ" | "micro" | "usec" | "microsecond" => "us",

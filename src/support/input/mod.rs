@@ -1,19 +1,19 @@
 //! Reads text as people and their programs save it, for all commands: encodings, tables, headings, numbers and dates.
 
-pub(crate) mod cell;
-pub(crate) mod date;
+pub mod cell;
+pub mod date;
 mod encoding;
 mod file;
-pub(crate) mod heading;
-pub(crate) mod number;
-pub(crate) mod opened;
-pub(crate) mod table;
+pub mod heading;
+pub mod number;
+pub mod opened;
+pub mod table;
 
-pub(crate) use encoding::{BYTE_ORDER_MARK, decode, decoded, is_utf16};
-pub(crate) use file::{is_stdin, open, read_text};
+pub use encoding::{BYTE_ORDER_MARK, decode, decoded, is_utf16};
+pub use file::{is_stdin, open, read_text};
 
 /// An error in the arguments or in a file of the user. The text says where the error is and what to write instead. The
 /// exit code is [`Exit::BadInput`].
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
-pub(crate) struct BadInput(pub(crate) String);
+pub struct BadInput(pub String);

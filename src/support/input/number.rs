@@ -7,7 +7,7 @@ const GAPS: [char; 6] = [' ', '\u{a0}', '\u{202f}', '\u{2009}', '\'', '’'];
 
 /// The character before the decimals in the numbers of a file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum DecimalMark {
+pub enum DecimalMark {
     /// `1.500` is one and a half, and `1,500` is 1500.
     Point,
     /// `1,500` is one and a half, and `1.500` is 1500.
@@ -45,7 +45,7 @@ impl DecimalMark {
 /// # Errors
 ///
 /// A message for the user if both readings are possible and `mark` is none.
-pub(crate) fn with_decimal_point(text: &str, mark: Option<DecimalMark>) -> Result<String, String> {
+pub fn with_decimal_point(text: &str, mark: Option<DecimalMark>) -> Result<String, String> {
     let Some((number, unit)) = Numeral::split(text) else {
         return Ok(text.to_owned());
     };
@@ -62,7 +62,7 @@ pub(crate) fn with_decimal_point(text: &str, mark: Option<DecimalMark>) -> Resul
 
 /// A number as it is written. It has no sign, because no quantity is negative.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Numeral<'a> {
+pub struct Numeral<'a> {
     /// The digits with all separators.
     digits: &'a str,
     exponent: Option<i16>,
@@ -70,14 +70,14 @@ pub(crate) struct Numeral<'a> {
 
 /// A number whose only separator can stand before thousands or before decimals, such as `1,500`.
 #[derive(Debug)]
-pub(crate) struct Unclear<'a> {
+pub struct Unclear<'a> {
     before: &'a str,
     after: &'a str,
 }
 
 impl Unclear<'_> {
     /// The error message for `text`, which consists of this number and `unit`.
-    pub(crate) fn message(&self, text: &str, unit: &str) -> String {
+    pub fn message(&self, text: &str, unit: &str) -> String {
         let Self { before, after } = self;
         // With three decimals, the advice would be as unclear as the number.
         let decimals = match after.trim_end_matches('0') {
@@ -94,7 +94,7 @@ impl Unclear<'_> {
 
 impl<'a> Numeral<'a> {
     /// Splits a text such as `1.5e3 kb` into its number and the rest. The result is none if it does not begin with a number.
-    pub(crate) fn split(text: &'a str) -> Option<(Self, &'a str)> {
+    pub fn split(text: &'a str) -> Option<(Self, &'a str)> {
         let text = text.strip_prefix('+').unwrap_or(text);
         let belongs =
             |letter: char| matches!(letter, '0'..='9' | '.' | ',' | '_') || GAPS.contains(&letter);
@@ -113,7 +113,7 @@ impl<'a> Numeral<'a> {
     ///
     /// If the number `counts` things, as `10,000` keys do, three decimals make no sense: a comma then separates thousands, and
     /// `10.000` is unclear, because it means ten thousand in countries with a decimal comma.
-    pub(crate) fn typed(self, counts: bool) -> Result<Option<Decimal>, Unclear<'a>> {
+    pub fn typed(self, counts: bool) -> Result<Option<Decimal>, Unclear<'a>> {
         let is_clear = match self.digits.contains(',') {
             true => counts,
             false => !(counts && self.digits.ends_with(".000")),
@@ -178,7 +178,7 @@ fn exponent(text: &str) -> Option<(i16, &str)> {
 
 /// The exact value of a number.
 #[derive(Debug, Clone)]
-pub(crate) struct Decimal {
+pub struct Decimal {
     /// Digits with at most one decimal point.
     digits: String,
     exponent: i16,
@@ -186,13 +186,13 @@ pub(crate) struct Decimal {
 
 impl Decimal {
     /// The nearest floating-point number, if it is finite.
-    pub(crate) fn float(&self) -> Option<f64> {
+    pub fn float(&self) -> Option<f64> {
         let number = format!("{}e{}", self.digits, self.exponent).parse().ok();
         number.filter(|number: &f64| number.is_finite())
     }
 
     /// The number multiplied by `scale`, if the product is a whole number.
-    pub(crate) fn times(&self, scale: u64) -> Option<u64> {
+    pub fn times(&self, scale: u64) -> Option<u64> {
         let (numerator, denominator) = self.fraction(scale)?;
         let is_whole = numerator.is_multiple_of(denominator);
         u64::try_from(numerator / denominator)
@@ -201,7 +201,7 @@ impl Decimal {
     }
 
     /// The number multiplied by `scale`, and rounded to a whole number.
-    pub(crate) fn rounded_times(&self, scale: u64) -> Option<u64> {
+    pub fn rounded_times(&self, scale: u64) -> Option<u64> {
         let (numerator, denominator) = self.fraction(scale)?;
         u64::try_from(numerator.checked_add(denominator / 2)? / denominator).ok()
     }
@@ -223,7 +223,7 @@ impl Decimal {
 
 /// Reads the digits at the start of `text`, up to 19, which always fit. Returns their value and the rest.
 #[inline(always)]
-pub(crate) fn leading_digits(text: &[u8]) -> (u64, &[u8]) {
+pub fn leading_digits(text: &[u8]) -> (u64, &[u8]) {
     let (mut value, mut count) = (0, 0);
     while count < 19
         && let Some(digit @ b'0'..=b'9') = text.get(count)

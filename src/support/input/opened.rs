@@ -10,17 +10,17 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 
 /// Identifies a regular file through all links and spellings of its path.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct FileId {
+pub struct FileId {
     device: u64,
     inode: u64,
 }
 
 impl FileId {
-    pub(crate) fn at(path: &Path) -> Option<Self> {
+    pub fn at(path: &Path) -> Option<Self> {
         Self::from_metadata(&path.metadata().ok()?)
     }
 
-    pub(crate) fn of(file: &File) -> Option<Self> {
+    pub fn of(file: &File) -> Option<Self> {
         Self::from_metadata(&file.metadata().ok()?)
     }
 
@@ -39,7 +39,7 @@ fn opened() -> MutexGuard<'static, Option<BTreeSet<FileId>>> {
 }
 
 /// Begins to remember, with the file from which stdin is redirected.
-pub(crate) fn begin() {
+pub fn begin() {
     let stdin = io::stdin().as_fd().try_clone_to_owned().ok();
     *opened() = Some(
         stdin
@@ -50,7 +50,7 @@ pub(crate) fn begin() {
 }
 
 /// Opens an input of the command.
-pub(crate) fn open_file(path: &Path) -> io::Result<File> {
+pub fn open_file(path: &Path) -> io::Result<File> {
     let file = File::open(path)?;
     if let Some(opened) = opened().as_mut() {
         opened.extend(FileId::of(&file));
@@ -58,7 +58,7 @@ pub(crate) fn open_file(path: &Path) -> io::Result<File> {
     Ok(file)
 }
 
-pub(crate) fn contains(path: &Path) -> bool {
+pub fn contains(path: &Path) -> bool {
     FileId::at(path)
         .zip(opened().as_ref())
         .is_some_and(|(id, opened)| opened.contains(&id))

@@ -10,33 +10,30 @@ use super::number::DecimalMark;
 /// Spreadsheets in countries with a decimal comma use semicolons.
 const SEPARATORS: [u8; 3] = [b';', b'\t', b','];
 /// Number of rows among which the headings are searched, because there may be titles, details of an export or `sep=;` above them.
-pub(crate) const ROWS_TO_HEADINGS_MAX: usize = 20;
+pub const ROWS_TO_HEADINGS_MAX: usize = 20;
 
 /// A row that is not empty. Empty cells at its end are left out.
 #[derive(Debug)]
-pub(crate) struct Row {
-    pub(crate) cells: StringRecord,
+pub struct Row {
+    pub cells: StringRecord,
     /// Counted from 1.
-    pub(crate) line: usize,
+    pub line: usize,
     /// The position of the row in the text.
-    pub(crate) bytes: Range<usize>,
+    pub bytes: Range<usize>,
 }
 
 #[derive(Debug)]
-pub(crate) struct Table {
-    pub(crate) separator: u8,
+pub struct Table {
+    pub separator: u8,
     /// Empty if the table has none. If a row of units follows the headings, each has its unit appended.
-    pub(crate) headings: Vec<String>,
+    pub headings: Vec<String>,
     /// The rows below the headings, without comments.
-    pub(crate) rows: Vec<Row>,
+    pub rows: Vec<Row>,
 }
 
 impl Table {
     /// Reads the table below the first row that `are_headings` accepts.
-    pub(crate) fn with_headings(
-        text: &str,
-        are_headings: impl Fn(&[String]) -> bool,
-    ) -> Option<Self> {
+    pub fn with_headings(text: &str, are_headings: impl Fn(&[String]) -> bool) -> Option<Self> {
         SEPARATORS.into_iter().find_map(|separator| {
             let mut rows = rows(text, separator);
             let candidates = rows.by_ref().take(ROWS_TO_HEADINGS_MAX);
@@ -63,7 +60,7 @@ impl Table {
     }
 
     /// Reads all rows of a table whose separator is in its first row.
-    pub(crate) fn without_headings(text: &str) -> Self {
+    pub fn without_headings(text: &str) -> Self {
         let content = |separator| rows(text, separator).filter(|row| !row.is_comment());
         let separates = |one: &u8| content(*one).next().is_some_and(|row| row.cells.len() > 1);
         let separator = SEPARATORS.into_iter().find(separates).unwrap_or(b',');
@@ -76,7 +73,7 @@ impl Table {
 
     /// Returns the decimal mark of the numbers in `column`: the one that they show, or else the one that all `numeric` columns show. Where
     /// commas separate the columns, it is usually the point.
-    pub(crate) fn decimal_mark(&self, column: usize, numeric: &[usize]) -> Option<DecimalMark> {
+    pub fn decimal_mark(&self, column: usize, numeric: &[usize]) -> Option<DecimalMark> {
         let cells = |column: usize| {
             self.rows
                 .iter()
@@ -119,18 +116,18 @@ const NO_NUMBER: [&str; 12] = [
 ];
 
 /// Whether a cell is empty or contains a word for a missing number.
-pub(crate) fn is_blank(cell: &[u8]) -> bool {
+pub fn is_blank(cell: &[u8]) -> bool {
     let is_it = |word: &&str| cell.eq_ignore_ascii_case(word.as_bytes());
     cell.is_empty() || NO_NUMBER.iter().any(is_it)
 }
 
 /// Whether a line begins or ends a block of code in Markdown, which is often copied together with the block.
-pub(crate) fn is_fence(line: &[u8]) -> bool {
+pub fn is_fence(line: &[u8]) -> bool {
     line.starts_with(b"```")
 }
 
 /// If `text` has a table of Markdown, returns its cells with tabs between them. All other lines are empty, so that they still count.
-pub(crate) fn from_markdown(text: &str) -> Option<String> {
+pub fn from_markdown(text: &str) -> Option<String> {
     let is_rule = |line: &str| {
         line.contains('|') && line.contains('-') && line.chars().all(|one| "|-:+ \t".contains(one))
     };
@@ -151,11 +148,11 @@ pub(crate) fn from_markdown(text: &str) -> Option<String> {
 }
 
 /// Whether the row below the headings of a table with numbers contains units, such as `GB,$,-`.
-pub(crate) fn are_units(row: &[u8]) -> bool {
+pub fn are_units(row: &[u8]) -> bool {
     !row.iter().any(u8::is_ascii_digit)
 }
 
-pub(crate) fn append_units(headings: &mut [String], units: &[String]) {
+pub fn append_units(headings: &mut [String], units: &[String]) {
     for (heading, unit) in headings.iter_mut().zip(units) {
         if unit.contains(char::is_alphabetic) || unit == "%" {
             *heading = format!("{heading} ({unit})");

@@ -16,7 +16,7 @@ fn controls(letter: char) -> bool {
 }
 
 /// A text from a server or a file as one line, with escapes such as `\n` and `\u{1b}` for control characters.
-pub(crate) fn one_line(text: &str) -> String {
+pub fn one_line(text: &str) -> String {
     let mut safe = String::with_capacity(text.len());
     for letter in text.chars() {
         match controls(letter) && letter != '\t' {
@@ -29,7 +29,7 @@ pub(crate) fn one_line(text: &str) -> String {
 
 /// A message that may quote several lines, such as the log of a server. They are indented, so that none can pass for a
 /// message of its own.
-pub(crate) fn lines(text: &str) -> String {
+pub fn lines(text: &str) -> String {
     let lines = text.lines().map(one_line).enumerate();
     let lines = lines.map(|(index, line)| match index == 0 || line.starts_with(' ') {
         true => line,
@@ -39,7 +39,7 @@ pub(crate) fn lines(text: &str) -> String {
 }
 
 /// A text in which only line breaks and cachebench's own styles have an effect.
-pub(crate) fn for_terminal(text: &str) -> String {
+pub fn for_terminal(text: &str) -> String {
     let lines = text.split('\n').map(|line| {
         let (mut safe, mut plain) = (String::new(), String::new());
         let mut rest = line.strip_suffix('\r').unwrap_or(line);
@@ -78,7 +78,7 @@ fn begins_command(before: &str, letter: char, after: &str) -> bool {
 }
 
 /// A JSON document with the same content, and with escapes for what JSON allows but a terminal or a CI system obeys.
-pub(crate) fn in_json(json: &str) -> String {
+pub fn in_json(json: &str) -> String {
     let mut safe = String::with_capacity(json.len());
     for letter in json.chars() {
         if controls(letter) && letter != '\n' || letter == '[' && begins_command(&safe, letter, "")

@@ -3,7 +3,7 @@
 
 use std::ops::Range;
 
-use crate::support::url::{self, Url};
+use crate::url::{self, Url};
 
 type Places = Vec<Range<usize>>;
 
@@ -71,7 +71,7 @@ pub(super) fn in_argument(text: &str) -> Places {
 }
 
 /// The places of the passwords in a workload, a configuration file or a trace, in order. None spans several lines.
-pub(crate) fn in_file(text: &str) -> Places {
+pub fn in_file(text: &str) -> Places {
     let mut places = Vec::new();
     // In YAML, the value of a name can stand on the lines below it.
     let mut open_indent = None;
@@ -311,7 +311,7 @@ fn in_yaml(text: &str) -> &str {
 mod tests {
     use proptest::prelude::*;
 
-    use crate::support::mask::excerpt;
+    use crate::mask::excerpt;
 
     #[test]
     fn passwords_are_found_in_valid_and_invalid_text() {
@@ -372,7 +372,7 @@ mod tests {
         .into_iter()
         .map(|(word, masked)| (word.to_owned(), masked))
         .unzip();
-        assert_eq!(crate::support::mask::arguments(&words), expected);
+        assert_eq!(crate::mask::arguments(&words), expected);
     }
 
     proptest! {

@@ -15,7 +15,7 @@ const WORD_LETTERS_MAX: usize = 15;
 const MIXED_BYTES_MAX: usize = 5;
 
 /// The name of a key with the words of its `pattern`, and only the start of what each `*` stands for, as in `sess:Ab3x…`.
-pub(crate) fn key_name(name: &str, pattern: &str) -> String {
+pub fn key_name(name: &str, pattern: &str) -> String {
     let known: Vec<&str> = runs(pattern, char::is_alphanumeric)
         .map(|at| &pattern[at])
         .collect();
@@ -38,7 +38,7 @@ pub(crate) fn key_name(name: &str, pattern: &str) -> String {
 }
 
 /// A line of a log or an error of a server, with only the start of each word that looks like an id or an e-mail address.
-pub(crate) fn ids_in(text: &str) -> String {
+pub fn ids_in(text: &str) -> String {
     let is_in_id = |letter: char| letter.is_alphanumeric() || "-_+/=%@.".contains(letter);
     let is_plain = |piece: &str| {
         let is_word = piece.len() <= WORD_LETTERS_MAX

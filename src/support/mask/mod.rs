@@ -15,15 +15,15 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-pub(crate) use control::{for_terminal, in_json, lines, one_line};
-pub(crate) use find::in_file;
+pub use control::{for_terminal, in_json, lines, one_line};
+pub use find::in_file;
 use find::{in_argument, is_secret};
-pub(crate) use ids::{ids_in, key_name};
+pub use ids::{ids_in, key_name};
 
-use crate::support::url;
+use crate::url;
 
 /// What stands for a password.
-pub(crate) const MASK: &str = "***";
+pub const MASK: &str = "***";
 
 /// The maximum number of passwords that are remembered, because each is searched in every text.
 const KNOWN_MAX: usize = 1000;
@@ -36,7 +36,7 @@ fn known() -> MutexGuard<'static, BTreeSet<String>> {
 }
 
 /// From now on, [`result`] and [`message`] mask `password`.
-pub(crate) fn remember(password: &str) {
+pub fn remember(password: &str) {
     let mut known = known();
     if !password.is_empty() && known.len() < KNOWN_MAX {
         known.extend(url::decoded(password));
@@ -45,18 +45,18 @@ pub(crate) fn remember(password: &str) {
 }
 
 /// Makes room for other passwords, when `password` is no longer used.
-pub(crate) fn forget(password: &str) {
+pub fn forget(password: &str) {
     let decoded = url::decoded(password).ok();
     known().retain(|one| one != password && Some(one) != decoded.as_ref());
 }
 
 /// Remembers the passwords in the text of a file.
-pub(crate) fn remember_in_file(text: &str) {
+pub fn remember_in_file(text: &str) {
     in_file(text).into_iter().for_each(|at| remember(&text[at]));
 }
 
 /// Remembers the passwords in the arguments of a command line.
-pub(crate) fn remember_in_arguments(words: &[String]) {
+pub fn remember_in_arguments(words: &[String]) {
     for (word, places) in words.iter().zip(in_arguments(words)) {
         for password in places.into_iter().map(|at| &word[at]) {
             remember(password);
@@ -67,13 +67,13 @@ pub(crate) fn remember_in_arguments(words: &[String]) {
 }
 
 /// Remembers the passwords in the value of a server directive.
-pub(crate) fn remember_in_directive(name: &str, value: &str) {
+pub fn remember_in_directive(name: &str, value: &str) {
     let places = in_directive(name, value);
     places.into_iter().for_each(|at| remember(&value[at]));
 }
 
 /// The arguments of a command line or of a server's command, without passwords.
-pub(crate) fn arguments(words: &[String]) -> Vec<String> {
+pub fn arguments(words: &[String]) -> Vec<String> {
     let words = words.iter().zip(in_arguments(words));
     words.map(|(word, places)| at(word, &places)).collect()
 }
@@ -126,7 +126,7 @@ fn login_option(word: &str) -> Option<usize> {
 }
 
 /// The value of a server directive without passwords.
-pub(crate) fn directive(name: &str, value: &str) -> String {
+pub fn directive(name: &str, value: &str) -> String {
     at(value, &in_directive(name, value))
 }
 
@@ -139,12 +139,12 @@ fn in_directive(name: &str, value: &str) -> Vec<Range<usize>> {
 }
 
 /// A part of a file without the passwords in it.
-pub(crate) fn excerpt(text: &str) -> String {
+pub fn excerpt(text: &str) -> String {
     at(text, &in_file(text))
 }
 
 /// Masks the `places` of `text`, which are in order and do not overlap.
-pub(crate) fn at(text: &str, places: &[Range<usize>]) -> String {
+pub fn at(text: &str, places: &[Range<usize>]) -> String {
     let (mut masked, mut done) = (String::new(), 0);
     for place in places {
         masked.extend([&text[done..place.start], MASK]);
@@ -155,18 +155,18 @@ pub(crate) fn at(text: &str, places: &[Range<usize>]) -> String {
 
 /// A result without known passwords. They are masked only within addresses, because a password such as `redis` is also
 /// a word of many results, which programs read.
-pub(crate) fn result(text: &str) -> Cow<'_, str> {
+pub fn result(text: &str) -> Cow<'_, str> {
     hide(text, known().iter().map(String::as_str), is_in_address)
 }
 
 /// An error or a warning without known passwords.
-pub(crate) fn message(text: &str) -> Cow<'_, str> {
+pub fn message(text: &str) -> Cow<'_, str> {
     message_without(text, known().iter().map(String::as_str))
 }
 
 /// An error or a warning without `passwords`. One that could be an ordinary word or number is masked only where it is
 /// quoted or stands as a value: anywhere else, the gap in the sentence would give it away.
-pub(crate) fn message_without<'a, 'p>(
+pub fn message_without<'a, 'p>(
     text: &'a str,
     passwords: impl Iterator<Item = &'p str>,
 ) -> Cow<'a, str> {

@@ -20,7 +20,7 @@ use tokio::io::unix::AsyncFd;
 use super::arm_processors;
 
 /// Returns the numbers of the cores on which the calling thread may run.
-pub(crate) fn allowed_cores() -> Vec<usize> {
+pub fn allowed_cores() -> Vec<usize> {
     let allowed = sched_getaffinity(None).unwrap_or_default();
     (0..CpuSet::MAX_CPU)
         .filter(|core| allowed.is_set(*core))
@@ -28,24 +28,24 @@ pub(crate) fn allowed_cores() -> Vec<usize> {
 }
 
 /// Lets the calling thread run only on `cores`, if the system permits that.
-pub(crate) fn run_on(cores: &[usize]) {
+pub fn run_on(cores: &[usize]) {
     let mut allowed = CpuSet::new();
     cores.iter().for_each(|core| allowed.set(*core));
     let _ = sched_setaffinity(None, &allowed);
 }
 
 /// Returns the core on which the calling thread runs now.
-pub(crate) fn current_core() -> Option<usize> {
+pub fn current_core() -> Option<usize> {
     Some(rustix::thread::sched_getcpu())
 }
 
 /// Removes the calling thread's timer slack, which lengthens each sleep by up to 50 µs. Returns false if the system refuses.
-pub(crate) fn sleep_precisely() -> bool {
+pub fn sleep_precisely() -> bool {
     rustix::thread::set_current_timer_slack(Some(std::num::NonZeroU64::MIN)).is_ok()
 }
 
 /// Returns the model of the processor.
-pub(crate) fn processor() -> Option<String> {
+pub fn processor() -> Option<String> {
     processor_in(&fs::read_to_string("/proc/cpuinfo").ok()?)
 }
 
@@ -61,12 +61,12 @@ fn processor_in(cpuinfo: &str) -> Option<String> {
 }
 
 /// Returns the physical memory of the machine.
-pub(crate) fn memory_bytes() -> Option<u64> {
+pub fn memory_bytes() -> Option<u64> {
     size(&fs::read_to_string("/proc/meminfo").ok()?, "MemTotal")
 }
 
 /// Returns the resident memory of a process.
-pub(crate) fn resident_bytes(process: u32) -> Option<u64> {
+pub fn resident_bytes(process: u32) -> Option<u64> {
     size(
         &fs::read_to_string(format!("/proc/{process}/status")).ok()?,
         "VmRSS",
@@ -85,7 +85,7 @@ fn size(text: &str, name: &str) -> Option<u64> {
 }
 
 /// Returns the lowest memory limit of the control groups of this process.
-pub(crate) fn container_memory_bytes() -> Option<u64> {
+pub fn container_memory_bytes() -> Option<u64> {
     let own_groups = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
     let own_group = own_groups
         .lines()
@@ -106,7 +106,7 @@ pub(crate) fn process_cpu_time(process: u32) -> Option<Duration> {
 }
 
 /// Returns the time in which the calling thread was ready, but waited for a CPU.
-pub(crate) fn thread_delay() -> Option<Duration> {
+pub fn thread_delay() -> Option<Duration> {
     scheduler_time(Path::new("/proc/thread-self"), 1)
 }
 
@@ -119,14 +119,14 @@ fn scheduler_time(thread: &Path, column: usize) -> Option<Duration> {
 
 /// Lets the calling thread run only when its core is otherwise idle (`SCHED_IDLE`, see sched(7)). On a busy core it still gets about
 /// 0.3 % of the time. If the system refuses, the thread keeps its priority, and measurements are slightly less accurate.
-pub(crate) fn set_idle_priority() {
+pub fn set_idle_priority() {
     let parameters = libc::sched_param { sched_priority: 0 };
     // SAFETY: sched_setscheduler reads one `sched_param` from `parameters` and does not keep the pointer.
     unsafe { libc::sched_setscheduler(0, libc::SCHED_IDLE, &raw const parameters) };
 }
 
 /// Turns transparent huge pages off for this process. A load generator needs so little memory that they would multiply it.
-pub(crate) fn decline_huge_pages() {
+pub fn decline_huge_pages() {
     // If the system refuses, the process only takes more memory.
     let _ = rustix::thread::disable_transparent_huge_pages(true);
 }
@@ -137,12 +137,12 @@ pub(super) fn open_files_max() -> Option<u64> {
 }
 
 /// Says how to raise the hard limit on open files.
-pub(crate) fn open_files_advice(needed: u64) -> String {
+pub fn open_files_advice(needed: u64) -> String {
     format!("`ulimit -Hn {needed}` as root, or LimitNOFILE={needed} in the systemd unit")
 }
 
 /// Returns the TCP ports on which a server of cachebench may listen: all in this container.
-pub(crate) fn listening_ports() -> io::Result<BTreeSet<u16>> {
+pub fn listening_ports() -> io::Result<BTreeSet<u16>> {
     let mut ports = ports_in(&fs::read_to_string("/proc/net/tcp")?);
     // The file is missing where IPv6 is disabled.
     ports.extend(ports_in(
@@ -178,10 +178,10 @@ impl Tether {
 
 /// A timer with a resolution below a millisecond, unlike tokio's, for tasks of the runtime in which it was created.
 #[derive(Debug)]
-pub(crate) struct Timer(AsyncFd<OwnedFd>);
+pub struct Timer(AsyncFd<OwnedFd>);
 
 impl Timer {
-    pub(crate) fn new() -> io::Result<Self> {
+    pub fn new() -> io::Result<Self> {
         let flags = TimerfdFlags::NONBLOCK | TimerfdFlags::CLOEXEC;
         let fd = timerfd_create(TimerfdClockId::Monotonic, flags)?;
         // SAFETY: the descriptor is open, and the result owns it.
@@ -190,7 +190,7 @@ impl Timer {
     }
 
     /// Sleeps for `length`. The thread wakes up slightly later, because its core needs time to become active.
-    pub(crate) async fn sleep(&mut self, length: Duration) -> io::Result<()> {
+    pub async fn sleep(&mut self, length: Duration) -> io::Result<()> {
         let setting = Itimerspec {
             it_interval: Timespec::default(),
             it_value: Timespec {

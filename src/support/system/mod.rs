@@ -15,14 +15,15 @@ use std::time::Duration;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use rustix::time::{ClockId, clock_gettime};
 
-pub(crate) use os::{
-    Tether, Timer, allowed_cores, container_memory_bytes, current_core, decline_huge_pages,
-    listening_ports, memory_bytes, open_files_advice, process_cpu_time, processor, resident_bytes,
-    run_on, set_idle_priority, sleep_precisely, thread_delay,
+pub(crate) use os::{Tether, process_cpu_time};
+pub use os::{
+    Timer, allowed_cores, container_memory_bytes, current_core, decline_huge_pages,
+    listening_ports, memory_bytes, open_files_advice, processor, resident_bytes, run_on,
+    set_idle_priority, sleep_precisely, thread_delay,
 };
 
 /// Returns the name of this machine.
-pub(crate) fn host_name() -> String {
+pub fn host_name() -> String {
     match &*rustix::system::uname().nodename().to_string_lossy() {
         "" => "an unknown host".to_owned(),
         name => name.to_owned(),
@@ -30,19 +31,19 @@ pub(crate) fn host_name() -> String {
 }
 
 /// Returns the operating system, the processor architecture and the version of the kernel, such as `linux x86_64 6.1.0`.
-pub(crate) fn description() -> String {
+pub fn description() -> String {
     use std::env::consts::{ARCH, OS};
     let names = rustix::system::uname();
     format!("{OS} {ARCH} {}", names.release().to_string_lossy())
 }
 
 /// Returns the CPU time of the calling thread, in user mode and in the kernel.
-pub(crate) fn thread_cpu_time() -> Duration {
+pub fn thread_cpu_time() -> Duration {
     Duration::try_from(clock_gettime(ClockId::ThreadCPUTime)).unwrap_or_default()
 }
 
 /// Returns the lower of `ulimit -v` and `ulimit -d`. An allocation beyond it fails, even if its pages are never used.
-pub(crate) fn address_space_bytes() -> Option<u64> {
+pub fn address_space_bytes() -> Option<u64> {
     let limits = [Resource::As, Resource::Data].map(|resource| getrlimit(resource).current);
     limits
         .into_iter()
@@ -52,7 +53,7 @@ pub(crate) fn address_space_bytes() -> Option<u64> {
 }
 
 /// Returns the lowest of the machine's memory, the limit of a container or service, and `ulimit -v`.
-pub(crate) fn memory_limit() -> Option<u64> {
+pub fn memory_limit() -> Option<u64> {
     let limits = [
         memory_bytes(),
         container_memory_bytes(),
@@ -66,7 +67,7 @@ pub(crate) fn memory_limit() -> Option<u64> {
 }
 
 /// Returns the free space of the file system on which `folder` is or will be created.
-pub(crate) fn free_disk_bytes(folder: &Path) -> Option<u64> {
+pub fn free_disk_bytes(folder: &Path) -> Option<u64> {
     let existing = folder.ancestors().find(|folder| folder.exists());
     let found = rustix::fs::statvfs(existing.unwrap_or(Path::new("."))).ok()?;
     // Some network file systems report no sizes.
@@ -74,7 +75,7 @@ pub(crate) fn free_disk_bytes(folder: &Path) -> Option<u64> {
 }
 
 /// Raises the soft limit on open files as far as the system allows. Returns the new limit, or `None` if there is none.
-pub(crate) fn raise_open_files_limit() -> Option<u64> {
+pub fn raise_open_files_limit() -> Option<u64> {
     let before = getrlimit(Resource::Nofile);
     let most = before.maximum.into_iter().chain(os::open_files_max()).min();
     let raised = Rlimit {

@@ -75,11 +75,11 @@ const IN_QUERY: &AsciiSet = &CONTROLS.add(b' ').add(b'%').add(b'&').add(b'=').ad
 
 /// The valid settings of a connection string.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Settings(BTreeMap<&'static str, String>);
+pub struct Settings(BTreeMap<&'static str, String>);
 
 impl Settings {
     /// Parses a connection string. The error is a message for the user, which contains no part of a password.
-    pub(crate) fn parse(text: &str) -> Result<Self, String> {
+    pub fn parse(text: &str) -> Result<Self, String> {
         let pairs = match as_url(text) {
             Some(url) => pairs_of_url(&url)?,
             None => pairs_of_words(text)?,
@@ -101,13 +101,13 @@ impl Settings {
     }
 
     /// The value of a setting. As in libpq, an empty one counts as absent.
-    pub(crate) fn get(&self, name: &str) -> Option<&str> {
+    pub fn get(&self, name: &str) -> Option<&str> {
         let value = self.0.get(name).map(String::as_str);
         value.filter(|value| !value.is_empty())
     }
 
     /// Sets a setting that has no value yet.
-    pub(crate) fn set_default(&mut self, name: &str, value: &str) -> Result<(), String> {
+    pub fn set_default(&mut self, name: &str, value: &str) -> Result<(), String> {
         match self.0.contains_key(name) {
             true => Ok(()),
             false => self.set(name, value.to_owned()),
@@ -115,7 +115,7 @@ impl Settings {
     }
 
     /// Takes the settings that have no value yet from environment variables such as `PGHOST`.
-    pub(crate) fn add_environment(
+    pub fn add_environment(
         &mut self,
         environment: &BTreeMap<String, String>,
     ) -> Result<(), String> {
@@ -167,7 +167,7 @@ impl Settings {
 }
 
 /// Separates a connection string into one without the password, and the decoded password.
-pub(crate) fn without_password(text: &str) -> Result<(String, String), String> {
+pub fn without_password(text: &str) -> Result<(String, String), String> {
     let mut settings = Settings::parse(text)?;
     let Some(password) = settings.0.remove("password") else {
         return Ok((text.to_owned(), String::new()));

@@ -2,7 +2,7 @@
 //!
 //! The crate `url` does not fit: it refuses `unix://user:password@/path` and the lists of hosts that PostgreSQL has.
 
-pub(crate) mod libpq;
+pub mod libpq;
 
 use std::fmt;
 
@@ -10,30 +10,30 @@ use percent_encoding::percent_decode_str;
 
 /// The message for an address that a special character in its password has torn apart. It shows no part of the
 /// address, because any of them can belong to the password.
-pub(crate) const TORN_PASSWORD: &str = "a `/` in a password must be written as %2F";
+pub const TORN_PASSWORD: &str = "a `/` in a password must be written as %2F";
 
 /// The parts of `scheme://user:password@hosts/path?query`. They are not decoded yet, and absent ones are empty.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct Url<'a> {
-    pub(crate) scheme: &'a str,
-    pub(crate) user: &'a str,
-    pub(crate) password: &'a str,
+pub struct Url<'a> {
+    pub scheme: &'a str,
+    pub user: &'a str,
+    pub password: &'a str,
     /// A host with or without a port, or several with commas between them.
-    pub(crate) hosts: &'a str,
+    pub hosts: &'a str,
     /// The path with its first slash.
-    pub(crate) path: &'a str,
-    pub(crate) query: &'a str,
+    pub path: &'a str,
+    pub query: &'a str,
 }
 
 impl<'a> Url<'a> {
     /// Splits a text that contains `://`. A password may contain any character except `/` without being encoded.
-    pub(crate) fn split(text: &'a str) -> Option<Self> {
+    pub fn split(text: &'a str) -> Option<Self> {
         let (scheme, rest) = text.split_once("://")?;
         Some(Self::with_scheme(scheme, rest))
     }
 
     /// Splits `rest`, which is the text after `://`.
-    pub(crate) fn with_scheme(scheme: &'a str, rest: &'a str) -> Self {
+    pub fn with_scheme(scheme: &'a str, rest: &'a str) -> Self {
         let before_query = without_query(rest);
         let authority = before_query.split('/').next().unwrap_or_default();
         let (login, rest) = match authority.rfind('@') {
@@ -54,13 +54,13 @@ impl<'a> Url<'a> {
     }
 
     /// The names and values in the query.
-    pub(crate) fn settings(&self) -> impl Iterator<Item = (&'a str, &'a str)> + use<'a> {
+    pub fn settings(&self) -> impl Iterator<Item = (&'a str, &'a str)> + use<'a> {
         let settings = self.query.split('&').filter(|setting| !setting.is_empty());
         settings.map(|setting| setting.split_once('=').unwrap_or((setting, "")))
     }
 
     /// Whether a slash in the password seems to have ended the host, as in `redis://ann:12/34@host`.
-    pub(crate) fn is_torn(&self) -> bool {
+    pub fn is_torn(&self) -> bool {
         let in_name = self.settings().any(|(name, _)| name.contains('@'));
         let has_colon = !self.password.is_empty() || self.hosts.contains(':');
         has_colon && (in_name || self.path.contains('@') && !self.hosts.is_empty())
@@ -107,7 +107,7 @@ pub(crate) fn has_valid_ports(place: &str) -> bool {
 }
 
 /// Whether `text` is an address without a scheme, such as `localhost:6379` or `[::1]:6379/2`.
-pub(crate) fn is_bare(text: &str) -> bool {
+pub fn is_bare(text: &str) -> bool {
     let place = text.split(['/', '?']).next().unwrap_or_default();
     host_and_port(place).is_some_and(|(host, port)| {
         !host.is_empty() && !host.contains('@') && !port.is_empty() && has_valid_ports(place)
@@ -115,7 +115,7 @@ pub(crate) fn is_bare(text: &str) -> bool {
 }
 
 /// Splits `localhost`, `10.0.0.1:6380` or `[::1]:6379`. The result is none if anything but a port follows the brackets.
-pub(crate) fn host_and_port(text: &str) -> Option<(&str, &str)> {
+pub fn host_and_port(text: &str) -> Option<(&str, &str)> {
     match text.strip_prefix('[').and_then(|rest| rest.split_once(']')) {
         Some((host, "")) => Some((host, "")),
         Some((host, rest)) => Some((host, rest.strip_prefix(':')?)),
@@ -124,7 +124,7 @@ pub(crate) fn host_and_port(text: &str) -> Option<(&str, &str)> {
 }
 
 /// Decodes percent-encoded characters. The error is a message for the user.
-pub(crate) fn decoded(text: &str) -> Result<String, String> {
+pub fn decoded(text: &str) -> Result<String, String> {
     // The library would let a stray `%` pass, and the login would fail without a hint at the reason.
     let is_code = |piece: &str| {
         let code = piece.as_bytes().get(..2);
@@ -143,7 +143,7 @@ pub(crate) fn decoded(text: &str) -> Result<String, String> {
 }
 
 /// Decodes a text in which a stray `%` is meant as it stands, such as the password `50%off`.
-pub(crate) fn decoded_or_literal(text: &str) -> String {
+pub fn decoded_or_literal(text: &str) -> String {
     decoded(text).unwrap_or_else(|_| text.to_owned())
 }
 

@@ -5,7 +5,7 @@ use std::collections::BinaryHeap;
 
 /// The expiration times of keys in milliseconds. A key whose TTL is renewed again and again takes only one place in the queue.
 #[derive(Debug, Default)]
-pub(crate) struct Deadlines {
+pub struct Deadlines {
     keys: Vec<Times>,
     queue: BinaryHeap<Reverse<(u64, u32)>>,
 }
@@ -21,14 +21,14 @@ struct Times {
 impl Deadlines {
     /// Returns when a key expires, or 0 if it does not.
     #[inline]
-    pub(crate) fn of(&self, key: u32) -> u64 {
+    pub fn of(&self, key: u32) -> u64 {
         let times = self.keys.get(key as usize);
         times.map_or(0, |times| times.deadline_ms)
     }
 
     /// Sets when a key expires; 0 stands for never.
     #[inline]
-    pub(crate) fn set(&mut self, key: u32, deadline_ms: u64) {
+    pub fn set(&mut self, key: u32, deadline_ms: u64) {
         let number = key as usize;
         if number >= self.keys.len() && deadline_ms > 0 {
             self.keys.resize(number + 1, Times::default());
@@ -44,7 +44,7 @@ impl Deadlines {
     }
 
     /// Returns a time up to which no key expires.
-    pub(crate) fn none_until_ms(&self) -> u64 {
+    pub fn none_until_ms(&self) -> u64 {
         self.queue
             .peek()
             .map_or(u64::MAX, |Reverse((at_ms, _))| *at_ms)
@@ -53,7 +53,7 @@ impl Deadlines {
     /// Returns the next key that has expired at `now_ms`, with its expiration time. As in Redis, a key still exists during that
     /// millisecond.
     #[inline]
-    pub(crate) fn take_expired(&mut self, now_ms: u64) -> Option<(u32, u64)> {
+    pub fn take_expired(&mut self, now_ms: u64) -> Option<(u32, u64)> {
         while let Some(Reverse((at_ms, key))) = self.queue.peek().copied()
             && at_ms < now_ms
         {

@@ -8,29 +8,28 @@ mod deadlines;
 mod named_keys;
 mod store;
 
-pub(crate) use crate::requests::key_numbers::KeyNumbers;
-pub(crate) use crate::requests::numbered_keys::Keys;
-pub(crate) use deadlines::Deadlines;
-pub(crate) use embedded_server::embed::socketless::{
-    Arguments, DATABASES, Executable, KeyState, Words,
-};
-pub(crate) use named_keys::NamedKeys;
-pub(crate) use store::Store;
+pub use crate::key_numbers::KeyNumbers;
+pub use crate::numbered_keys::Keys;
+pub use deadlines::Deadlines;
+pub use embedded_server::embed::socketless::{Arguments, DATABASES, Executable, KeyState, Words};
+pub use named_keys::NamedKeys;
+pub use store::Store;
 
-use crate::model::server_memory::{ServerMemory, ServerVersion};
-use crate::requests::trace::replayed::{Commands, Coverage, Reason, Replayed};
-use crate::requests::trace::{Exchange, Request};
+use crate::trace::replayed::{Commands, Coverage, Reason, Replayed};
+use crate::trace::{Exchange, Request};
+use cachebench_model::ServerMemoryExt as _;
+use cachebench_model::server_memory::{ServerMemory, ServerVersion};
 
 /// Something that happens to a key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Event {
+pub struct Event {
     /// The number of the key among the [`Keys`].
-    pub(crate) key: u32,
-    pub(crate) kind: EventKind,
+    pub key: u32,
+    pub kind: EventKind,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum EventKind {
+pub enum EventKind {
     /// A server counts this in `keyspace_hits` or `keyspace_misses`. Some hits, such as those of EXISTS and TTL, are no access for
     /// the eviction policy.
     Lookup {
@@ -48,21 +47,21 @@ pub(crate) enum EventKind {
 
 /// What a command has done.
 #[allow(dead_code)]
-pub(crate) struct Executed<'a> {
-    pub(crate) command: &'a Replayed<'a>,
-    pub(crate) is_error: bool,
+pub struct Executed<'a> {
+    pub command: &'a Replayed<'a>,
+    pub is_error: bool,
     /// The reply in RESP2.
-    pub(crate) reply: &'a [u8],
+    pub reply: &'a [u8],
     /// How many of the fields or members that the command has asked for are missing in a key that exists.
-    pub(crate) missing_fields: u64,
+    pub missing_fields: u64,
     /// The expirations since the previous command, then the lookups and accesses, then one change for each changed key.
-    pub(crate) events: &'a [Event],
-    pub(crate) keys: &'a Keys,
+    pub events: &'a [Event],
+    pub keys: &'a Keys,
 }
 
 /// A server without a memory limit that executes a log.
 #[allow(dead_code)]
-pub(crate) struct Execution {
+pub struct Execution {
     commands: Commands,
     store: Store,
     keys: Keys,
@@ -77,7 +76,7 @@ impl Execution {
     }
 
     /// The same for an exact version.
-    pub(crate) fn like(server: ServerVersion) -> Self {
+    pub fn like(server: ServerVersion) -> Self {
         Self {
             commands: Commands::default(),
             store: Store::new(
@@ -92,7 +91,7 @@ impl Execution {
 
     /// Takes the next record of the log, and calls `tell` for each command that is executed now. Mostly that is the command of the
     /// record.
-    pub(crate) fn accept(
+    pub fn accept(
         &mut self,
         request: &Request<'_>,
         exchange: &Exchange,
@@ -102,7 +101,7 @@ impl Execution {
     }
 
     /// Executes the commands that still wait at the end of the log.
-    pub(crate) fn finish(&mut self, tell: &mut impl FnMut(&Executed<'_>)) {
+    pub fn finish(&mut self, tell: &mut impl FnMut(&Executed<'_>)) {
         self.execute(None, tell);
     }
 
@@ -132,7 +131,7 @@ impl Execution {
         });
     }
 
-    pub(crate) fn keys(&self) -> &Keys {
+    pub fn keys(&self) -> &Keys {
         &self.keys
     }
 
@@ -142,7 +141,7 @@ impl Execution {
     }
 
     /// What was done with the records so far.
-    pub(crate) fn coverage(&self) -> &Coverage {
+    pub fn coverage(&self) -> &Coverage {
         self.commands.coverage()
     }
 }
@@ -158,7 +157,7 @@ fn missing_fields(replayed: &Replayed<'_>, store: &Store) -> u64 {
 /// Gives the next record of a log to `commands`, or tells it of the end of the log. Calls `execute` for each command that is due,
 /// and counts those as left out that the embedded server lacks.
 #[inline]
-pub(crate) fn for_each_executable(
+pub fn for_each_executable(
     commands: &mut Commands,
     record: Option<(&Request<'_>, &Exchange)>,
     execute: &mut impl FnMut(&Replayed<'_>, Executable),
@@ -181,8 +180,9 @@ pub(crate) fn for_each_executable(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::plan::TraceFormat;
-    use crate::requests::trace::Trace;
+    use crate::TraceExt as _;
+    use crate::trace::Trace;
+    use cachebench_model::plan::TraceFormat;
 
     #[test]
     fn lookups_follow_the_writes_and_the_times_of_a_log() {

@@ -1,11 +1,11 @@
 //! Finds the keys that a command can create, so that they can get their numbers before it is executed.
 
 use super::{Arguments, Executable, Keys};
-use crate::requests::trace::replayed::number;
+use crate::trace::replayed::number;
 
 /// Finds the keys of commands. It keeps a buffer.
 #[derive(Debug, Default)]
-pub(crate) struct NamedKeys {
+pub struct NamedKeys {
     positions: Vec<usize>,
 }
 
@@ -13,7 +13,7 @@ impl NamedKeys {
     /// Calls `tell` with the database and the name of each key that a command names. For MOVE and COPY, this includes the key in the
     /// other database.
     #[inline]
-    pub(crate) fn for_each<'a>(
+    pub fn for_each<'a>(
         &mut self,
         (database, command, arguments): (u32, Executable, &Arguments<'a>),
         mut tell: impl FnMut(u32, &'a [u8]),
@@ -36,7 +36,7 @@ impl NamedKeys {
     }
 
     /// Returns the keys that the known `keys` become if the command is SWAPDB.
-    pub(crate) fn swapped(
+    pub fn swapped(
         command: Executable,
         arguments: &Arguments<'_>,
         keys: &Keys,

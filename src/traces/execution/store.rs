@@ -4,11 +4,13 @@ use embedded_server::embed::socketless::{KeyNote, Socketless};
 use eviction::prefetch::prefetch;
 
 use super::{Arguments, Deadlines, Event, EventKind, Executable, KeyState, Keys};
-use crate::model::plan::Directive;
-use crate::model::server_memory::ServerMemory;
+use cachebench_model::DirectiveExt as _;
+use cachebench_model::ServerMemoryExt as _;
+use cachebench_model::plan::Directive;
+use cachebench_model::server_memory::ServerMemory;
 
 /// A socketless server whose keys have numbers, and expire on time.
-pub(crate) struct Store {
+pub struct Store {
     server: Socketless,
     slots: Vec<Slot>,
     /// The keys that are or were [`Value::Length`].
@@ -16,16 +18,16 @@ pub(crate) struct Store {
     deadlines: Deadlines,
     now_ms: u64,
     /// What has happened to keys since the owner last cleared this list.
-    pub(crate) events: Vec<Event>,
+    pub events: Vec<Event>,
     /// The keys that the current command has changed.
     changed: Vec<u32>,
 }
 
 /// How often a command has used keys that have no number.
 #[derive(Debug, Default)]
-pub(crate) struct UnknownKeys {
-    pub(crate) misses: u64,
-    pub(crate) changes: u64,
+pub struct UnknownKeys {
+    pub misses: u64,
+    pub changes: u64,
 }
 
 #[derive(Debug, Clone, Copy, Default)]
@@ -48,7 +50,7 @@ enum Value {
 impl Store {
     /// Creates an empty store that counts memory like `server`. Of the `directives`, it uses the limits of compact encodings, such
     /// as `hash-max-listpack-entries`.
-    pub(crate) fn new<'a>(
+    pub fn new<'a>(
         server: ServerMemory,
         directives: impl Iterator<Item = (&'a str, &'a str)>,
     ) -> Self {
@@ -84,7 +86,7 @@ impl Store {
 
     /// Moves the clock forward, and removes the keys and the fields of hashes that have expired.
     #[inline]
-    pub(crate) fn advance_to(&mut self, now_ms: u64, keys: &Keys) {
+    pub fn advance_to(&mut self, now_ms: u64, keys: &Keys) {
         if now_ms <= self.now_ms {
             return;
         }
@@ -105,7 +107,7 @@ impl Store {
     /// Executes a command that names the keys `named`. [`note_uses`](Self::note_uses) and [`note_changes`](Self::note_changes) must
     /// follow.
     #[inline]
-    pub(crate) fn execute(
+    pub fn execute(
         &mut self,
         (database, command, arguments): (u32, Executable, &Arguments<'_>),
         named: &[u32],
@@ -126,7 +128,7 @@ impl Store {
     /// Adds the lookups and accesses of the last command to the events. `number` gives the number of a key from its database and its
     /// name. Keys without a number cause no events, and stay only with `keeps_unknown`.
     #[inline]
-    pub(crate) fn note_uses(
+    pub fn note_uses(
         &mut self,
         mut number: impl FnMut(u32, &[u8]) -> Option<u32>,
         keeps_unknown: bool,
@@ -173,7 +175,7 @@ impl Store {
 
     /// Adds the changes and removals of the last command to the events.
     #[inline]
-    pub(crate) fn note_changes(&mut self, keys: &Keys) {
+    pub fn note_changes(&mut self, keys: &Keys) {
         let mut changed = std::mem::take(&mut self.changed);
         for key in changed.drain(..) {
             self.change_slot(key, |slot| slot.is_in_changed = false);
@@ -195,50 +197,50 @@ impl Store {
     }
 
     /// Returns the reply to the last command in RESP2.
-    pub(crate) fn reply(&self) -> &[u8] {
+    pub fn reply(&self) -> &[u8] {
         self.server.reply()
     }
 
     /// Describes a key that a command has written, or returns `None` if it does not exist.
     #[inline]
-    pub(crate) fn state(&self, key: u32, keys: &Keys) -> Option<KeyState> {
+    pub fn state(&self, key: u32, keys: &Keys) -> Option<KeyState> {
         self.server.key_state(keys.database(key), keys.name(key))
     }
 
     /// Starts to load the place of a key's value into the processor's cache.
     #[inline]
-    pub(crate) fn prefetch(&self, key: u32) {
+    pub fn prefetch(&self, key: u32) {
         prefetch(self.slots.as_ptr().wrapping_add(key as usize));
     }
 
-    pub(crate) fn has(&self, key: u32) -> bool {
+    pub fn has(&self, key: u32) -> bool {
         self.value(key) != Value::Missing
     }
 
     /// Returns the remaining TTL of a key in milliseconds.
-    pub(crate) fn ttl_ms(&self, key: u32) -> Option<u64> {
+    pub fn ttl_ms(&self, key: u32) -> Option<u64> {
         let deadline_ms = self.deadlines.of(key);
         (deadline_ms > 0).then(|| deadline_ms.saturating_sub(self.now_ms))
     }
 
     /// Returns about how much memory the values take.
-    pub(crate) fn used_bytes(&self) -> u64 {
+    pub fn used_bytes(&self) -> u64 {
         self.server.used_bytes()
     }
 
     /// See [`Socketless::set_full`].
-    pub(crate) fn set_full(&mut self, is_full: bool) {
+    pub fn set_full(&mut self, is_full: bool) {
         self.server.set_full(is_full);
     }
 
     /// Whether a script did not end, so that no more commands are executed.
-    pub(crate) fn is_stuck(&self) -> bool {
+    pub fn is_stuck(&self) -> bool {
         self.server.is_stuck()
     }
 
     /// Sets a key to a string whose bytes do not matter, without an event. It takes no memory unless a command names the key.
     #[inline]
-    pub(crate) fn set_length(&mut self, key: u32, length: u32, ttl_ms: Option<u64>, keys: &Keys) {
+    pub fn set_length(&mut self, key: u32, length: u32, ttl_ms: Option<u64>, keys: &Keys) {
         self.remove(key, keys);
         let Some(slot) = slot_of(&mut self.slots, key) else {
             return;
@@ -252,7 +254,7 @@ impl Store {
 
     /// Removes a key without an event.
     #[inline]
-    pub(crate) fn remove(&mut self, key: u32, keys: &Keys) {
+    pub fn remove(&mut self, key: u32, keys: &Keys) {
         if self.value(key) == Value::InServer {
             self.server.remove(keys.database(key), keys.name(key));
         }

@@ -36,7 +36,7 @@ impl<'a> Start<'a> {
 }
 
 /// The constant first words of the patterns of `names`, which must differ from each other.
-pub(crate) fn constant_starts(names: &[Vec<u8>]) -> BTreeSet<String> {
+pub fn constant_starts(names: &[Vec<u8>]) -> BTreeSet<String> {
     let pattern = |name: &Vec<u8>| of_name(split_django_version(name).1);
     let patterns: Vec<String> = names.iter().map(pattern).collect();
     let starts: Vec<Start<'_>> = patterns.iter().filter_map(|one| Start::of(one)).collect();

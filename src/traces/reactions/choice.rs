@@ -2,7 +2,7 @@
 
 use super::uses::{Mark, some};
 use super::{Reactions, Shape, State};
-use crate::model::plan::Load;
+use cachebench_model::plan::Load;
 
 /// What `on_miss` allows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -4,9 +4,9 @@ use std::ops::Range;
 
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::model::command_table::{Command, Flag};
-use crate::requests::key_numbers::KeyNumbers;
-use crate::requests::trace::replayed::{Replayed, is_only_length, recorded_ttl_ms};
+use crate::key_numbers::KeyNumbers;
+use crate::trace::replayed::{Replayed, is_only_length, recorded_ttl_ms};
+use cachebench_model::command_table::{Command, Flag};
 
 /// Longer elements of collections are values rather than names that a later command asks for.
 const NAME_BYTES_MAX: usize = 256;

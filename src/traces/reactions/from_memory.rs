@@ -3,9 +3,9 @@
 //! Long values come back with their length but other bytes, so a server gets its commands from the file instead.
 
 use super::uses::Log;
-use crate::model::command_table::Command;
-use crate::requests::trace::Exchange;
-use crate::requests::trace::replayed::{Coverage, Replayed};
+use crate::trace::Exchange;
+use crate::trace::replayed::{Coverage, Replayed};
+use cachebench_model::command_table::Command;
 
 /// A log whose [`Remainder`] would be larger is read again.
 const REMAINDER_BYTES_MAX: usize = 32 << 20;

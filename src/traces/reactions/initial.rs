@@ -5,8 +5,8 @@ use super::states::Inferred;
 use super::table::{Table, drawn};
 use super::uses::{Act, Log, Mark, NONE, Use, some};
 use super::{Reactions, State};
-use crate::model::recording::warm_start::{OpenLookups, WarmStart};
-use crate::requests::trace::replayed::recorded_ttl_ms;
+use crate::trace::replayed::recorded_ttl_ms;
+use cachebench_model::recording::warm_start::{OpenLookups, WarmStart};
 
 /// A key outlives its last recorded hit by at least this time, because a replay on a real clock starts a little after loading it.
 const TTL_MARGIN_MS: u64 = 1000;
@@ -99,12 +99,12 @@ impl Initial {
 }
 
 impl Reactions {
-    pub(crate) fn has_initial_keys(&self) -> bool {
+    pub fn has_initial_keys(&self) -> bool {
         !self.initial.keys.is_empty()
     }
 
     /// The result of a replay with these `open` lookups; none if the log began on an empty server.
-    pub(crate) fn warm_start(&self, open: OpenLookups) -> Option<WarmStart> {
+    pub fn warm_start(&self, open: OpenLookups) -> Option<WarmStart> {
         (!self.initial.doubts.is_empty()).then(|| WarmStart {
             recorded: self.recorded_reads(),
             has_replies: self.log.has_replies,
@@ -256,8 +256,9 @@ fn ttl_ms(log: &Log, first: u32) -> Option<u64> {
 mod tests {
     use super::super::test_log::TestLog;
     use super::*;
-    use crate::model::plan::TraceFormat;
-    use crate::requests::trace::Trace;
+    use crate::TraceExt as _;
+    use crate::trace::Trace;
+    use cachebench_model::plan::TraceFormat;
 
     /// One lookup per second, and after each miss a refill with a TTL of 1,000 s.
     fn learned(lookups: impl Iterator<Item = (u32, bool)>) -> Reactions {

@@ -7,7 +7,7 @@ use foldhash::{HashMap, HashSet};
 use super::State;
 use super::shares::{ENOUGH, Share, longest_usual};
 use super::uses::{Act, Log, Mark, NONE, some};
-use crate::model::command_table::Flag;
+use cachebench_model::command_table::Flag;
 
 /// Commands for which an application waits for nothing else follow each other within this time.
 pub(super) const AT_ONCE_NS: u64 = 100_000_000;

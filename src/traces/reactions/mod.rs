@@ -36,18 +36,18 @@ pub(crate) mod test_log;
 mod touches;
 mod uses;
 
-pub(crate) use outcomes::{Cue, Look, Outcomes, Verdict};
+pub use outcomes::{Cue, Look, Outcomes, Verdict};
 pub(crate) use recorded::Recorded;
-pub(crate) use sample::Sample;
-pub(crate) use script::{Interned, Script, Sink};
-pub(crate) use touches::{Role, Touches};
+pub use sample::Sample;
+pub use script::{Interned, Script, Sink};
+pub use touches::{Role, Touches};
 
 use std::sync::OnceLock;
 
 use super::numbered_keys::Keys;
 use super::trace::Trace;
 use super::trace::replayed::Coverage;
-use crate::model::reactions::Learned;
+use cachebench_model::reactions::Learned;
 use classes::{Shape, State};
 use examples::Examples;
 use initial::Initial;
@@ -57,7 +57,7 @@ use uses::Log;
 
 /// All that a log shows about the reactions of its application.
 #[derive(Debug, Default)]
-pub(crate) struct Reactions {
+pub struct Reactions {
     log: Log,
     inferred: Inferred,
     recorded: OnceLock<Vec<Option<Recorded>>>,
@@ -71,12 +71,12 @@ pub(crate) struct Reactions {
 
 impl Reactions {
     /// Learns from the first `commands` of a log. A damaged log counts up to the damage, which its replay reports.
-    pub(crate) fn learn(trace: Trace, commands: u64) -> Self {
+    pub fn learn(trace: Trace, commands: u64) -> Self {
         Self::learn_within(trace, commands, usize::MAX)
     }
 
     /// Also ends where a plan for the commands so far needs about `bytes_max` of memory.
-    pub(crate) fn learn_within(trace: Trace, commands: u64, bytes_max: usize) -> Self {
+    pub fn learn_within(trace: Trace, commands: u64, bytes_max: usize) -> Self {
         let mut log = Log::read(trace, commands, bytes_max);
         join::own_keys(&mut log);
         // Which commands depend on a miss shows only once the misses are roughly known.
@@ -114,19 +114,19 @@ impl Reactions {
     }
 
     /// What was done with the records of the log, if all its commands can be rebuilt.
-    pub(crate) fn coverage_in_memory(&self) -> Option<&Coverage> {
+    pub fn coverage_in_memory(&self) -> Option<&Coverage> {
         Some(&self.log.remainder.as_ref()?.coverage)
     }
 
     /// The keys to which [`Interned::key`] refers.
     #[inline]
-    pub(crate) fn keys(&self) -> &Keys {
+    pub fn keys(&self) -> &Keys {
         &self.log.keys
     }
 
     /// The words of an [`Interned`] command; none if a long value must be filled up, as [`Self::write_command`] does.
     #[inline]
-    pub(crate) fn words(&self, command: Interned) -> Option<impl Iterator<Item = &[u8]>> {
+    pub fn words(&self, command: Interned) -> Option<impl Iterator<Item = &[u8]>> {
         self.log
             .forms
             .words(command.form, self.log.keys.name(command.key))
@@ -134,7 +134,7 @@ impl Reactions {
 
     /// Replaces `words` by the command of an [`Interned::form`] for the key `name`.
     #[inline]
-    pub(crate) fn write_command(&self, form: u32, name: &[u8], words: &mut Vec<Vec<u8>>) {
+    pub fn write_command(&self, form: u32, name: &[u8], words: &mut Vec<Vec<u8>>) {
         self.log.forms.write(form, name, words);
     }
 }

@@ -7,7 +7,7 @@ use super::State;
 use super::join::{AT_ONCE_NS, REACH, WAIT_NS};
 use super::shares::{ENOUGH, Share, longest_usual};
 use super::uses::{Act, Log, Mark, some};
-use crate::model::command_table::KeyType;
+use cachebench_model::command_table::KeyType;
 
 /// So many lookups of a kind are examined, evenly spread over the log.
 const EXAMINED_MAX: usize = 2000;

@@ -2,8 +2,8 @@
 
 use super::State;
 use super::initial::Doubt;
-use crate::model::recording::counts::Refills;
-use crate::model::recording::warm_start::OpenLookups;
+use cachebench_model::recording::counts::Refills;
+use cachebench_model::recording::warm_start::OpenLookups;
 
 /// The outcome of a lookup is kept until so many later numbers were given.
 const KEPT: u64 = 1 << 26;
@@ -14,16 +14,16 @@ const SKIPPED: u8 = 1 << 7;
 
 /// When a command is sent, and what depends on it.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Cue {
+pub struct Cue {
     /// Whether the log has no such command in this place.
-    pub(crate) is_added: bool,
+    pub is_added: bool,
     /// Whether it creates a key that existed before the log, and so is no request.
-    pub(crate) is_initial: bool,
+    pub is_initial: bool,
     /// Whether it counts towards the `limit` of its phase.
-    pub(crate) is_counted: bool,
+    pub is_counted: bool,
     /// Whether the size of its value is that of the workload's `values`.
-    pub(crate) has_default_size: bool,
-    pub(crate) looks: Vec<Look>,
+    pub has_default_size: bool,
+    pub looks: Vec<Look>,
     /// The number of the lookup on which it depends, and the bits of the states in which it is sent.
     pub(super) when: Option<(u64, u8)>,
     /// What it counts as, if it begins a refill.
@@ -54,35 +54,35 @@ impl Cue {
     }
 
     /// The number of the lookup on which the command depends.
-    pub(crate) fn lookup(&self) -> Option<u64> {
+    pub fn lookup(&self) -> Option<u64> {
         self.when.map(|(lookup, _)| lookup)
     }
 
     /// Whether [`Outcomes::note`] must see the command.
     #[inline]
-    pub(crate) fn needs_note(&self) -> bool {
+    pub fn needs_note(&self) -> bool {
         self.is_initial || self.when.is_some() || self.refill.is_some() || !self.renews.is_empty()
     }
 }
 
 /// A lookup on which commands depend, or whose outcome the log leaves open.
 #[derive(Debug, Clone, Copy, Default)]
-pub(crate) struct Look {
-    pub(crate) number: u64,
+pub struct Look {
+    pub number: u64,
     /// The index of its key among those that the command looks up.
-    pub(crate) index: usize,
+    pub index: usize,
     /// Whether commands are added for it in some state.
-    pub(crate) adds: bool,
+    pub adds: bool,
 
     /// Whether a missing field or member is a miss.
-    pub(crate) is_by_field: bool,
+    pub is_by_field: bool,
     /// The key, and the time before which its last write makes it stale.
     pub(super) stale: Option<(u32, u64)>,
     pub(super) doubt: Option<Doubt>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Verdict {
+pub enum Verdict {
     Send,
     Skip,
     /// The lookup has no reply yet.
@@ -90,17 +90,17 @@ pub(crate) enum Verdict {
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct Outcomes {
+pub struct Outcomes {
     of_lookups: Vec<u8>,
     /// For each key that can turn stale, when it was last written. One from before the log counts as written at its start.
     written_ns: Vec<u64>,
-    pub(crate) refills: Refills,
-    pub(crate) open: OpenLookups,
+    pub refills: Refills,
+    pub open: OpenLookups,
 }
 
 impl Outcomes {
     #[inline]
-    pub(crate) fn verdict(&self, cue: &Cue) -> Verdict {
+    pub fn verdict(&self, cue: &Cue) -> Verdict {
         let Some((lookup, states)) = cue.when else {
             return Verdict::Send;
         };
@@ -119,7 +119,7 @@ impl Outcomes {
 
     /// Notes that a command is sent, or skipped.
     #[inline]
-    pub(crate) fn note(&mut self, cue: &Cue, is_sent: bool) {
+    pub fn note(&mut self, cue: &Cue, is_sent: bool) {
         match (cue.refill, is_sent) {
             (Some(Origin::Recorded), true) => self.refills.recorded += 1,
             (Some(Origin::Recorded), false) => self.refills.dropped += 1,
@@ -138,13 +138,13 @@ impl Outcomes {
     }
 
     /// Lets the commands that depend on a lookup wait until it is [settled](Self::settle).
-    pub(crate) fn expect(&mut self, look: &Look) {
+    pub fn expect(&mut self, look: &Look) {
         self.set(look, IN_FLIGHT);
     }
 
     /// Notes whether a lookup has found what it asks for; none if it has failed.
     #[inline]
-    pub(crate) fn settle(&mut self, look: &Look, is_found: Option<bool>) {
+    pub fn settle(&mut self, look: &Look, is_found: Option<bool>) {
         match look.doubt.zip(is_found) {
             Some((Doubt::FirstUse, true)) => self.open.first.hits += 1,
             Some((Doubt::FirstUse, false)) => self.open.first.misses += 1,

@@ -3,7 +3,7 @@
 use super::shares::{ENOUGH, Share};
 use super::uses::{Act, Mark};
 use super::{Reactions, State};
-use crate::model::recording::records::Reads;
+use cachebench_model::recording::records::Reads;
 
 /// The outcome of a lookup on the recorded server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -56,7 +56,7 @@ impl Reactions {
     }
 
     /// Whether the log shows that most of its keys existed before it. Lookups of a few ids that do not exist cannot feign that.
-    pub(crate) fn shows_warm_server(&self) -> bool {
+    pub fn shows_warm_server(&self) -> bool {
         let mut has_existed = self.log.for_keys(false);
         for (one, outcome) in self.log.uses.iter().zip(self.all_recorded()) {
             let is_shown_hit = outcome.is_some_and(|outcome| outcome.is_hit && !outcome.is_assumed);
@@ -74,7 +74,7 @@ impl Reactions {
     }
 
     /// The names of the keys in the order of their first use.
-    pub(crate) fn names(&self) -> impl Iterator<Item = &[u8]> {
+    pub fn names(&self) -> impl Iterator<Item = &[u8]> {
         (0..self.log.keys.len()).map(|key| self.log.keys.name(key))
     }
 }

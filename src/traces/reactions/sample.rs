@@ -3,18 +3,18 @@
 
 use super::touches::Touches;
 use super::uses::{Act, Log};
-use crate::model::reactions::Found;
-use crate::model::stats::counts::is_more;
+use cachebench_model::reactions::Found;
+use cachebench_model::stats::counts::is_more;
 
 /// What a sample of the recorded server shows. Its keys are divided into groups, such as its largest patterns.
-pub(crate) struct Sample<'a> {
-    pub(crate) group_of: &'a dyn Fn(&[u8]) -> u8,
+pub struct Sample<'a> {
+    pub group_of: &'a dyn Fn(&[u8]) -> u8,
     /// For each group, the idle times of its sampled keys; 0 where the server has none.
-    pub(crate) idle_s: Vec<Vec<f64>>,
+    pub idle_s: Vec<Vec<f64>>,
     /// The sampled keys for each key of the servers that the log covers.
-    pub(crate) share: f64,
+    pub share: f64,
     /// The hit ratio that the server has counted.
-    pub(crate) hit_ratio: Option<f64>,
+    pub hit_ratio: Option<f64>,
 }
 
 impl Sample<'_> {

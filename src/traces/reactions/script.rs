@@ -5,7 +5,7 @@ mod due;
 mod initial_keys;
 mod sink;
 
-pub(crate) use sink::{Interned, Sink};
+pub use sink::{Interned, Sink};
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -19,12 +19,12 @@ use super::initial::Doubt;
 use super::outcomes::{Cue, Look, Origin};
 use super::uses::{Act, Mark, Use, some};
 use super::{Reactions, State};
-use crate::model::command_table::Command;
-use crate::model::plan::{Load, TraceFormat, Ttl};
-use crate::requests::key_uses::number;
-use crate::requests::trace::Exchange;
-use crate::requests::trace::replayed::Replayed;
-use crate::requests::traffic::ValueGenerator;
+use crate::key_uses::number;
+use crate::trace::Exchange;
+use crate::trace::replayed::Replayed;
+use cachebench_model::command_table::Command;
+use cachebench_model::plan::{Load, TraceFormat, Ttl};
+use cachebench_traffic::ValueGenerator;
 use due::Due;
 
 /// An added lookup has added reactions itself, up to this depth.
@@ -33,7 +33,7 @@ const DEPTH_MAX: u8 = 3;
 const PREFETCH_DISTANCE: u32 = 8;
 
 #[derive(Debug)]
-pub(crate) struct Script {
+pub struct Script {
     reactions: Arc<Reactions>,
     position: Position,
     rebuilt: Rebuilt,
@@ -105,7 +105,7 @@ struct Added {
 }
 
 impl Script {
-    pub(crate) fn new(reactions: Arc<Reactions>, load: &Load, values: ValueGenerator) -> Self {
+    pub fn new(reactions: Arc<Reactions>, load: &Load, values: ValueGenerator) -> Self {
         let mut can_be_stale = vec![false; reactions.log.patterns.len()];
         for (kind, stale_ms) in reactions.log.kinds.iter().zip(&reactions.inferred.stale_ms) {
             can_be_stale[kind.pattern] |= stale_ms.is_some();
@@ -133,12 +133,12 @@ impl Script {
     }
 
     /// Passes on the next command of the log, and the added ones up to its time.
-    pub(crate) fn accept(&mut self, one: &Replayed<'_>, send: &mut dyn Sink) {
+    pub fn accept(&mut self, one: &Replayed<'_>, send: &mut dyn Sink) {
         self.playing().accept(one, send);
     }
 
     /// Like [`Self::accept`], for a log that is [in memory](Reactions::coverage_in_memory). Returns false after its last command.
-    pub(crate) fn next_from_memory(&mut self, send: &mut dyn Sink) -> bool {
+    pub fn next_from_memory(&mut self, send: &mut dyn Sink) -> bool {
         let (log, number) = (&self.reactions.log, self.position.next);
         self.position.next += 1;
         let mut playing = Playing {
@@ -156,7 +156,7 @@ impl Script {
     }
 
     /// Passes on the commands that are added after the end of the log, at the time of that end.
-    pub(crate) fn finish(&mut self, send: &mut dyn Sink) {
+    pub fn finish(&mut self, send: &mut dyn Sink) {
         while let Some((_, added)) = self.position.due.pop(u64::MAX) {
             self.playing().send_added(added, send);
         }

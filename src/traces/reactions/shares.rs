@@ -1,6 +1,6 @@
 //! The few statistical tests on which all decisions about reactions rest.
 
-use crate::requests::traffic::rng::mix;
+use cachebench_traffic::rng::mix;
 
 /// So many observations make a rule.
 pub(super) const ENOUGH: u32 = 20;

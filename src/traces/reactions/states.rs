@@ -6,7 +6,7 @@
 use super::State;
 use super::shares::{Draw, ENOUGH, Rise, Share};
 use super::uses::{Act, Log, Mark, NONE, Use, some};
-use crate::model::command_table::{KeyType, Write};
+use cachebench_model::command_table::{KeyType, Write};
 
 /// A key with so many lookups is popular. If a cache in a steady state misses it once, that is its first lookup in only one case of ten.
 const POPULAR_LOOKUPS: u8 = 10;

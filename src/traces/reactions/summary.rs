@@ -6,16 +6,16 @@ use super::choice::{Mode, Source};
 use super::shares::ENOUGH;
 use super::uses::{Act, NONE};
 use super::{Reactions, Shape, State};
-use crate::model::plan::Load;
-use crate::model::reactions::{Learned, Reaction};
-use crate::model::stats::format;
+use cachebench_model::plan::Load;
+use cachebench_model::reactions::{Learned, Reaction};
+use cachebench_model::stats::format;
 
 /// An assumption about a smaller share of the lookups cannot move the hit ratio by more than the error of a replay.
 const ASSUMED_MAX: f64 = 0.015;
 
 impl Reactions {
     /// A row for each pattern and each command that looks it up, those with the most lookups first.
-    pub(crate) fn learned(&self) -> &[Learned] {
+    pub fn learned(&self) -> &[Learned] {
         self.learned.get_or_init(|| self.rows())
     }
 
@@ -80,7 +80,7 @@ impl Reactions {
     }
 
     /// Whether writes follow the misses of some pattern, and not its hits.
-    pub(crate) fn has_refills(&self) -> bool {
+    pub fn has_refills(&self) -> bool {
         self.tables.iter().any(|table| {
             let [missed, hit] =
                 [State::Missing, State::Fresh].map(|state| table.share(state, Shape::Refill));

@@ -3,8 +3,9 @@
 use std::io::Cursor;
 
 use super::Reactions;
-use crate::model::plan::TraceFormat;
-use crate::requests::trace::Trace;
+use crate::TraceExt as _;
+use crate::trace::Trace;
+use cachebench_model::plan::TraceFormat;
 
 /// One connection that sends a command every 200 ms.
 #[derive(Default)]

@@ -6,9 +6,9 @@ use super::join::{AT_ONCE_NS, REACH, WAIT_NS};
 use super::shares::{ENOUGH, Share};
 use super::uses::{Act, Log, Mark, Use, some};
 use super::{Reactions, Sample, Shape, State, second_reads};
-use crate::model::command_table::{Flag, Write};
-use crate::model::plan::Effect;
-use crate::model::reactions::{Found, Touch};
+use cachebench_model::command_table::{Flag, Write};
+use cachebench_model::plan::Effect;
+use cachebench_model::reactions::{Found, Touch};
 
 /// Keys that are written after more than this share of their fresh hits are the application's own state, as sessions are. Rarer
 /// writes renew a cached value.
@@ -16,17 +16,17 @@ const OWN_STATE: f64 = 0.2;
 
 /// What the use of a key is for a plan.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Role<'a> {
-    pub(crate) key: &'a [u8],
+pub struct Role<'a> {
+    pub key: &'a [u8],
     /// The touch that it begins.
-    pub(crate) touch: Option<Touch>,
+    pub touch: Option<Touch>,
     /// Whether it is a deletion after which the key has to be refilled.
-    pub(crate) invalidates: bool,
+    pub invalidates: bool,
     /// For a lookup, whether it finds its key on the recorded server, and on one that has only the keys of the log.
-    pub(crate) is_hit: bool,
-    pub(crate) is_stored: bool,
+    pub is_hit: bool,
+    pub is_stored: bool,
     /// The other key on whose lookup it depends.
-    pub(crate) cause: Option<&'a [u8]>,
+    pub cause: Option<&'a [u8]>,
 }
 
 /// What the lookups of one kind have in common.
@@ -44,7 +44,7 @@ struct Habit {
     stale_ms: Option<u32>,
 }
 
-pub(crate) struct Touches<'a> {
+pub struct Touches<'a> {
     log: &'a Log,
     habits: Vec<Habit>,
     /// For each pattern, whether its keys are deleted by their writer as soon as its work is done.
@@ -58,7 +58,7 @@ pub(crate) struct Touches<'a> {
 }
 
 impl Reactions {
-    pub(crate) fn touches(&self) -> Touches<'_> {
+    pub fn touches(&self) -> Touches<'_> {
         let log = &self.log;
         let mut locks = vec![Share::default(); log.patterns.len()];
         let mut dependent = locks.clone();
@@ -182,7 +182,7 @@ fn reads_back(log: &Log, lookup: u32) -> bool {
 }
 
 impl<'a> Touches<'a> {
-    pub(crate) fn with_sample(mut self, sample: Option<&Sample<'_>>) -> Self {
+    pub fn with_sample(mut self, sample: Option<&Sample<'_>>) -> Self {
         if let Some(sample) = sample {
             self.sampled = sample.outcomes(self.log, &self);
         }
@@ -190,12 +190,12 @@ impl<'a> Touches<'a> {
     }
 
     /// The number of commands that were examined, if the log has more.
-    pub(crate) fn end(&self) -> Option<u64> {
+    pub fn end(&self) -> Option<u64> {
         self.log.is_cut.then_some(self.log.commands)
     }
 
     /// The roles of the keys of the command with this number, in their order.
-    pub(crate) fn of(&self, command: u64) -> impl Iterator<Item = Role<'a>> {
+    pub fn of(&self, command: u64) -> impl Iterator<Item = Role<'a>> {
         let log = self.log;
         log.of_command(command).map(move |place| {
             let one = &log[place];

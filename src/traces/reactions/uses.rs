@@ -9,9 +9,9 @@ use std::sync::{Arc, OnceLock};
 use super::classes::{Shape, State};
 use super::forms::Forms;
 use super::from_memory::Remainder;
-use crate::model::command_table::{Command, KeyType};
-use crate::requests::numbered_keys::Keys;
-use crate::requests::trace::replayed::Fill;
+use crate::numbered_keys::Keys;
+use crate::trace::replayed::Fill;
+use cachebench_model::command_table::{Command, KeyType};
 
 /// In place of a number that is unknown, or the place of a use that does not exist.
 pub(super) const NONE: u32 = u32::MAX;

@@ -2,11 +2,11 @@
 
 use super::columns::{bytes_per, time_per};
 use super::fault::shown;
-use crate::support::input::cell::{Number, NumberError, decimal_mark};
-use crate::support::input::heading;
-use crate::support::input::number::DecimalMark;
-use crate::support::input::number::leading_digits;
-use crate::support::input::table::is_blank;
+use cachebench_support::input::cell::{Number, NumberError, decimal_mark};
+use cachebench_support::input::heading;
+use cachebench_support::input::number::DecimalMark;
+use cachebench_support::input::number::leading_digits;
+use cachebench_support::input::table::is_blank;
 
 /// Larger numbers are not exact as floats.
 const EXACT_MAX: f64 = 9e15;

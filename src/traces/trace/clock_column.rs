@@ -9,8 +9,8 @@ use super::csv::cell;
 use super::survey::Steps;
 use super::time::{EPOCH_S_1990, instant, number};
 use super::time_unit;
-use crate::requests::workload::duration;
-use crate::support::input::heading;
+use cachebench_support::input::heading;
+use cachebench_workload::duration;
 
 /// The usual headings, with the preferred one first, and whether each can mean a duration.
 const HEADINGS: [(&str, bool); 11] = [

@@ -6,9 +6,9 @@ use csv::ByteRecord;
 
 use super::csv_layout::{SEPARATORS, is_figure, rows, texts};
 use super::{Columns, clock_column};
-use crate::requests::workload::{bytes, duration};
-use crate::support::input::heading::{self, no_unit};
-use crate::support::input::table::ROWS_TO_HEADINGS_MAX;
+use cachebench_support::input::heading::{self, no_unit};
+use cachebench_support::input::table::ROWS_TO_HEADINGS_MAX;
+use cachebench_workload::{bytes, duration};
 
 const KEY: [&str; 11] = [
     "key",

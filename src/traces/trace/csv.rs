@@ -15,8 +15,8 @@ use super::{
     Access, Action, Columns, Fault, Key, Kind, Reader, Request, checked, clock_column,
     quoted_start, shown,
 };
-use crate::model::command_table::Command;
-use crate::model::plan::TimeNotation;
+use cachebench_model::command_table::Command;
+use cachebench_model::plan::TimeNotation;
 
 /// Maximum length in bytes to which keys are extended, which is memcached's limit for keys. Some traces contain
 /// shortened keys together with their original lengths.
@@ -355,7 +355,7 @@ impl Records {
         }
         let kind = named(name, self.dialect);
         kind.map(Some).or_else(|| self.kind_of_command(name)).ok_or_else(|| {
-            let word = crate::support::mask::ids_in(&String::from_utf8_lossy(name));
+            let word = cachebench_support::mask::ids_in(&String::from_utf8_lossy(name));
             format!(
                 "the operation {} is unknown; with format: csv you can define it, for example with operations: \
                  {{ \"{word}\": get }} (or set, delete, skip and others)",

@@ -6,10 +6,10 @@ use super::drawn_table::{is_footer, is_rule};
 use super::operation::{Dialect, named};
 use super::time::{instant, is_time};
 use super::{Columns, Fault, shown};
-use crate::support::input::table::{
+use cachebench_support::input::table::{
     ROWS_TO_HEADINGS_MAX, append_units, are_units, is_blank, is_fence,
 };
-use crate::support::input::{decode, heading};
+use cachebench_support::input::{decode, heading};
 
 /// Possible separators of columns. The first one is used if all of them fit the lines equally well.
 pub(super) const SEPARATORS: [u8; 5] = [b'\t', b';', b'|', b',', b' '];

@@ -6,7 +6,7 @@ use std::ops::Range;
 use xz4rust::{XzDecoder, XzError};
 
 use super::fault::Fault;
-use crate::support::words::monitor_risk;
+use cachebench_support::words::monitor_risk;
 
 /// Maximum length in bytes of a line in a trace. The longest valid lines are MONITOR commands with large values.
 pub(super) const LONGEST_LINE: u64 = 64 << 20;

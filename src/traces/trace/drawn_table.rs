@@ -4,7 +4,7 @@ use std::io::{self, BufRead as _, BufReader, Cursor, Read};
 
 use super::decompress::Bytes;
 use super::text::{SAMPLE, Text, lines};
-use crate::support::input::table::ROWS_TO_HEADINGS_MAX;
+use cachebench_support::input::table::ROWS_TO_HEADINGS_MAX;
 
 /// Whether a row is a line such as `----+----` or `|:---|---:|`.
 pub(super) fn is_rule(row: &[u8]) -> bool {

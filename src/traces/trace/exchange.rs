@@ -2,18 +2,18 @@
 
 /// The circumstances of a recorded command.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct Exchange<'a> {
+pub struct Exchange<'a> {
     /// The same number for all commands of one connection.
-    pub(crate) connection: u64,
+    pub connection: u64,
     /// The same number for commands that were sent without waiting for a reply; `None` if the log does not show that.
-    pub(crate) round_trip: Option<u64>,
+    pub round_trip: Option<u64>,
     /// Whether a script executed the command. It follows the call of the script, and has its connection.
-    pub(crate) is_in_script: bool,
+    pub is_in_script: bool,
     /// What the server replied; `None` if the log does not show that.
-    pub(crate) reply: Option<Reply>,
+    pub reply: Option<Reply>,
     /// The sizes of the values in the reply, with `None` for nil: one for a string or nil, and one for each key or field of commands
     /// such as MGET and HMGET. It is empty for other replies.
-    pub(crate) sizes: &'a [Option<u32>],
+    pub sizes: &'a [Option<u32>],
 }
 
 impl Exchange<'_> {
@@ -31,19 +31,19 @@ impl Exchange<'_> {
 
 /// A recorded reply.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Reply {
-    pub(crate) outcome: Outcome,
+pub struct Reply {
+    pub outcome: Outcome,
     /// Size of the reply in the protocol. That of EXEC does not include the replies to the queued commands.
-    pub(crate) bytes: u64,
-    pub(crate) latency_ns: u64,
+    pub bytes: u64,
+    pub latency_ns: u64,
     /// The number of elements of an aggregate, the length of a string, or an integer that is no stored value, such as that of TTL.
-    pub(crate) number: Option<i64>,
-    pub(crate) error: ErrorCode,
+    pub number: Option<i64>,
+    pub error: ErrorCode,
 }
 
 /// The kind of a reply.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Outcome {
+pub enum Outcome {
     Value = 1,
     /// The integer 0 or an empty aggregate.
     Zero = 2,
@@ -53,7 +53,7 @@ pub(crate) enum Outcome {
 
 /// The first word of an error reply, such as `WRONGTYPE`. It is empty if there was no error.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct ErrorCode(&'static str);
+pub struct ErrorCode(&'static str);
 
 /// The codes of Redis and Valkey. A script can begin its error with any word, also with a user's data.
 const ERROR_CODES: &str = "ERR WRONGTYPE NOSCRIPT MOVED ASK OOM NOAUTH WRONGPASS NOPERM NOPROTO READONLY LOADING BUSY BUSYKEY \
@@ -62,13 +62,13 @@ const ERROR_CODES: &str = "ERR WRONGTYPE NOSCRIPT MOVED ASK OOM NOAUTH WRONGPASS
 
 impl ErrorCode {
     /// The code of the error that begins with `text`, or `OTHER` if servers have no such code.
-    pub(crate) fn of(text: &[u8]) -> Self {
+    pub fn of(text: &[u8]) -> Self {
         let word = text.split(|byte| *byte == b' ').next();
         let known = (ERROR_CODES.split(' ')).find(|code| Some(code.as_bytes()) == word);
         Self(known.unwrap_or("OTHER"))
     }
 
-    pub(crate) fn as_str(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         self.0
     }
 }

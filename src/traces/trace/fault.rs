@@ -24,8 +24,8 @@ const SHOWN_BYTES_MAX: usize = 60;
 pub(super) fn shown(bytes: &[u8]) -> String {
     // The line can be an AUTH command. It is masked before it is cut, and a password is recognized by what follows it.
     let start = bytes.get(..20 * SHOWN_BYTES_MAX).unwrap_or(bytes);
-    let masked = crate::support::mask::excerpt(&String::from_utf8_lossy(start));
-    quoted_start(&crate::support::mask::ids_in(&masked))
+    let masked = cachebench_support::mask::excerpt(&String::from_utf8_lossy(start));
+    quoted_start(&cachebench_support::mask::ids_in(&masked))
 }
 
 pub(super) fn quoted_start(text: &str) -> String {

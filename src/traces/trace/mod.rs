@@ -18,19 +18,19 @@ mod fault;
 mod key_list;
 mod lcs;
 mod monitor;
-pub(crate) mod no_traffic;
+pub mod no_traffic;
 mod operation;
 mod oracle_general;
 mod recognize;
-pub(crate) mod recorded;
-pub(crate) mod replayed;
+pub mod recorded;
+pub mod replayed;
 mod rows;
 mod spelled;
-pub(crate) mod survey;
+pub mod survey;
 mod text;
 mod time;
 mod time_unit;
-pub(crate) mod timestamps;
+pub mod timestamps;
 
 use std::fmt;
 use std::io::{BufRead as _, Read};
@@ -38,16 +38,16 @@ use std::ops::{ControlFlow, Range};
 
 use thiserror::Error;
 
-pub(crate) use crate::model::plan::{TraceColumns as Columns, TraceFormat as Format};
+pub use cachebench_model::plan::{TraceColumns as Columns, TraceFormat as Format};
 pub use decompress::{decompressed, is_compressed};
-pub(crate) use exchange::{ErrorCode, Exchange, Outcome, Reply};
+pub use exchange::{ErrorCode, Exchange, Outcome, Reply};
 use fault::{Fault, quoted_start, shown};
 pub(crate) use monitor::LOGS_MAX;
-pub(crate) use monitor::start::LogStart;
+pub use monitor::start::LogStart;
 pub use monitor::ttl_option;
 pub use operation::Kind;
-pub(crate) use recognize::is_workload;
-pub(crate) use recognize::recognize;
+pub use recognize::is_workload;
+pub use recognize::recognize;
 use time::SinceFirst;
 
 /// A request in a trace. It borrows from the trace's reader until the next request is read.
@@ -217,29 +217,6 @@ pub struct Trace {
 }
 
 impl Trace {
-    /// Opens a trace in `format`, which may be compressed. Error messages contain `file` as the name of the trace.
-    ///
-    /// # Errors
-    ///
-    /// When the first bytes cannot be read, or when a table lacks a column.
-    pub(crate) fn of_format(
-        file: &str,
-        bytes: impl Read + Send + 'static,
-        format: &Format,
-    ) -> Result<Self, TraceError> {
-        let opened = decompress::unpacked(bytes).and_then(|bytes| records(bytes, format));
-        let (records, remark) = opened.map_err(|fault| located(file, 0, fault))?;
-        Ok(Self {
-            file: file.to_owned(),
-            records,
-            read: 0,
-            surveyed_commands: 0,
-            dropped_lines: None,
-            spelled: None,
-            remark: remark.map(|remark| format!("{file}: {remark}")),
-        })
-    }
-
     /// Opens several logs of MONITOR, whose commands are merged by time. Each is a part of a file, as [`survey`] finds them.
     pub(crate) fn of_logs(
         file: &str,
@@ -266,12 +243,6 @@ impl Trace {
         })
     }
 
-    /// Lets a table be read as a log of commands, if that `is_wanted`.
-    pub(crate) fn spelled_if(mut self, is_wanted: bool) -> Self {
-        self.spelled = is_wanted.then(Default::default);
-        self
-    }
-
     /// Adds what is known about one of the files as a whole.
     pub(crate) fn note(&mut self, survey: &survey::Survey) {
         self.surveyed_commands += survey.commands;
@@ -291,20 +262,6 @@ impl Trace {
         }
     }
 
-    /// Says how the requests so far were read, beyond the name of the format.
-    pub(crate) fn description(&self) -> Option<String> {
-        let own = match &self.records {
-            Records::Columns(records) => Some(records.description()),
-            Records::Recorded(records) => Some(records.description()),
-            Records::Monitor(records) => records.description(),
-            _ => None,
-        };
-        let order = self.dropped_lines.map(|_| "sorted by time".to_owned());
-        own.into_iter()
-            .chain(order)
-            .reduce(|own, order| format!("{own}, {order}"))
-    }
-
     /// About how many commands a log of MONITOR has; 0 if unknown.
     pub(crate) fn surveyed_commands(&self) -> u64 {
         self.surveyed_commands
@@ -312,21 +269,6 @@ impl Trace {
 
     pub(crate) fn is_monitor_log(&self) -> bool {
         matches!(self.records, Records::Monitor(_))
-    }
-
-    /// Whether `cachebench record` has written the trace.
-    pub(crate) fn is_recorded(&self) -> bool {
-        matches!(self.records, Records::Recorded(_))
-    }
-
-    /// After the last request, returns a warning if `cachebench record` could not store all commands, or was killed, or if commands
-    /// were too long to be read.
-    pub(crate) fn gaps(&self) -> Option<String> {
-        match &self.records {
-            Records::Recorded(records) => Some(format!("{}: {}", self.file, records.gaps()?)),
-            Records::Monitor(records) => Some(format!("{}: {}", self.file, records.gaps()?)),
-            _ => None,
-        }
     }
 
     /// After the last request, returns the exit code of the command that `cachebench record` has run.
@@ -338,37 +280,11 @@ impl Trace {
         }
     }
 
-    /// The header of a trace of `cachebench record`.
-    pub(crate) fn header(&self) -> Option<&recorded::Header> {
-        match &self.records {
-            Records::Recorded(records) => Some(records.header()),
-            _ => None,
-        }
-    }
-
     /// Makes these words readable in hashed names, in place of those of the header. Each has its hash.
     pub(crate) fn restore_words(&mut self, hashes: &std::collections::BTreeMap<String, String>) {
         if let Records::Recorded(records) = &mut self.records {
             records.restore_words(hashes);
         }
-    }
-
-    /// Returns the headings of the columns that are not read.
-    pub(crate) fn unused_columns(&self) -> Vec<String> {
-        match &self.records {
-            Records::Columns(records) => records.unused_columns(),
-            _ => Vec::new(),
-        }
-    }
-
-    /// Returns the number of lines so far that were neither empty nor requests.
-    pub(crate) fn skipped_lines(&self) -> u64 {
-        self.dropped_lines.unwrap_or(0)
-            + match &self.records {
-                Records::Columns(records) => records.skipped_lines(),
-                Records::Monitor(records) => records.skipped_lines(),
-                _ => 0,
-            }
     }
 
     /// Returns a note for the user if the trace may have been read differently than intended.
@@ -397,10 +313,120 @@ impl Trace {
         next.map_err(|fault| located(&self.file, self.read, fault))
     }
 
+    /// Passes the next requests to `consumer` until it returns [`ControlFlow::Break`]. Returns [`ControlFlow::Continue`] at the end
+    /// of the trace.
+    ///
+    /// This is several times faster than [`next`](Self::next) for binary traces, because the compiler creates a loop for each
+    /// format.
+    ///
+    /// # Errors
+    ///
+    /// When a record is invalid or the file cannot be read. Do not continue after an error.
+    pub fn for_each(&mut self, consumer: &mut impl Accept) -> Result<ControlFlow<()>, TraceError> {
+        let read = &mut self.read;
+        let result = match &mut self.records {
+            Records::OracleGeneral(records) => for_each(records, read, consumer),
+            Records::Lcs(records) => for_each(records, read, consumer),
+            Records::Columns(records) => for_each(records.as_mut(), read, consumer),
+            Records::Ids(records) => for_each(records, read, consumer),
+            Records::Monitor(records) => for_each(records, read, consumer),
+            Records::Recorded(records) => for_each(records.as_mut(), read, consumer),
+        };
+        result.map_err(|fault| located(&self.file, self.read, fault))
+    }
+}
+
+#[easy_ext::ext(TraceExt)]
+pub impl Trace
+where
+    Self: Sized,
+{
+    /// Opens a trace in `format`, which may be compressed. Error messages contain `file` as the name of the trace.
+    ///
+    /// # Errors
+    ///
+    /// When the first bytes cannot be read, or when a table lacks a column.
+    fn of_format(
+        file: &str,
+        bytes: impl Read + Send + 'static,
+        format: &Format,
+    ) -> Result<Self, TraceError> {
+        let opened = decompress::unpacked(bytes).and_then(|bytes| records(bytes, format));
+        let (records, remark) = opened.map_err(|fault| located(file, 0, fault))?;
+        Ok(Self {
+            file: file.to_owned(),
+            records,
+            read: 0,
+            surveyed_commands: 0,
+            dropped_lines: None,
+            spelled: None,
+            remark: remark.map(|remark| format!("{file}: {remark}")),
+        })
+    }
+
+    /// Lets a table be read as a log of commands, if that `is_wanted`.
+    fn spelled_if(mut self, is_wanted: bool) -> Self {
+        self.spelled = is_wanted.then(Default::default);
+        self
+    }
+
+    /// Says how the requests so far were read, beyond the name of the format.
+    fn description(&self) -> Option<String> {
+        let own = match &self.records {
+            Records::Columns(records) => Some(records.description()),
+            Records::Recorded(records) => Some(records.description()),
+            Records::Monitor(records) => records.description(),
+            _ => None,
+        };
+        let order = self.dropped_lines.map(|_| "sorted by time".to_owned());
+        own.into_iter()
+            .chain(order)
+            .reduce(|own, order| format!("{own}, {order}"))
+    }
+
+    /// Whether `cachebench record` has written the trace.
+    fn is_recorded(&self) -> bool {
+        matches!(self.records, Records::Recorded(_))
+    }
+
+    /// After the last request, returns a warning if `cachebench record` could not store all commands, or was killed, or if commands
+    /// were too long to be read.
+    fn gaps(&self) -> Option<String> {
+        match &self.records {
+            Records::Recorded(records) => Some(format!("{}: {}", self.file, records.gaps()?)),
+            Records::Monitor(records) => Some(format!("{}: {}", self.file, records.gaps()?)),
+            _ => None,
+        }
+    }
+
+    /// The header of a trace of `cachebench record`.
+    fn header(&self) -> Option<&recorded::Header> {
+        match &self.records {
+            Records::Recorded(records) => Some(records.header()),
+            _ => None,
+        }
+    }
+
+    /// Returns the headings of the columns that are not read.
+    fn unused_columns(&self) -> Vec<String> {
+        match &self.records {
+            Records::Columns(records) => records.unused_columns(),
+            _ => Vec::new(),
+        }
+    }
+
+    /// Returns the number of lines so far that were neither empty nor requests.
+    fn skipped_lines(&self) -> u64 {
+        self.dropped_lines.unwrap_or(0)
+            + match &self.records {
+                Records::Columns(records) => records.skipped_lines(),
+                Records::Monitor(records) => records.skipped_lines(),
+                _ => 0,
+            }
+    }
+
     /// Like [`next`](Self::next), with what a log of commands knows about the request.
-    pub(crate) fn next_exchange(
-        &mut self,
-    ) -> Result<Option<(Request<'_>, Exchange<'_>)>, TraceError> {
+    fn next_exchange(&mut self) -> Result<Option<(Request<'_>, Exchange<'_>)>, TraceError> {
         self.read += 1;
         fn alone(request: Option<Request<'_>>) -> Option<(Request<'_>, Exchange<'_>)> {
             request.map(|request| (request, Exchange::default()))
@@ -431,28 +457,6 @@ impl Trace {
             Records::Recorded(records) => records.next_exchange(),
         };
         next.map_err(|fault| located(&self.file, self.read, fault))
-    }
-
-    /// Passes the next requests to `consumer` until it returns [`ControlFlow::Break`]. Returns [`ControlFlow::Continue`] at the end
-    /// of the trace.
-    ///
-    /// This is several times faster than [`next`](Self::next) for binary traces, because the compiler creates a loop for each
-    /// format.
-    ///
-    /// # Errors
-    ///
-    /// When a record is invalid or the file cannot be read. Do not continue after an error.
-    pub fn for_each(&mut self, consumer: &mut impl Accept) -> Result<ControlFlow<()>, TraceError> {
-        let read = &mut self.read;
-        let result = match &mut self.records {
-            Records::OracleGeneral(records) => for_each(records, read, consumer),
-            Records::Lcs(records) => for_each(records, read, consumer),
-            Records::Columns(records) => for_each(records.as_mut(), read, consumer),
-            Records::Ids(records) => for_each(records, read, consumer),
-            Records::Monitor(records) => for_each(records, read, consumer),
-            Records::Recorded(records) => for_each(records.as_mut(), read, consumer),
-        };
-        result.map_err(|fault| located(&self.file, self.read, fault))
     }
 }
 

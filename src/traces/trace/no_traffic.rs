@@ -1,7 +1,7 @@
 //! Recognizes files that people take for traffic although they list keys, counters or packets.
 
-use crate::support::input::decode;
-use crate::support::words::monitor_risk;
+use cachebench_support::input::decode;
+use cachebench_support::words::monitor_risk;
 
 /// Those of pcap with microseconds and with nanoseconds, and that of pcapng. Each comes in both byte orders.
 const PCAP_MAGIC: [u32; 3] = [0xa1b2_c3d4, 0xa1b2_3c4d, 0x0a0d_0d0a];
@@ -21,7 +21,7 @@ const MEMCACHED: &str = "the file is a list of keys or counters of memcached, no
                          time,key,size,op";
 
 /// Says what a file that begins like this is, and what to bring instead.
-pub(crate) fn no_traffic(begin: &[u8]) -> Option<&'static str> {
+pub fn no_traffic(begin: &[u8]) -> Option<&'static str> {
     packets(begin).or_else(|| decode(begin).ok()?.lines().find_map(of_line))
 }
 

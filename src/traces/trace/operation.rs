@@ -1,8 +1,8 @@
 //! Maps the names of operations in traces, such as `get`, to the operations that are replayed.
 
-use crate::model::command_table::{Command, Flag};
-use crate::model::plan::Effect;
-pub use crate::model::plan::TraceOperation as Kind;
+use cachebench_model::command_table::{Command, Flag};
+use cachebench_model::plan::Effect;
+pub use cachebench_model::plan::TraceOperation as Kind;
 
 /// The kind of cache whose requests were recorded. Some operations have different effects in Redis
 /// and in memcached.

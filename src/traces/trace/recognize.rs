@@ -7,8 +7,8 @@ use super::text::{SAMPLE, Text, lines, text};
 use super::{
     Fault, Format, TraceError, columns, decompress, lcs, located, monitor, oracle_general, recorded,
 };
-use crate::support::input::is_utf16;
-use crate::support::words::monitor_risk;
+use cachebench_support::input::is_utf16;
+use cachebench_support::words::monitor_risk;
 
 /// Number of decompressed bytes by which a binary format is recognized.
 const BINARY_BEGIN: usize = 4096;
@@ -25,7 +25,7 @@ const TABLE_LINES_MIN: usize = 10;
 /// # Errors
 ///
 /// When the file cannot be read, or if it is no trace, such as an archive, JSON, or a binary file in an unknown format.
-pub(crate) fn recognize(
+pub fn recognize(
     file: &str,
     bytes: impl Read + Send + 'static,
 ) -> Result<Option<Format>, TraceError> {
@@ -137,7 +137,7 @@ fn other_text(lines: &[&[u8]]) -> Option<&'static str> {
 }
 
 /// Whether these lines are those of a workload in YAML.
-pub(crate) fn is_workload<'a>(mut lines: impl Iterator<Item = &'a [u8]>) -> bool {
+pub fn is_workload<'a>(mut lines: impl Iterator<Item = &'a [u8]>) -> bool {
     lines.any(|line| {
         let has = |text: &[u8]| line.windows(text.len()).any(|part| part == text);
         line.trim_ascii() == b"phases:" || line.starts_with(b"phases: ") || has(b" phases: [")

@@ -11,14 +11,16 @@ mod ttl;
 
 use std::ops::ControlFlow;
 
-pub(crate) use coverage::{Coverage, Reason};
-pub(crate) use fill::{COUNTER_DIGITS, Fill};
-pub(crate) use ttl::{recorded_ttl_ms, shorten_ttls};
+pub use coverage::{Coverage, Reason};
+pub use fill::COUNTER_DIGITS;
+pub(crate) use fill::Fill;
+pub use ttl::{recorded_ttl_ms, shorten_ttls};
 
 use super::exchange::Exchange;
 use super::{Action, Outcome, Reply, Request, Trace, TraceError};
-use crate::model::command_table::{Command, Flag, Lookup, Miss, NoField};
+use crate::TraceExt as _;
 use blocking::WaitingPops;
+use cachebench_model::command_table::{Command, Flag, Lookup, Miss, NoField};
 use transactions::Transactions;
 
 /// What is done with a recorded command.
@@ -69,21 +71,21 @@ impl Treatment {
 
 /// A command to execute. It never blocks, and needs no state of a connection apart from the database.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Replayed<'a> {
+pub struct Replayed<'a> {
     /// How many commands of the log were passed on before it.
-    pub(crate) number: u64,
+    pub number: u64,
     /// Nanoseconds since the first record of the log. The time never goes back.
-    pub(crate) at_ns: u64,
-    pub(crate) database: u32,
-    pub(crate) words: &'a [Vec<u8>],
-    pub(crate) command: &'static Command,
+    pub at_ns: u64,
+    pub database: u32,
+    pub words: &'a [Vec<u8>],
+    pub command: &'static Command,
     /// The indices of the keys in `words`. There are none for FLUSHDB, FLUSHALL, SWAPDB, KEYS, SCAN, DBSIZE and RANDOMKEY.
-    pub(crate) keys: &'a [usize],
-    pub(crate) exchange: Exchange<'a>,
+    pub keys: &'a [usize],
+    pub exchange: Exchange<'a>,
 }
 
 impl<'a> Replayed<'a> {
-    pub(crate) fn request(&self) -> Request<'a> {
+    pub fn request(&self) -> Request<'a> {
         Request {
             at_ns: self.at_ns,
             database: self.database,
@@ -92,12 +94,12 @@ impl<'a> Replayed<'a> {
     }
 
     #[inline]
-    pub(crate) fn lookup(&self) -> Option<Lookup> {
+    pub fn lookup(&self) -> Option<Lookup> {
         self.command.lookup(self.words)
     }
 
     /// The names of the keys that the server counts as hits or misses.
-    pub(crate) fn looked_up(&self) -> impl Iterator<Item = &'a [u8]> + use<'a> {
+    pub fn looked_up(&self) -> impl Iterator<Item = &'a [u8]> + use<'a> {
         let (words, keys) = (self.words, self.keys);
         let keys = self.lookup().map_or(&[][..], |lookup| lookup.among(keys));
         keys.iter()
@@ -128,7 +130,7 @@ impl<'a> Replayed<'a> {
 
     /// The length of the string that the recorded reply has for that key.
     #[inline]
-    pub(crate) fn found_length(&self, place: usize) -> Option<u32> {
+    pub fn found_length(&self, place: usize) -> Option<u32> {
         let length = (*self.exchange.sizes.get(place)?)?;
         matches!(self.lookup()?.miss, Miss::Nil | Miss::EachNil)
             .then_some(length.min(super::SIZE_MAX))
@@ -136,7 +138,7 @@ impl<'a> Replayed<'a> {
 
     /// The string that the command stores under the key that is its word at `place`.
     #[inline]
-    pub(crate) fn whole_value(&self, place: usize) -> Option<&'a [u8]> {
+    pub fn whole_value(&self, place: usize) -> Option<&'a [u8]> {
         Some(self.words.get(self.command.value_after(place)?)?)
     }
 
@@ -149,7 +151,7 @@ impl<'a> Replayed<'a> {
 }
 
 /// Counts the parts of a `reply` in RESP2 that stand for a missing field or member.
-pub(crate) fn missing_fields(no_field: NoField, reply: &[u8]) -> u64 {
+pub fn missing_fields(no_field: NoField, reply: &[u8]) -> u64 {
     let (mut rest, mut missing) = (reply, 0);
     while let Some(end) = rest.iter().position(|byte| *byte == b'\n') {
         let (line, after) = rest.split_at(end + 1);
@@ -180,12 +182,12 @@ fn was_rejected(reply: Reply) -> bool {
 
 /// Whether only the length of a string matters. A short one can be a number, or the token of a lock that a command compares, and a
 /// HyperLogLog is a string too.
-pub(crate) fn is_only_length(value: &[u8]) -> bool {
+pub fn is_only_length(value: &[u8]) -> bool {
     value.len() > 64 && !value.starts_with(b"HYLL")
 }
 
 /// Parses an argument that is a number.
-pub(crate) fn number<T: std::str::FromStr>(word: &[u8]) -> Option<T> {
+pub fn number<T: std::str::FromStr>(word: &[u8]) -> Option<T> {
     std::str::from_utf8(word).ok()?.trim_end().parse().ok()
 }
 
@@ -199,7 +201,7 @@ struct Held {
 
 /// Turns the records of a log into the commands to execute.
 #[derive(Debug, Default)]
-pub(crate) struct Commands {
+pub struct Commands {
     transactions: Transactions,
     waiting: WaitingPops,
     coverage: Coverage,
@@ -210,7 +212,7 @@ pub(crate) struct Commands {
 
 impl Commands {
     /// Takes the next record of the log, and calls `execute` for each command that is due. Mostly that is the command of the record.
-    pub(crate) fn accept(
+    pub fn accept(
         &mut self,
         request: &Request<'_>,
         exchange: &Exchange,
@@ -243,7 +245,7 @@ impl Commands {
     }
 
     /// Calls `execute` for the commands that still wait at the end of the log.
-    pub(crate) fn finish(&mut self, execute: &mut impl FnMut(&Replayed<'_>)) {
+    pub fn finish(&mut self, execute: &mut impl FnMut(&Replayed<'_>)) {
         for held in self.transactions.take_committed(u64::MAX) {
             self.run_held(&held, execute);
         }
@@ -251,12 +253,12 @@ impl Commands {
     }
 
     /// What was done with the records so far.
-    pub(crate) fn coverage(&self) -> &Coverage {
+    pub fn coverage(&self) -> &Coverage {
         &self.coverage
     }
 
     /// Counts a command that was passed on to be executed as left out after all.
-    pub(crate) fn leave_out(&mut self, name: &[u8], reason: Reason) {
+    pub fn leave_out(&mut self, name: &[u8], reason: Reason) {
         self.coverage.leave_out(name, reason);
     }
 
@@ -340,10 +342,11 @@ impl Commands {
     }
 }
 
-impl Trace {
+#[easy_ext::ext(TraceReplayedExt)]
+pub impl Trace {
     /// Passes each request that a replay sends to `tell`, until that returns [`ControlFlow::Break`]. Returns what was done with the
     /// records up to there.
-    pub(crate) fn for_each_replayed(
+    fn for_each_replayed(
         &mut self,
         mut tell: impl FnMut(&Request<'_>) -> ControlFlow<()>,
     ) -> Result<Coverage, TraceError> {

@@ -350,7 +350,7 @@ fn missing_columns_are_named_in_the_error() {
     let mut columns = table("2", "1", "", "");
     let error = failure(rows.as_bytes(), &Format::Csv(columns.clone()));
     assert!(error.contains("time_unit: ms"), "{error}");
-    columns.time_unit = Some(crate::model::plan::TimeNotation::Ms);
+    columns.time_unit = Some(cachebench_model::plan::TimeNotation::Ms);
     let last = all(rows.as_bytes(), &Format::Csv(columns)).unwrap().pop();
     assert_eq!(last.as_deref(), Some("1990000000 Get `key199` None None"));
 }

@@ -2,7 +2,7 @@
 
 use super::decompress::Bytes;
 use super::fault::Fault;
-use crate::support::input::{BYTE_ORDER_MARK, decoded};
+use cachebench_support::input::{BYTE_ORDER_MARK, decoded};
 
 /// Number of bytes at the start of a text file that are read for detecting its format.
 pub(super) const SAMPLE: u64 = 64 << 10;

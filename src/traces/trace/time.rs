@@ -1,9 +1,9 @@
 //! Parses the times in a trace, which may be numbers in any unit, or dates.
 
 use super::fault::shown;
-use crate::model::plan::TimeNotation;
-use crate::support::input::date::{self, DateOrder, billionths};
-use crate::support::input::number::leading_digits;
+use cachebench_model::plan::TimeNotation;
+use cachebench_support::input::date::{self, DateOrder, billionths};
+use cachebench_support::input::number::leading_digits;
 
 const NS_PER_S: u128 = 1_000_000_000;
 const NS_PER_DAY: u128 = 86_400 * NS_PER_S;

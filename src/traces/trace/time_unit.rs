@@ -2,8 +2,8 @@
 
 use super::fault::shown;
 use super::time::{EPOCH_S_1990, in_notation, number, unit_of, write_unit};
-use crate::model::plan::TimeNotation;
-use crate::support::input::heading;
+use cachebench_model::plan::TimeNotation;
+use cachebench_support::input::heading;
 
 /// Minimum number of requests that are needed to judge by their rate whether times without a unit can be seconds.
 const TIMES_MIN: usize = 100;

@@ -7,17 +7,18 @@ mod polls;
 mod sent;
 mod shared_words;
 mod stored;
-pub(crate) mod table;
+pub mod table;
 
 use std::collections::BTreeSet;
 
-use crate::model::command_table::Command;
-use crate::model::server_memory::ServerMemory;
-use crate::model::usage::{NO_KEY, PatternUsage, Usage};
-use crate::prediction::execution::{DATABASES, EventKind, Executed, Execution};
-use crate::requests::key_pattern::of_traces::{KeyNames, Patterns};
-use crate::requests::reactions::Reactions;
-use crate::requests::trace::{Action, Exchange, Outcome, Request, Trace};
+use crate::TraceExt as _;
+use crate::execution::{DATABASES, EventKind, Executed, Execution};
+use crate::key_pattern::of_traces::{KeyNames, Patterns};
+use crate::reactions::Reactions;
+use crate::trace::{Action, Exchange, Outcome, Request, Trace};
+use cachebench_model::command_table::Command;
+use cachebench_model::server_memory::ServerMemory;
+use cachebench_model::usage::{NO_KEY, PatternUsage, Usage};
 use sent::{SentCommand, SentCounter, is_pop};
 use shared_words::SharedWords;
 use stored::StoredCounter;
@@ -30,16 +31,16 @@ const DATABASE_COMMANDS: [&str; 7] = [
 const GLOBS_MAX: usize = 1000;
 
 /// A log of commands.
-pub(crate) struct Log<'a> {
-    pub(crate) file: String,
-    pub(crate) open: &'a dyn Fn() -> Result<Trace, String>,
+pub struct Log<'a> {
+    pub file: String,
+    pub open: &'a dyn Fn() -> Result<Trace, String>,
     /// Without it, the server is known to have started empty, as that of a test suite does.
-    pub(crate) reactions: Option<&'a Reactions>,
+    pub reactions: Option<&'a Reactions>,
 }
 
 /// Reads up to `limit` records of one log, or of two that get the same patterns. Where only one of two shows round trips and replies,
 /// these are not used, so that both are counted alike.
-pub(crate) fn read<const N: usize>(logs: &[Log<'_>; N], limit: u64) -> Result<[Usage; N], String> {
+pub fn read<const N: usize>(logs: &[Log<'_>; N], limit: u64) -> Result<[Usage; N], String> {
     let (mut names, mut keys, mut are_recorded) = (KeyNames::default(), Vec::new(), true);
     let shared = match &logs[..] {
         [first, second] => SharedWords::of([&(first.open)()?, &(second.open)()?]),
@@ -267,8 +268,8 @@ impl Counter<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::plan::TraceFormat;
-    use crate::requests::reactions::test_log::TestLog;
+    use crate::reactions::test_log::TestLog;
+    use cachebench_model::plan::TraceFormat;
 
     const LOG: &str = r#"1700000000.0 [0 127.0.0.1:5001] "GET" "page:1"
 1700000000.1 [0 127.0.0.1:5001] "SET" "page:1" "abc" "EX" "5"

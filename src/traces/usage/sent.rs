@@ -3,9 +3,9 @@
 use foldhash::HashMap;
 
 use super::polls::{Call, CallKind, TIMER_KEYS_MAX, Timer, Waiter};
-use crate::model::command_table::{Command, Flag};
-use crate::model::usage::{Sent, Step};
-use crate::requests::key_pattern::of_traces::Patterns;
+use crate::key_pattern::of_traces::Patterns;
+use cachebench_model::command_table::{Command, Flag};
+use cachebench_model::usage::{Sent, Step};
 
 /// A client may write a longer pipeline in pieces, and get replies between them.
 const PIECE_BYTES_MIN: usize = 4096;

@@ -3,9 +3,10 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::requests::trace::Trace;
-use crate::requests::trace::recorded::Header;
-use crate::requests::trace::recorded::names::{for_each_part, word_length};
+use crate::TraceExt as _;
+use crate::trace::Trace;
+use crate::trace::recorded::Header;
+use crate::trace::recorded::names::{for_each_part, word_length};
 
 #[derive(Debug, Default)]
 pub(super) enum SharedWords {

@@ -1,12 +1,12 @@
 //! Counts what happens to the keys of each pattern in the server: lookups, sizes and TTLs.
 
 use super::sent::is_pop;
-use crate::model::command_table::{Flag, Miss};
-use crate::model::usage::Stored;
-use crate::prediction::execution::{EventKind, Executed, KeyState, Keys};
-use crate::requests::key_pattern::of_traces::Patterns;
-use crate::requests::reactions::{Reactions, Recorded};
-use crate::requests::trace::replayed::Replayed;
+use crate::execution::{EventKind, Executed, KeyState, Keys};
+use crate::key_pattern::of_traces::Patterns;
+use crate::reactions::{Reactions, Recorded};
+use crate::trace::replayed::Replayed;
+use cachebench_model::command_table::{Flag, Miss};
+use cachebench_model::usage::Stored;
 
 /// The time between sending a command and executing it can move a deadline by so much.
 const SAME_DEADLINE_MS: u64 = 2;
@@ -370,10 +370,10 @@ fn stores_value(replayed: &Replayed<'_>) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::server_memory::ServerMemory;
-    use crate::prediction::execution::Execution;
-    use crate::requests::key_pattern::of_traces::KeyNames;
-    use crate::requests::trace::{Action, Exchange, Outcome, Reply, Request};
+    use crate::execution::Execution;
+    use crate::key_pattern::of_traces::KeyNames;
+    use crate::trace::{Action, Exchange, Outcome, Reply, Request};
+    use cachebench_model::server_memory::ServerMemory;
 
     #[test]
     fn a_reply_gives_the_size_of_a_value_from_before_the_trace() {

@@ -5,92 +5,92 @@ use std::cmp::Reverse;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::model::reactions::Learned;
-use crate::model::usage::{NO_KEY, PatternUsage, Usage};
-use crate::requests::key_pattern::printable_name;
+use crate::key_pattern::printable_name;
+use cachebench_model::reactions::Learned;
+use cachebench_model::usage::{NO_KEY, PatternUsage, Usage};
 
 /// The version of the data model.
 const SCHEMA: &str = "cachebench.key_patterns/1";
 
 /// What an application does with the keys of each pattern, according to a trace or a log of MONITOR.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub(crate) struct KeyTable {
+pub struct KeyTable {
     /// `cachebench.key_patterns/1`.
-    pub(crate) schema: String,
+    pub schema: String,
     /// The path of the trace.
-    pub(crate) file: String,
+    pub file: String,
     /// Whether the trace has replies and round trips. For a log of MONITOR, hits are inferred from the writes that follow.
-    pub(crate) has_replies: bool,
+    pub has_replies: bool,
     /// Whether the figures cover only the first commands of the trace.
-    pub(crate) is_shortened: bool,
+    pub is_shortened: bool,
     /// The commands that clients have sent, without those that scripts have executed.
-    pub(crate) commands: u64,
+    pub commands: u64,
     /// How often a client has waited for replies; absent for a log of MONITOR.
-    pub(crate) round_trips: Option<u64>,
+    pub round_trips: Option<u64>,
     /// The patterns, those with the most requests first.
-    pub(crate) patterns: Vec<PatternRow>,
+    pub patterns: Vec<PatternRow>,
     /// What the application sends after its lookups; absent if a replay has sent the log as it was recorded.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub(crate) reactions: Vec<Learned>,
+    pub reactions: Vec<Learned>,
     /// What is missing in the trace, or could not be executed.
-    pub(crate) warnings: Vec<String>,
+    pub warnings: Vec<String>,
 }
 
 /// The figures of a key pattern.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub(crate) struct PatternRow {
+pub struct PatternRow {
     /// The names of the keys with `*` for identifiers, such as `user:*:cart`.
-    pub(crate) pattern: String,
+    pub pattern: String,
     /// The number of different names.
-    pub(crate) keys: u64,
+    pub keys: u64,
     /// The commands that name these keys, also those that scripts execute.
-    pub(crate) requests: u64,
+    pub requests: u64,
     /// The round trips that use these keys. In a log of MONITOR, each command and each transaction counts as one.
-    pub(crate) round_trips: u64,
+    pub round_trips: u64,
     /// Lookups as `keyspace_hits` counts them.
-    pub(crate) hits: u64,
+    pub hits: u64,
     /// Lookups as `keyspace_misses` counts them.
-    pub(crate) misses: u64,
+    pub misses: u64,
     /// The hits and misses that are only assumed, because the log would look the same with the other outcome.
     #[serde(default)]
-    pub(crate) assumed_lookups: u64,
+    pub assumed_lookups: u64,
     /// Absent without lookups, and if most of them are assumed.
-    pub(crate) hit_ratio: Option<f64>,
+    pub hit_ratio: Option<f64>,
     /// The bytes of the values that were read.
-    pub(crate) read_bytes: u64,
+    pub read_bytes: u64,
     /// The bytes of the values that were written.
-    pub(crate) written_bytes: u64,
+    pub written_bytes: u64,
     /// The most memory that the written keys have at the same time in Redis 8.8 without a limit.
-    pub(crate) memory_bytes: u64,
+    pub memory_bytes: u64,
     /// The shortest and the longest TTL that was set, in seconds; absent if none was.
-    pub(crate) ttl_s: Option<[f64; 2]>,
+    pub ttl_s: Option<[f64; 2]>,
     /// The keys that were left without a TTL, and not deleted.
-    pub(crate) keys_without_ttl: u64,
+    pub keys_without_ttl: u64,
     /// The keys that were changed without getting a TTL, but may have one from before the log.
     #[serde(default)]
-    pub(crate) keys_with_unknown_ttl: u64,
+    pub keys_with_unknown_ttl: u64,
     /// The reads of whole values from before the log, whose bytes are missing in `read_bytes`.
     #[serde(default)]
-    pub(crate) unsized_reads: u64,
+    pub unsized_reads: u64,
     /// The strings and hashes that were written and never read, apart from locks and counters.
-    pub(crate) unread_keys: u64,
+    pub unread_keys: u64,
     /// The key with the most requests, and their number.
-    pub(crate) hottest_key: Option<NamedKey>,
+    pub hottest_key: Option<NamedKey>,
     /// The key with the most memory or the largest reply, and that size in bytes.
-    pub(crate) largest_key: Option<NamedKey>,
+    pub largest_key: Option<NamedKey>,
 }
 
 /// A key with a figure.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub(crate) struct NamedKey {
+pub struct NamedKey {
     /// The name, with escapes for bytes that are not printable. Its ids are shortened and end with `…`, unless `--show-names` was given.
-    pub(crate) name: String,
+    pub name: String,
     /// A number of requests or bytes.
-    pub(crate) value: u64,
+    pub value: u64,
 }
 
 impl KeyTable {
-    pub(crate) fn of(usage: &Usage, reactions: Vec<Learned>) -> Self {
+    pub fn of(usage: &Usage, reactions: Vec<Learned>) -> Self {
         let used = usage
             .patterns
             .iter()
@@ -111,17 +111,17 @@ impl KeyTable {
     }
 
     /// Shortens the ids in the names of keys, which can be secrets such as the ids of sessions.
-    pub(crate) fn shorten_names(&mut self) {
+    pub fn shorten_names(&mut self) {
         for row in &mut self.patterns {
             for key in row.hottest_key.iter_mut().chain(&mut row.largest_key) {
-                key.name = crate::support::mask::key_name(&key.name, &row.pattern);
+                key.name = cachebench_support::mask::key_name(&key.name, &row.pattern);
             }
         }
     }
 }
 
 impl PatternRow {
-    pub(crate) fn of(usage: &PatternUsage) -> Self {
+    pub fn of(usage: &PatternUsage) -> Self {
         let (sent, stored) = (&usage.sent, &usage.stored);
         let lookups = stored.hits + stored.misses;
         let named = |key: &Option<(Vec<u8>, u64)>| {
@@ -156,7 +156,7 @@ impl PatternRow {
     }
 
     /// The row without names of keys, which can be secrets such as the ids of sessions.
-    pub(crate) fn without_names(self) -> Self {
+    pub fn without_names(self) -> Self {
         Self {
             hottest_key: None,
             largest_key: None,

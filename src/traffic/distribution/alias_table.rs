@@ -2,7 +2,7 @@
 
 use std::hint::select_unpredictable;
 
-use crate::requests::traffic::rng::{Stream, below};
+use crate::rng::{Stream, below};
 
 /// Walker's alias table (1977), built in linear time with Vose's method (1991).
 #[derive(Debug, Clone, PartialEq)]

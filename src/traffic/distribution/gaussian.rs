@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use super::rejection_table::RejectionTable;
-use crate::requests::traffic::rng::Stream;
+use crate::rng::Stream;
 
 /// Number of steps per standard deviation, into which the keys are divided for drawing. The probabilities of adjacent
 /// steps differ by less than 1/8 in the relevant range.

@@ -4,8 +4,8 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use super::alias_table::Alias;
-use crate::model::plan::PopularityShare;
-use crate::requests::traffic::rng::{Stream, below};
+use crate::rng::{Stream, below};
+use cachebench_model::plan::PopularityShare;
 
 /// Draws keys from several parts of a range, each with its own share of requests. Within a part all keys are equally
 /// likely. Clones share the tables.

@@ -9,7 +9,7 @@ use std::ops::Range;
 use super::gaussian::equal;
 use super::rejection_table::RejectionTable;
 use super::zipfian::Zipfian;
-use crate::requests::traffic::rng::Stream;
+use crate::rng::Stream;
 
 /// Maximum number of random draws until an existing key is found. It is only reached if there are hardly any keys.
 const TRIES: usize = 64;

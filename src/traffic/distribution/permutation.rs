@@ -8,7 +8,7 @@
 
 use std::ops::Range;
 
-use crate::requests::traffic::rng::derive;
+use crate::rng::derive;
 
 /// Part of the seed for this permutation. Each purpose has its own number, so that its random numbers are independent
 /// of the others.

@@ -12,7 +12,7 @@
 use std::sync::Arc;
 
 use super::alias_table::Alias;
-use crate::requests::traffic::rng::{Stream, below};
+use crate::rng::{Stream, below};
 
 /// Draws numbers from 0 on with probabilities proportional to their weights. Clones share the tables.
 #[derive(Debug, Clone)]

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 /// Returns the keys of a range in order. Worker `w` of `n` takes every `n`th key, starting with the `w`th. If each
-/// worker draws its [`worker_share`](crate::requests::traffic::worker_share) of the range, together they cover every key exactly
+/// worker draws its [`worker_share`](crate::worker_share) of the range, together they cover every key exactly
 /// once.
 #[derive(Debug, Clone)]
 pub struct Sequential {
@@ -40,7 +40,7 @@ impl Sequential {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::requests::traffic::worker_share;
+    use crate::worker_share;
 
     #[test]
     fn starts_again_after_the_last_key() {

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use crate::requests::traffic::rng::{Stream, below};
+use crate::rng::{Stream, below};
 
 /// Draws all keys of a range with equal probability.
 #[derive(Debug, Clone)]

@@ -1,6 +1,6 @@
 //! Draws keys from several key spaces: first a space by its weight, then a key in that space.
 
-use crate::requests::traffic::{Alias, Keys, Stream};
+use crate::{Alias, Keys, Stream};
 
 /// Several key spaces with their weights.
 #[derive(Debug, Clone)]
@@ -32,7 +32,7 @@ impl Spaces {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::plan::KeyDistribution;
+    use cachebench_model::plan::KeyDistribution;
 
     #[test]
     fn key_spaces_are_selected_by_weight() {

@@ -14,7 +14,7 @@ use std::ops::Range;
 
 use super::rejection_table::RejectionTable;
 use super::zipfian::steps;
-use crate::requests::traffic::rng::Stream;
+use crate::rng::Stream;
 
 /// YCSB's `ITEM_COUNT`. Its generator counts from 0 up to and including this number.
 const ITEMS: u64 = 10_000_000_000 + 1;

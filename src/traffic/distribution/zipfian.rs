@@ -7,7 +7,7 @@
 use std::ops::Range;
 
 use super::rejection_table::RejectionTable;
-use crate::requests::traffic::rng::Stream;
+use crate::rng::Stream;
 
 /// Determines the length of the steps into which the ranks are divided: a step that starts at rank `r` has `r /
 /// STEPS_PER_E` ranks, but at least one. So there are about this many steps each time the rank grows by a factor of e.

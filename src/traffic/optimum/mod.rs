@@ -9,7 +9,7 @@ use super::belady::{Cache, ExistingKeys, REQUESTS_MAX, Use, for_each_optimal_rea
 
 /// What a request does with its key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Step {
+pub enum Step {
     Read,
     /// A read whose miss is followed by a write.
     Fill,
@@ -18,7 +18,7 @@ pub(crate) enum Step {
 }
 
 impl Step {
-    pub(crate) fn of(used: Use, fills: bool) -> Self {
+    pub fn of(used: Use, fills: bool) -> Self {
         match used {
             Use::Read if fills => Self::Fill,
             Use::Read => Self::Read,
@@ -45,7 +45,7 @@ struct Entry {
 }
 
 /// The requests for an empty cache. Each needs 8 bytes.
-pub(crate) struct Requests {
+pub struct Requests {
     /// Without reads that miss in every cache.
     list: Vec<Entry>,
     existing: ExistingKeys,
@@ -59,7 +59,7 @@ pub(crate) struct Requests {
 /// How much work the exact result may take where Belady's algorithm gives only an upper bound. It is counted in steps and not in time, so
 /// that every machine gets the same result.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Budget {
+pub enum Budget {
     /// The optimum is one of a report's details, and gets a few hundredths of a second.
     Detail,
     /// The user has asked for the optimum, which gets a few seconds.
@@ -76,16 +76,16 @@ impl Budget {
 }
 
 /// The result for one size.
-pub(crate) struct Hits {
+pub struct Hits {
     /// Number of hits before each of the given positions.
-    pub(crate) until: Vec<u64>,
+    pub until: Vec<u64>,
     /// False if the exact result would take too long. The hits then include those of keys that a read has brought back.
-    pub(crate) is_reachable: bool,
+    pub is_reachable: bool,
 }
 
 impl Requests {
     /// `keys` is the expected number of keys.
-    pub(crate) fn new(keys: usize) -> Self {
+    pub fn new(keys: usize) -> Self {
         Self {
             list: Vec::new(),
             existing: ExistingKeys::none(keys),
@@ -96,7 +96,7 @@ impl Requests {
     }
 
     /// Forgets the requests so far. The cache may begin with any of the keys that they have left.
-    pub(crate) fn keep_only_keys(&mut self) {
+    pub fn keep_only_keys(&mut self) {
         let mut next = Self::new(self.latest.len());
         for Entry { key, .. } in &self.list {
             if self.existing.has(*key) && !next.existing.has(*key) {
@@ -106,7 +106,7 @@ impl Requests {
         *self = next;
     }
 
-    pub(crate) fn push(&mut self, key: u32, step: Step) {
+    pub fn push(&mut self, key: u32, step: Step) {
         if key as usize >= self.latest.len() {
             self.latest.resize(key as usize + 1, 0);
             self.existing.grow(self.latest.len());
@@ -139,22 +139,22 @@ impl Requests {
     }
 
     /// Lets all requests in flight end, with the writes after their misses. Returns the position for [`hits`](Self::hits).
-    pub(crate) fn end_batch(&mut self) -> usize {
+    pub fn end_batch(&mut self) -> usize {
         self.batch = self.list.len();
         self.batch
     }
 
     /// Whether an unlimited cache has `key`.
-    pub(crate) fn has(&self, key: u32) -> bool {
+    pub fn has(&self, key: u32) -> bool {
         self.existing.has(key)
     }
 
-    pub(crate) fn reads(&self) -> u64 {
+    pub fn reads(&self) -> u64 {
         self.reads
     }
 
     /// Returns the hits of the best cache with `room` for so many keys. The `positions` rise.
-    pub(crate) fn hits(&self, room: usize, positions: &[usize], budget: Budget) -> Hits {
+    pub fn hits(&self, room: usize, positions: &[usize], budget: Budget) -> Hits {
         let bound = self.by_belady(room);
         let (hits, is_reachable) = match self.is_reachable(&bound) {
             true => (bound, true),

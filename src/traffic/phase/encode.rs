@@ -4,16 +4,16 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use crate::model::plan::{
+use crate::number_text::{append_decimal, decimal_digits, write_at_end, write_over_zeros};
+use crate::phase::own_data::OwnData;
+use crate::rng::below;
+use crate::{KeyNames, NumberedText, Stream, TtlDistribution, ValueGenerator};
+use cachebench_model::ArgumentPartExt as _;
+use cachebench_model::OperationLookupExt as _;
+use cachebench_model::plan::{
     Argument, ArgumentPart, FanOut, KeySpace, NewEachWrite, Operation, PhaseOptions, Ttl,
     text_bytes,
 };
-use crate::requests::phase::own_data::OwnData;
-use crate::requests::traffic::number_text::{
-    append_decimal, decimal_digits, write_at_end, write_over_zeros,
-};
-use crate::requests::traffic::rng::below;
-use crate::requests::traffic::{KeyNames, NumberedText, Stream, TtlDistribution, ValueGenerator};
 
 /// Number of decimal digits of the largest 64-bit number.
 const DIGITS_MAX: usize = 20;
@@ -126,31 +126,10 @@ impl Encoder {
         }
     }
 
-    /// Lets the requests of these `operations` have cursors, and the names and values in `data`.
-    pub(crate) fn use_options(
-        &mut self,
-        operations: &[Operation],
-        options: &PhaseOptions,
-        data: &Arc<OwnData>,
-    ) {
-        let request = |(index, operation): (usize, &Operation)| {
-            let keys = self.keys.only().filter(|_| data.names.is_none());
-            let mut build = Build::new(keys, self.lifetimes);
-            (build.cursor, build.has_own_data) = (options.command(index).cursor, !data.is_empty());
-            build.request(operation).with_short_value(&self.values)
-        };
-        self.requests = operations.iter().enumerate().map(request).collect();
-        self.data = Arc::clone(data);
-        for (_, operations, encoder) in &mut self.of_spaces {
-            encoder.use_options(operations, options, data);
-        }
-        self.delegate(operations);
-    }
-
     /// Lets each key space have its own TTL, if `load` says so.
     pub(crate) fn with_space_ttls(
         mut self,
-        load: &crate::model::plan::Load,
+        load: &cachebench_model::plan::Load,
         keys: &KeySpace,
     ) -> Self {
         for (ttl, space) in load.options.space_ttls.iter().zip(&keys.spaces) {
@@ -186,19 +165,6 @@ impl Encoder {
         let own = self.of_spaces.iter().find(|(end, ..)| keys.first < *end);
         if let Some((.., encoder)) = own.or(self.of_spaces.last()) {
             encoder.append(operation, keys, stream, out);
-        }
-    }
-
-    /// Returns the size of the value that is written to `key`, unless the sizes change with each write.
-    #[inline]
-    pub(crate) fn value_bytes(&self, key: u64) -> u64 {
-        match self.data.file_of(key) {
-            Some((values, number)) => values.get(number).len() as u64,
-            None => self
-                .data
-                .rising
-                .as_ref()
-                .map_or_else(|| self.values.length(key) as u64, |sizes| sizes.of(key)),
         }
     }
 
@@ -401,6 +367,43 @@ impl Encoder {
             }
             ArgumentPart::TtlMs => append_number(self.lifetimes.draw_ms(stream), out),
             ArgumentPart::TtlS => append_number(self.lifetimes.draw_ms(stream).div_ceil(1000), out),
+        }
+    }
+}
+
+#[easy_ext::ext(EncoderExt)]
+pub impl Encoder {
+    /// Lets the requests of these `operations` have cursors, and the names and values in `data`.
+    fn use_options(
+        &mut self,
+        operations: &[Operation],
+        options: &PhaseOptions,
+        data: &Arc<OwnData>,
+    ) {
+        let request = |(index, operation): (usize, &Operation)| {
+            let keys = self.keys.only().filter(|_| data.names.is_none());
+            let mut build = Build::new(keys, self.lifetimes);
+            (build.cursor, build.has_own_data) = (options.command(index).cursor, !data.is_empty());
+            build.request(operation).with_short_value(&self.values)
+        };
+        self.requests = operations.iter().enumerate().map(request).collect();
+        self.data = Arc::clone(data);
+        for (_, operations, encoder) in &mut self.of_spaces {
+            encoder.use_options(operations, options, data);
+        }
+        self.delegate(operations);
+    }
+
+    /// Returns the size of the value that is written to `key`, unless the sizes change with each write.
+    #[inline]
+    fn value_bytes(&self, key: u64) -> u64 {
+        match self.data.file_of(key) {
+            Some((values, number)) => values.get(number).len() as u64,
+            None => self
+                .data
+                .rising
+                .as_ref()
+                .map_or_else(|| self.values.length(key) as u64, |sizes| sizes.of(key)),
         }
     }
 }
@@ -676,15 +679,15 @@ fn append_cursor(cursor: u64, out: &mut Vec<u8>) {
 }
 
 #[inline]
-pub(crate) fn append_number(number: u64, out: &mut Vec<u8>) {
+pub fn append_number(number: u64, out: &mut Vec<u8>) {
     append_decimal(number, decimal_digits(number), out);
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::plan::{Action, Template, Values};
-    use crate::requests::workload;
+    use cachebench_model::plan::{Action, Template, Values};
+    use cachebench_workload as workload;
     use std::time::Duration;
 
     fn encoder(before: &str, ttl: Ttl, operation: &Operation) -> Encoder {

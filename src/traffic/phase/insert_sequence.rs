@@ -8,7 +8,7 @@ use std::ops::Range;
 /// Worker `w` of `n` gets every `n`th number, so workers do not share any state. After the last number, the sequence
 /// starts again, so that even a very long run writes only keys that can be found and deleted.
 #[derive(Debug, Clone)]
-pub(crate) struct Inserts {
+pub struct Inserts {
     first: u64,
     step: u64,
     /// Number of keys that this worker can insert before the sequence starts again.

@@ -4,25 +4,25 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use super::value_file;
-use crate::model::plan::NewEachWrite;
-use crate::model::plan::{Plan, RisingSizes, ValueFile};
-use crate::requests::traffic::Texts;
+use crate::Texts;
+use cachebench_model::plan::NewEachWrite;
+use cachebench_model::plan::{Plan, RisingSizes, ValueFile};
 
 #[derive(Debug, Default)]
-pub(crate) struct OwnData {
+pub struct OwnData {
     /// The names of the keys, if they were found on the server.
-    pub(crate) names: Option<Texts>,
-    pub(crate) new_each_write: NewEachWrite,
-    pub(crate) rising: Option<RisingSizes>,
+    pub names: Option<Texts>,
+    pub new_each_write: NewEachWrite,
+    pub rising: Option<RisingSizes>,
     /// The values from files, with the numbers of their keys.
-    pub(crate) files: Vec<(Range<u64>, Texts)>,
+    pub files: Vec<(Range<u64>, Texts)>,
     /// Whether the keys were written by others, so that nothing is known about their values.
-    pub(crate) is_of_others: bool,
+    pub is_of_others: bool,
 }
 
 impl OwnData {
     /// Reads the files with values. The error is a message for the user.
-    pub(crate) fn of(plan: &Plan) -> Result<Arc<Self>, String> {
+    pub fn of(plan: &Plan) -> Result<Arc<Self>, String> {
         let read = |file: &ValueFile| Ok((file.keys.clone(), value_file::read(file)?));
         let names = plan.found_keys.as_deref();
         Ok(Arc::new(Self {
@@ -40,7 +40,7 @@ impl OwnData {
     }
 
     /// Whether names and values are generated from the number of their key, as usual.
-    pub(crate) fn is_empty(&self) -> bool {
+    pub fn is_empty(&self) -> bool {
         self.names.is_none()
             && self.new_each_write == NewEachWrite::Nothing
             && self.files.is_empty()

@@ -6,14 +6,14 @@ use std::ops::Range;
 use super::encode::Encoder;
 use super::insert_sequence::Inserts;
 use super::reply_rules::Rule;
-use crate::model::plan::{KeySpace, KeyTraffic, Load, Plan, Values};
-use crate::requests::traffic::{
+use crate::{
     CycleRequests, KeyClasses, KeyNames, Keys, Operations, Spaces, Stream, ValueGenerator,
 };
+use cachebench_model::plan::{KeySpace, KeyTraffic, Load, Plan, Values};
 
 /// The requests of one phase in one repetition.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct PhaseTraffic<'a> {
+pub struct PhaseTraffic<'a> {
     /// The operations of the phase, with their rate, their number or duration, and the clients.
     pub load: &'a Load,
     /// The numbers and names of all keys of the workload.
@@ -33,29 +33,29 @@ pub(crate) struct PhaseTraffic<'a> {
 }
 
 /// Generates the operations and keys of the requests that one worker sends.
-pub(crate) struct Source {
-    pub(crate) encoder: Encoder,
-    pub(crate) operations: Operations,
-    pub(crate) keys: Keys,
+pub struct Source {
+    pub encoder: Encoder,
+    pub operations: Operations,
+    pub keys: Keys,
     /// For each key space that an operation uses separately, the generator of its keys.
     of_spaces: Vec<Option<Keys>>,
-    pub(crate) inserts: Inserts,
+    pub inserts: Inserts,
     /// In a `traffic` phase, this draws the operations and the keys instead of `operations` and `keys`.
-    pub(crate) classes: Option<Box<KeyClasses>>,
+    pub classes: Option<Box<KeyClasses>>,
     /// In a phase with a cycle, this gives the operations and the keys.
-    pub(crate) cycle: Option<Box<CycleRequests>>,
+    pub cycle: Option<Box<CycleRequests>>,
     /// For each operation whose command depends on the key: where the keys of each key space end, and the operation for them.
-    pub(crate) by_key: Vec<Vec<(u64, u16)>>,
-    pub(crate) stream: Stream,
+    pub by_key: Vec<Vec<(u64, u16)>>,
+    pub stream: Stream,
     /// Generator for the random numbers in commands. It is separate from `stream`, because follow-up requests use it at
     /// unpredictable times, and the keys must not depend on that.
-    pub(crate) numbers: Stream,
+    pub numbers: Stream,
 }
 
 impl Source {
     /// Returns the operation and the first key of the next request.
     #[inline(always)]
-    pub(crate) fn request(&mut self, rules: &[Rule]) -> (u16, u64) {
+    pub fn request(&mut self, rules: &[Rule]) -> (u16, u64) {
         if let Some(cycle) = &mut self.cycle {
             return (cycle.operation(), cycle.key());
         }
@@ -72,7 +72,7 @@ impl Source {
 
     /// Returns one more key for the request that has begun last.
     #[inline]
-    pub(crate) fn further_key(&mut self, rule: Rule) -> u64 {
+    pub fn further_key(&mut self, rule: Rule) -> u64 {
         match &mut self.cycle {
             Some(cycle) => cycle.key(),
             None => self.draw(rule),
@@ -81,7 +81,7 @@ impl Source {
 
     /// Returns the first key of a request: a new key if the operation inserts keys, else an existing one.
     #[inline]
-    pub(crate) fn key(&mut self, rule: Rule) -> u64 {
+    pub fn key(&mut self, rule: Rule) -> u64 {
         if rule.inserts {
             self.inserts.take()
         } else {
@@ -91,7 +91,7 @@ impl Source {
 
     /// Draws the number of an existing key for an operation. Its `rule` determines the key space.
     #[inline]
-    pub(crate) fn draw(&mut self, rule: Rule) -> u64 {
+    pub fn draw(&mut self, rule: Rule) -> u64 {
         match rule.space {
             None => self.keys.draw(&mut self.stream),
             Some(space) => self.draw_of(space),
@@ -107,7 +107,7 @@ impl Source {
     }
 
     /// Records that the insert of `key` was answered, so that the key can be requested from now on.
-    pub(crate) fn settle(&mut self, key: u64) {
+    pub fn settle(&mut self, key: u64) {
         let end = self.inserts.settle(key);
         self.keys.grow(end);
     }
@@ -116,13 +116,7 @@ impl Source {
 impl<'a> PhaseTraffic<'a> {
     /// Returns the requests that `load` sends in the phase with the index `phase` of `plan`.
     #[must_use]
-    pub(crate) fn of(
-        plan: &'a Plan,
-        load: &'a Load,
-        phase: usize,
-        repetition: u64,
-        workers: u64,
-    ) -> Self {
+    pub fn of(plan: &'a Plan, load: &'a Load, phase: usize, repetition: u64, workers: u64) -> Self {
         let (keys, values) = plan.keys_and_values(load);
         Self {
             load,
@@ -137,12 +131,12 @@ impl<'a> PhaseTraffic<'a> {
     }
 
     /// Returns the number of worker threads.
-    pub(crate) fn worker_count(&self) -> u64 {
+    pub fn worker_count(&self) -> u64 {
         self.workers.clamp(1, u64::from(self.load.clients).max(1))
     }
 
     /// Returns for each operation of the load the rule for interpreting its replies.
-    pub(crate) fn rules(&self) -> Vec<Rule> {
+    pub fn rules(&self) -> Vec<Rule> {
         let publishes = self.load.fan_out.is_some();
         let is_plain = self.keys.spaces.is_empty() && !publishes;
         let operations = self.load.operations.iter();
@@ -156,12 +150,12 @@ impl<'a> PhaseTraffic<'a> {
     }
 
     /// Returns the random generator for the scheduled times of requests, which is the same for all workers.
-    pub(crate) fn arrivals(&self) -> Stream {
+    pub fn arrivals(&self) -> Stream {
         Stream::of_arrivals(self.seed, self.repetition, self.phase)
     }
 
     /// Returns the generator for the operations and keys that worker `worker` requests.
-    pub(crate) fn source(&self, worker: u64) -> Source {
+    pub fn source(&self, worker: u64) -> Source {
         let (names, values) = (
             KeyNames::new(self.keys),
             ValueGenerator::of(self.keys, self.values, self.seed),

@@ -3,11 +3,12 @@
 use super::encode::RequestKeys;
 use super::phase_traffic::{PhaseTraffic, Source};
 use super::reply_rules::Rule;
-use crate::model::plan::Operation;
-use crate::requests::traffic::Stream;
+use crate::Stream;
+use cachebench_model::OperationExt as _;
+use cachebench_model::plan::Operation;
 
 /// The commands of a phase.
-pub(crate) struct RegeneratedCommands {
+pub struct RegeneratedCommands {
     rules: Vec<Rule>,
     /// For each operation, how often its command contains `{draw}`.
     draws: Vec<usize>,
@@ -17,7 +18,7 @@ pub(crate) struct RegeneratedCommands {
 }
 
 impl RegeneratedCommands {
-    pub(crate) fn new(traffic: &PhaseTraffic<'_>) -> Self {
+    pub fn new(traffic: &PhaseTraffic<'_>) -> Self {
         Self {
             rules: traffic.rules(),
             draws: traffic
@@ -32,7 +33,7 @@ impl RegeneratedCommands {
     }
 
     /// Draws the next request. Returns the index of its operation, and replaces `keys` by the numbers of its keys.
-    pub(crate) fn draw(&mut self, keys: &mut Vec<u64>) -> usize {
+    pub fn draw(&mut self, keys: &mut Vec<u64>) -> usize {
         let source = &mut self.source;
         let (operation, first) = source.request(&self.rules);
         let operation = usize::from(operation);
@@ -48,7 +49,7 @@ impl RegeneratedCommands {
     }
 
     /// Returns the words of a request, which are kept in the empty `buffer`. `is_certain` is false if the request depends on a reply.
-    pub(crate) fn words<'b>(
+    pub fn words<'b>(
         &mut self,
         operation: usize,
         keys: &[u64],

@@ -2,8 +2,9 @@
 //! their type; all other released items are in `src/released/`.
 
 use super::requested_keys::RegeneratedRequests;
-use crate::model::plan::{KeySpace, Values};
-use crate::stored::plan::frozen::{Load, Plan};
+use crate::RegeneratedRequestsExt as _;
+use cachebench_model::plan::{KeySpace, Values};
+use cachebench_stored::plan::frozen::{Load, Plan};
 
 #[derive(Debug, Clone, Copy)]
 pub struct PhaseTraffic<'a> {
@@ -30,12 +31,15 @@ impl<'a> PhaseTraffic<'a> {
             workers,
         }
     }
+}
 
+#[easy_ext::ext(PhaseTrafficExt)]
+pub impl<'a> PhaseTraffic<'a> {
     /// `load` is the converted one of this traffic.
-    pub(crate) fn with(
+    fn with(
         &self,
-        load: &'a crate::model::plan::Load,
-    ) -> crate::requests::phase::phase_traffic::PhaseTraffic<'a> {
+        load: &'a cachebench_model::plan::Load,
+    ) -> crate::phase::phase_traffic::PhaseTraffic<'a> {
         let Self {
             load: _,
             keys,
@@ -45,7 +49,7 @@ impl<'a> PhaseTraffic<'a> {
             phase,
             workers,
         } = *self;
-        crate::requests::phase::phase_traffic::PhaseTraffic {
+        crate::phase::phase_traffic::PhaseTraffic {
             load,
             keys,
             values,
@@ -64,4 +68,3 @@ impl RegeneratedRequests {
         Self::of(&traffic.with(&traffic.load.into()), taken)
     }
 }
-

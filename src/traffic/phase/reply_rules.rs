@@ -1,38 +1,39 @@
 //! Defines how to interpret the replies to an operation, and which request follows a reply.
 
-use crate::model::command_table::Lookup;
-use crate::model::plan::{CountingKey, Effect, FollowUpCondition, KeyChoice, Operation};
+use cachebench_model::OperationLookupExt as _;
+use cachebench_model::command_table::Lookup;
+use cachebench_model::plan::{CountingKey, Effect, FollowUpCondition, KeyChoice, Operation};
 
 /// The rule for interpreting the replies to one operation.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Rule {
-    pub(crate) effect: Effect,
+pub struct Rule {
+    pub effect: Effect,
     /// Whether each request of the operation inserts a new key.
-    pub(crate) inserts: bool,
+    pub inserts: bool,
     /// Index of the key space that the operation uses, if it differs from that of the phase.
-    pub(crate) space: Option<u16>,
+    pub space: Option<u16>,
     /// Whether the operation reads a value whose checksum can be verified.
-    pub(crate) reads_value: bool,
+    pub reads_value: bool,
     /// Number of keys in each request of the operation.
-    pub(crate) keys: u32,
+    pub keys: u32,
     /// Whether replies can be processed on the simple path: each request has one key, and the load has neither several
     /// key spaces nor pub/sub channels.
-    pub(crate) is_plain: bool,
+    pub is_plain: bool,
     /// The lookups of a request and the number of its keys that are looked up, if `effect` does not say how they are counted.
-    pub(crate) lookups: Option<(Lookup, u64)>,
+    pub lookups: Option<(Lookup, u64)>,
     /// Whether the sizes of the values that the operation reads are added up, for the byte miss ratio.
-    pub(crate) weighs: bool,
+    pub weighs: bool,
     /// Whether the load generator records the accesses of the operation to its keys.
-    pub(crate) is_remembered: bool,
+    pub is_remembered: bool,
     /// How the operation affects the value that its keys must have after the run.
-    pub(crate) mark: WriteEffect,
+    pub mark: WriteEffect,
     /// The condition under which another request follows the reply, and the index of its operation.
-    pub(crate) follow: Option<(FollowUpCondition, u16)>,
+    pub follow: Option<(FollowUpCondition, u16)>,
 }
 
 /// How a request affects the value that its keys must have after the run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum WriteEffect {
+pub enum WriteEffect {
     /// The request does not change the values of its keys.
     Nothing,
     /// The request writes a value without a TTL, so the value is known afterwards.
@@ -96,7 +97,7 @@ impl Rule {
     /// Returns the index of the operation that follows the reply, if there is one. `absent` tells whether the key was
     /// missing.
     #[inline]
-    pub(crate) fn follower(self, absent: bool) -> Option<u16> {
+    pub fn follower(self, absent: bool) -> Option<u16> {
         match self.follow? {
             (FollowUpCondition::Always, next) => Some(next),
             (FollowUpCondition::Miss, next) => absent.then_some(next),

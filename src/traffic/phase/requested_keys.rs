@@ -6,8 +6,8 @@
 
 use super::phase_traffic::{PhaseTraffic, Source};
 use super::reply_rules::Rule;
-use crate::model::plan::Effect;
-use crate::requests::traffic::belady::Use;
+use crate::belady::Use;
+use cachebench_model::plan::Effect;
 
 /// An iterator over the keys that all workers of a phase requested.
 pub struct RegeneratedRequests {
@@ -23,31 +23,10 @@ pub struct RegeneratedRequests {
 }
 
 impl RegeneratedRequests {
-    /// Prepares to generate the keys that the phase requested, in which worker `w` sent `taken[w]` requests.
-    #[must_use]
-    pub(crate) fn of(traffic: &PhaseTraffic<'_>, taken: &[u64]) -> Self {
-        let sources = (0..).zip(taken).filter(|(_, taken)| **taken > 0);
-        Self {
-            rules: traffic.rules(),
-            workers: sources
-                .map(|(worker, taken)| (traffic.source(worker), *taken))
-                .collect(),
-            turn: 0,
-            further: 0,
-            rule: None,
-            operation: 0,
-        }
-    }
-
     /// Returns the index of the operation that requested the key that was returned last.
     #[must_use]
     pub fn operation(&self) -> usize {
         usize::from(self.operation)
-    }
-
-    /// Whether the next key is the first one of its request.
-    pub(crate) fn begins_request(&self) -> bool {
-        self.further == 0
     }
 
     /// Ends the current request, and moves to the next worker whose requests have not all been generated.
@@ -63,6 +42,29 @@ impl RegeneratedRequests {
         if self.turn >= self.workers.len() {
             self.turn = 0;
         }
+    }
+}
+
+#[easy_ext::ext(RegeneratedRequestsExt)]
+pub impl RegeneratedRequests {
+    /// Prepares to generate the keys that the phase requested, in which worker `w` sent `taken[w]` requests.
+    fn of(traffic: &PhaseTraffic<'_>, taken: &[u64]) -> Self {
+        let sources = (0..).zip(taken).filter(|(_, taken)| **taken > 0);
+        Self {
+            rules: traffic.rules(),
+            workers: sources
+                .map(|(worker, taken)| (traffic.source(worker), *taken))
+                .collect(),
+            turn: 0,
+            further: 0,
+            rule: None,
+            operation: 0,
+        }
+    }
+
+    /// Whether the next key is the first one of its request.
+    fn begins_request(&self) -> bool {
+        self.further == 0
     }
 }
 

@@ -2,14 +2,14 @@
 
 use std::io::Read as _;
 
-use crate::model::limits;
-use crate::model::plan::{Split, ValueFile};
-use crate::model::stats::format;
-use crate::requests::traffic::Texts;
-use crate::support::input::BYTE_ORDER_MARK;
+use crate::Texts;
+use cachebench_model::limits;
+use cachebench_model::plan::{Split, ValueFile};
+use cachebench_model::stats::format;
+use cachebench_support::input::BYTE_ORDER_MARK;
 
 /// Returns the values in `file`; there is at least one. The error is a message for the user.
-pub(crate) fn read(file: &ValueFile) -> Result<Texts, String> {
+pub fn read(file: &ValueFile) -> Result<Texts, String> {
     let (name, most) = (file.path.display(), limits::VALUE_FILE_BYTES);
     let unreadable =
         |error| format!("cannot read the values in {name}: {error}; check the `file` in `values`");
@@ -27,7 +27,7 @@ pub(crate) fn read(file: &ValueFile) -> Result<Texts, String> {
         ));
     }
     let mut bytes = Vec::new();
-    let opened = crate::support::input::opened::open_file(&file.path);
+    let opened = cachebench_support::input::opened::open_file(&file.path);
     opened
         .and_then(|opened| opened.take(most).read_to_end(&mut bytes))
         .map_err(unreadable)?;

@@ -1,7 +1,7 @@
 //! Divides keys into groups of equal size (buckets), for plots of the share of keys that survived.
 
 use super::Key;
-use crate::model::recording::records::Bucket;
+use cachebench_model::recording::records::Bucket;
 
 /// Maximum number of buckets into which the keys are divided: enough for a plot, and few enough that each has many
 /// keys.
@@ -30,7 +30,7 @@ pub(super) fn buckets(keys: &[Key]) -> Vec<Bucket> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::verdicts::survival::last_access::KeyAccess;
+    use crate::survival::last_access::KeyAccess;
 
     #[test]
     fn ten_thousand_keys_make_twenty_buckets_of_five_hundred() {

@@ -105,8 +105,20 @@ impl AccessTimes {
         }
     }
 
+    /// Adds the accesses that another worker recorded. If one worker wrote a key and the other deleted it, the later
+    /// event counts.
+    pub fn merge(&mut self, other: &Self) {
+        self.stamp = self.stamp.max(other.stamp);
+        for (mine, theirs) in self.keys.iter_mut().zip(&other.keys) {
+            mine.merge(theirs);
+        }
+    }
+}
+
+#[easy_ext::ext(AccessTimesExt)]
+pub impl AccessTimes {
     /// Appends the accesses to the keys in `range` to `out`, for another process.
-    pub(crate) fn encode(&self, range: Range<usize>, out: &mut Vec<u8>) {
+    fn encode(&self, range: Range<usize>, out: &mut Vec<u8>) {
         for key in self.keys.get(range).unwrap_or_default() {
             let flags = [key.written, key.deleted, key.refused];
             let flags = flags
@@ -121,7 +133,7 @@ impl AccessTimes {
 
     /// Adds the accesses to the keys from `first` on that another process has encoded. Returns the number of bytes that
     /// belong to these keys, of which there are `count`.
-    pub(crate) fn merge_encoded(&mut self, first: usize, count: usize, bytes: &[u8]) -> usize {
+    fn merge_encoded(&mut self, first: usize, count: usize, bytes: &[u8]) -> usize {
         let keys = bytes.chunks_exact(KEY_BYTES).take(count).filter_map(|key| {
             let (last, rest) = key.split_first_chunk()?;
             let (count, flags) = rest.split_first_chunk()?;
@@ -139,15 +151,6 @@ impl AccessTimes {
             mine.merge(&theirs);
         }
         count * KEY_BYTES
-    }
-
-    /// Adds the accesses that another worker recorded. If one worker wrote a key and the other deleted it, the later
-    /// event counts.
-    pub fn merge(&mut self, other: &Self) {
-        self.stamp = self.stamp.max(other.stamp);
-        for (mine, theirs) in self.keys.iter_mut().zip(&other.keys) {
-            mine.merge(theirs);
-        }
     }
 }
 

@@ -5,17 +5,17 @@
 //! *fidelity* is the share of the surviving keys that belong to these. It is 1 for exact LRU; for random eviction it is
 //! about the share of keys that survive.
 
-mod released;
 mod buckets;
-pub(crate) mod last_access;
+pub mod last_access;
+mod released;
 
 use std::cmp::Reverse;
 
-use crate::model::plan::Group;
-use crate::model::recording::packed_columns::{pack_bits, pack_numbers};
-use crate::model::recording::records::{GroupSurvival, SurvivalRecord};
-use crate::requests::traffic::rng::derive;
-use crate::verdicts::survival::last_access::KeyAccess;
+use crate::rng::derive;
+use crate::survival::last_access::KeyAccess;
+use cachebench_model::plan::Group;
+use cachebench_model::recording::packed_columns::{pack_bits, pack_numbers};
+use cachebench_model::recording::records::{GroupSurvival, SurvivalRecord};
 
 use buckets::buckets;
 
@@ -166,7 +166,7 @@ fn ranks(keys: &[Key], latest_first: &[usize]) -> Vec<u32> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::recording::packed_columns::{unpack_bits, unpack_numbers};
+    use cachebench_model::recording::packed_columns::{unpack_bits, unpack_numbers};
 
     /// Computes the survival data when the presence of every key is known.
     fn score(accesses: &[KeyAccess], present: &[bool], groups: &[Group]) -> SurvivalRecord {

@@ -15,4 +15,3 @@ impl AccessTimes {
         self.record_access(key, now_ns, written);
     }
 }
-

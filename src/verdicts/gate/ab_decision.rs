@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 pub const LOOKS: [usize; 3] = [30, 60, 120];
 /// Number of pairs of measurements after which the test starts new servers. It makes its first decision after three
 /// such launches.
-pub(crate) const PAIRS_A_LAUNCH: usize = 10;
+pub const PAIRS_A_LAUNCH: usize = 10;
 /// Significance level for all metrics together, each time that the test tries to reach a verdict ([`LOOKS`]).
 pub const ALPHA: f64 = 0.022;
 
@@ -158,12 +158,12 @@ pub fn next_checkpoint(pairs: usize) -> Option<usize> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::verdicts::gate::released::decide;
+    use crate::gate::released::decide;
 
     /// Generates measurements of an A/B test in which the candidate takes `cost` times as long as the baseline, with
     /// approximately normal noise of the given standard deviation.
     fn pairs(count: usize, cost: f64, noise: f64, seed: u64) -> Vec<Pair> {
-        let mut stream = crate::requests::traffic::Stream::new(seed, 0, 0, 0);
+        let mut stream = cachebench_traffic::Stream::new(seed, 0, 0, 0);
         let mut normal = move || {
             let sum: f64 = (0..12)
                 .map(|_| stream.word() as f64 / u64::MAX as f64)

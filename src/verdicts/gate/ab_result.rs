@@ -5,7 +5,8 @@ use serde::{Deserialize, Serialize};
 
 use super::ab::{Judgement, Rules, Samples};
 use super::ab_decision::{Decision, Pair};
-use crate::model::recording::records::{Machine, Outcome, Reads, Server};
+use cachebench_model::ReadsExt as _;
+use cachebench_model::recording::records::{Machine, Outcome, Reads, Server};
 
 /// The result of an A/B test with all metrics. It is serialized without what [`Contested`] contains.
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
@@ -31,6 +32,25 @@ pub struct AbResult {
     /// A warning for each server whose requests were held back to protect the keys of others.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) held_back: Vec<String>,
+}
+
+#[easy_ext::ext(AbResultExt)]
+pub impl AbResult {
+    fn with_warnings(self, evictions: Vec<String>, held_back: Vec<String>) -> Self {
+        Self {
+            evictions,
+            held_back,
+            ..self
+        }
+    }
+
+    fn evictions(&self) -> &[String] {
+        &self.evictions
+    }
+
+    fn held_back(&self) -> &[String] {
+        &self.held_back
+    }
 }
 
 impl From<&Contested> for AbResult {

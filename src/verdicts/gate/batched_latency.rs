@@ -4,13 +4,13 @@
 
 use super::expectations::holds;
 use super::failed_latency;
-use crate::model::limits;
-use crate::model::plan::metric::{AnyMetric, Topic};
-use crate::model::plan::{Comparison, Expectation, Plan, Side};
-use crate::model::recording::records::{VariantRecord, Verdict};
+use cachebench_model::limits;
+use cachebench_model::plan::metric::{AnyMetric, Topic};
+use cachebench_model::plan::{Comparison, Expectation, Plan, Side};
+use cachebench_model::recording::records::{VariantRecord, Verdict};
 
 /// Whether batches have missed a limit for latency that single commands may have met.
-pub(crate) fn is_inconclusive(
+pub fn is_inconclusive(
     plan: &Plan,
     expectation: &Expectation,
     variant: &VariantRecord,
@@ -43,9 +43,10 @@ pub(crate) fn is_inconclusive(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::recording::fixture::zipf_read;
-    use crate::requests::workload::{objectives::objective, parse};
-    use crate::verdicts::gate::expectations::verdict;
+    use crate::gate::expectations::verdict;
+    use cachebench_model::recording::fixture::zipf_read;
+    use cachebench_workload::objectives::objective;
+    use cachebench_workload::parse;
 
     #[test]
     fn only_a_limit_between_a_batch_and_a_share_of_it_is_inconclusive() {

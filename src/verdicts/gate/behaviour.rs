@@ -5,25 +5,26 @@ use super::changes;
 use super::comparable::matching_variants;
 use super::exact::SIMULATED;
 use super::figures::{self, Figure};
-use crate::model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
-use crate::model::plan::{
+use cachebench_model::OperationLookupExt as _;
+use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
+use cachebench_model::plan::{
     Better, Capacity, Database, Effect, Load, Operation, Plan, TraceFormat, Ttl, Unit,
 };
-use crate::model::recording::metric::{Scope, Selector};
-use crate::model::recording::provenance::{BEHAVIOUR, Provenance};
-use crate::model::recording::records::{Recording, Repetition, VariantRecord};
-use crate::requests::workload::nominal_rate;
+use cachebench_model::recording::metric::{Scope, Selector};
+use cachebench_model::recording::provenance::{BEHAVIOUR, Provenance};
+use cachebench_model::recording::records::{Recording, Repetition, VariantRecord};
+use cachebench_workload::nominal_rate;
 
 /// A variant of a recording.
 #[derive(Clone, Copy)]
-pub(crate) struct Measured<'a> {
-    pub(crate) recording: &'a Recording,
-    pub(crate) provenance: &'a Provenance,
-    pub(crate) variant: &'a VariantRecord,
+pub struct Measured<'a> {
+    pub recording: &'a Recording,
+    pub provenance: &'a Provenance,
+    pub variant: &'a VariantRecord,
 }
 
 impl Measured<'_> {
-    pub(crate) fn behaviour(self) -> u32 {
+    pub fn behaviour(self) -> u32 {
         self.provenance.behaviour_of(self.recording)
     }
 
@@ -63,11 +64,11 @@ impl Measured<'_> {
 
 /// A change by design.
 #[derive(Debug)]
-pub(crate) struct Change {
+pub struct Change {
     /// The first behaviour that has it.
     since: u32,
     /// What the earlier releases did.
-    pub(crate) before: &'static str,
+    pub before: &'static str,
     /// Whether it has changed only figures of memory, and not all that depend on the keys.
     is_only_memory: bool,
     /// The largest share of the requests or of the memory that it has changed between two runs on another server than ours.
@@ -323,7 +324,7 @@ fn time_matters(old: Measured<'_>, new: Measured<'_>) -> bool {
 }
 
 /// Returns why the results of a variant differ between the two recordings by design, if they do.
-pub(crate) fn reasons(baseline: Measured<'_>, candidate: Measured<'_>) -> Vec<&'static Change> {
+pub fn reasons(baseline: Measured<'_>, candidate: Measured<'_>) -> Vec<&'static Change> {
     let (old, new) = match baseline.behaviour() <= candidate.behaviour() {
         true => (baseline, candidate),
         false => (candidate, baseline),
@@ -337,7 +338,7 @@ pub(crate) fn reasons(baseline: Measured<'_>, candidate: Measured<'_>) -> Vec<&'
 }
 
 /// Returns how much worse than `before` the releases alone can have made `figure`, if the settings are the same.
-pub(crate) fn explained(
+pub fn explained(
     baseline: Measured<'_>,
     candidate: Measured<'_>,
     figure: &Figure,
@@ -365,7 +366,7 @@ pub(crate) fn explained(
 
 /// The names of the figures that cachebench computes from the requests, if the two recordings are from different releases. No server can
 /// make such a figure worse, so a difference only shows that the releases compute it in different ways.
-pub(crate) fn computed_differently(variants: &[[Measured<'_>; 2]]) -> Vec<String> {
+pub fn computed_differently(variants: &[[Measured<'_>; 2]]) -> Vec<String> {
     let other = variants
         .iter()
         .find(|[before, now]| before.behaviour() != now.behaviour());
@@ -423,7 +424,7 @@ fn of_requests(baseline: Measured<'_>, candidate: Measured<'_>) -> f64 {
 }
 
 /// The matching variants of two recordings.
-pub(crate) fn pairs<'a>(
+pub fn pairs<'a>(
     baseline: (&'a Recording, &'a Provenance),
     candidate: (&'a Recording, &'a Provenance),
 ) -> Vec<[Measured<'a>; 2]> {

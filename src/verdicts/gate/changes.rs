@@ -1,17 +1,18 @@
 //! The changes of a workload that a gate judges instead of refusing them: `ttl`, `values`, `capacity` and the traces that it replays.
 //! A pull request makes them on purpose, and their effect on the cache is what the gate is asked about.
 
-use crate::stored::plan::as_stored;
 use super::comparable::{
     Aspect, Difference, matching_variants, of_each_plan, of_each_variant, plan_differences,
 };
-use crate::model::plan::{Action, Load, Operation, Plan, RecordedTrace, Ttl};
-use crate::model::recording::records::Recording;
-use crate::model::stats::format;
-use crate::requests::workload::describe;
+use cachebench_model::OperationExt as _;
+use cachebench_model::plan::{Action, Load, Operation, Plan, RecordedTrace, Ttl};
+use cachebench_model::recording::records::Recording;
+use cachebench_model::stats::format;
+use cachebench_stored::plan::as_stored;
+use cachebench_workload::describe;
 
 /// The differences between two plans that remain when the judged changes are undone.
-pub(crate) fn others(baseline: &Plan, candidate: &Plan) -> Vec<Difference> {
+pub fn others(baseline: &Plan, candidate: &Plan) -> Vec<Difference> {
     of_each_plan(baseline, candidate, unjudged)
 }
 
@@ -171,7 +172,7 @@ fn trace(recorded: &RecordedTrace) -> String {
 }
 
 /// The indices of the phases that have replayed other traffic than in the baseline.
-pub(crate) fn phases_with_other_trace(baseline: &Recording, candidate: &Recording) -> Vec<usize> {
+pub fn phases_with_other_trace(baseline: &Recording, candidate: &Recording) -> Vec<usize> {
     let phases = 0..baseline.plan.phases.len();
     phases
         .filter(|phase| has_other_trace(baseline, candidate, *phase))
@@ -220,7 +221,7 @@ mod tests {
         let plan = |capacity: &str| {
             let yaml =
                 format!("capacity: {capacity}\nphases: [ replay: {{ file: a.txt, format: ids }} ]");
-            crate::requests::workload::parse(&yaml).unwrap()
+            cachebench_workload::parse(&yaml).unwrap()
         };
         for capacity in ["{ keys: 50 }", "{ bytes: 1mb }", "as_configured"] {
             assert_eq!(others(&plan("{ keys: 200 }"), &plan(capacity)), []);

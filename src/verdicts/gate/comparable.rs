@@ -4,12 +4,13 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
 
-use crate::stored::plan::as_stored;
 use super::in_words;
-use crate::model::plan::compared::SEPARATOR;
-use crate::model::plan::{Action, Client, Phase, Plan, Target};
-use crate::model::recording::records::{Machine, Recording};
-use crate::requests::workload::{describe, permission};
+use cachebench_model::plan::compared::SEPARATOR;
+use cachebench_model::plan::{Action, Client, Phase, Plan, Target};
+use cachebench_model::recording::records::{Machine, Recording};
+use cachebench_stored::plan::as_stored;
+use cachebench_workload::permission::prefix_of;
+use cachebench_workload::{describe, permission};
 
 /// A respect in which two recordings can differ, such as the seed or the server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
@@ -79,7 +80,7 @@ fn clock(recording: &Recording) -> String {
 
 /// Returns all differences between two recordings. Those that make them incomparable come first.
 #[must_use]
-pub(crate) fn differences(first: &Recording, other: &Recording) -> Vec<Difference> {
+pub fn differences(first: &Recording, other: &Recording) -> Vec<Difference> {
     let mut found = of_each_variant(first, other, of_setups);
     found.sort_by_key(|one| !one.aspect.makes_incomparable());
     found
@@ -204,7 +205,7 @@ const MACHINE: [OfMachine; 4] = [
 
 /// Returns the differences between two plans in workload, seed and client library.
 #[must_use]
-pub(crate) fn plan_differences(first: &Plan, other: &Plan) -> Vec<Difference> {
+pub fn plan_differences(first: &Plan, other: &Plan) -> Vec<Difference> {
     of_each_plan(first, other, of_plans)
 }
 
@@ -243,7 +244,7 @@ fn client_difference(first: &Client, other: &Client) -> Difference {
 
 /// Whether both plans use the same database of the same external server.
 #[must_use]
-pub(crate) fn is_same_endpoint(first: &Plan, other: &Plan) -> bool {
+pub fn is_same_endpoint(first: &Plan, other: &Plan) -> bool {
     match (&first.target, &other.target) {
         (Target::Endpoint(a), Target::Endpoint(b)) => {
             (a.listed(), a.database) == (b.listed(), b.database)
@@ -305,7 +306,7 @@ fn parts(of: &Plan, beside: &Plan) -> serde_json::Map<String, Value> {
     if is_endpoint(beside) && !is_endpoint(of) {
         let loads = plan.phases.iter_mut().filter_map(Phase::load_mut);
         (loads.flat_map(|load| &mut load.operations))
-            .for_each(|one| permission::add_prefix(&beside.key_prefix(), one));
+            .for_each(|one| permission::add_prefix(&prefix_of(beside), one));
     }
     // A workload cannot name its channels, so they differ only in the prefix.
     let loads = plan.phases.iter_mut().filter_map(Phase::load_mut);
@@ -363,7 +364,7 @@ fn setting(one: &Recording, name: &str) -> String {
 
 /// Returns pairs of indices: a variant of the first recording, and the matching variant of the other recording.
 #[must_use]
-pub(crate) fn matching_variants(first: &Recording, other: &Recording) -> Vec<(usize, usize)> {
+pub fn matching_variants(first: &Recording, other: &Recording) -> Vec<(usize, usize)> {
     let labels = |one: &Recording| -> Vec<String> {
         let variants = one.variants.iter();
         variants.map(|variant| variant.label.clone()).collect()
@@ -373,7 +374,7 @@ pub(crate) fn matching_variants(first: &Recording, other: &Recording) -> Vec<(us
 
 /// Returns the labels of variants that exist in `baseline` but not in `plan`.
 #[must_use]
-pub(crate) fn missing_variants(baseline: &Plan, plan: &Plan) -> Vec<String> {
+pub fn missing_variants(baseline: &Plan, plan: &Plan) -> Vec<String> {
     let labels = |one: &Plan| -> Vec<String> {
         let variants = one.variants.iter();
         variants.map(|variant| variant.label.clone()).collect()
@@ -413,7 +414,7 @@ fn with_unit(label: &str) -> String {
         .strip_suffix(" bytes")
         .and_then(|bytes| bytes.parse().ok())
     {
-        Some(bytes) => label.replace(size, &crate::model::stats::format::bytes(bytes)),
+        Some(bytes) => label.replace(size, &cachebench_model::stats::format::bytes(bytes)),
         None => label.to_owned(),
     }
 }
@@ -421,9 +422,9 @@ fn with_unit(label: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::plan::TraceContent;
-    use crate::model::recording::fixture::{lru_flood, zipf_read};
-    use crate::model::recording::records::MergedRecord;
+    use cachebench_model::plan::TraceContent;
+    use cachebench_model::recording::fixture::{lru_flood, zipf_read};
+    use cachebench_model::recording::records::MergedRecord;
 
     fn aspects(a: &Recording, b: &Recording) -> Vec<(Aspect, String)> {
         differences(a, b)
@@ -453,7 +454,7 @@ mod tests {
         b.server
             .configuration
             .insert("hz".to_owned(), "100".to_owned());
-        b.plan.capacity = crate::model::plan::Capacity::Keys(7000);
+        b.plan.capacity = cachebench_model::plan::Capacity::Keys(7000);
         b.plan.question = "Another wording?".to_owned();
         let expected = [
             (Aspect::Workload, "capacity"),
@@ -494,7 +495,7 @@ mod tests {
                 "target: embedded-cluster\nclient: {client}\nkeys: {{ count: 9 }}\nphases: [ save ]"
             );
             let mut recording = lru_flood();
-            recording.plan = crate::requests::workload::parse(&yaml).unwrap();
+            recording.plan = cachebench_workload::parse(&yaml).unwrap();
             recording
         };
         let found = differences(&run("ioredis-6"), &run("redis-py-8.2"));
@@ -513,8 +514,8 @@ mod tests {
         let (a, mut b) = (lru_flood(), lru_flood());
         b.plan.keys.name.before = "cachebench:lru_flood:key-".to_owned();
         assert_eq!(aspects(&a, &b), [(Aspect::Workload, "keys".to_owned())]);
-        b.plan.target = Target::Endpoint(crate::model::plan::Endpoint::at(
-            crate::model::plan::Address::Unix("/run/redis.sock".into()),
+        b.plan.target = Target::Endpoint(cachebench_model::plan::Endpoint::at(
+            cachebench_model::plan::Address::Unix("/run/redis.sock".into()),
         ));
         assert!(aspects(&a, &b).is_empty());
     }
@@ -524,7 +525,7 @@ mod tests {
     fn replay(file: &str, hash: Option<&str>) -> Recording {
         let yaml = format!("phases: [ replay: {{ file: {file}, format: ids }} ]");
         let mut recording = lru_flood();
-        recording.plan = crate::requests::workload::parse(&yaml).unwrap();
+        recording.plan = cachebench_workload::parse(&yaml).unwrap();
         let Action::Load(load) = &mut recording.plan.phases[0].action else {
             panic!("a replay")
         };

@@ -3,7 +3,7 @@
 //!
 //! With the virtual clock, a single connection and a fixed number of requests, these metrics are the same in every run.
 //! So any difference comes from a change of the server program. Other runs are compared only within a tolerance given
-//! by the user. A gate fails only if a metric is worse; [`crate::model::plan::Better`] defines the direction.
+//! by the user. A gate fails only if a metric is worse; [`cachebench_model::plan::Better`] defines the direction.
 
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -13,13 +13,14 @@ use super::comparable::matching_variants;
 use super::figures::{self, Figure};
 use super::limits::{Stance, stance};
 use super::warm_up;
-use crate::model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
-use crate::model::plan::{Action, Better, Capacity, ClockKind, Load, Plan, Target, Unit};
-use crate::model::recording::metric::{Scope, Selector};
-use crate::model::recording::records::{Recording, Repetition, VariantRecord};
-use crate::model::stats::Summary;
-use crate::requests::workload::objectives::Tolerance;
-use crate::requests::workload::tolerance::{Allowance, Amount};
+use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
+use cachebench_model::plan::{Action, Better, Capacity, ClockKind, Load, Plan, Target, Unit};
+use cachebench_model::recording::metric::{Scope, Selector};
+use cachebench_model::recording::records::{Recording, Repetition, VariantRecord};
+use cachebench_model::stats::Summary;
+use cachebench_workload::AmountExt as _;
+use cachebench_workload::objectives::Tolerance;
+use cachebench_workload::tolerance::{Allowance, Amount};
 
 /// Differences between two metrics up to this value are ignored, because sums have rounding errors.
 const ROUNDING: f64 = 1e-9;
@@ -53,7 +54,7 @@ pub struct ExactGate {
 /// Compares the metrics of all variants that both recordings have. Metrics that are not deterministic are compared only
 /// if the user gave a tolerance for them.
 #[must_use]
-pub(crate) fn decide(
+pub fn decide(
     baseline: &Recording,
     candidate: &Recording,
     tolerances: &[Tolerance],
@@ -65,7 +66,7 @@ pub(crate) fn decide(
 /// Like [`decide`], with tolerances for any figure. The main figures of all variants come first.
 ///
 /// `seeds` is a run of the candidate whose repetitions show the scatter between seeds, for a baseline that cannot.
-pub(crate) fn compare(
+pub fn compare(
     baseline: &Recording,
     candidate: &Recording,
     allowances: &[Allowance],
@@ -128,7 +129,7 @@ pub(crate) fn compare(
 
 /// Returns why the metrics of two recordings can differ by chance, or `None` if they cannot.
 #[must_use]
-pub(crate) fn nondeterminism_reason_of_pair(
+pub fn nondeterminism_reason_of_pair(
     baseline: &Recording,
     candidate: &Recording,
 ) -> Option<String> {
@@ -138,13 +139,13 @@ pub(crate) fn nondeterminism_reason_of_pair(
         .or_else(|| differ.then(|| BESIDE_SIMULATION.to_owned()))
 }
 
-pub(crate) fn is_simulated(recording: &Recording) -> bool {
+pub fn is_simulated(recording: &Recording) -> bool {
     recording.server.target == SIMULATED
 }
 
 /// Returns why the metrics of a recording are not deterministic, or `None` if they are.
 #[must_use]
-pub(crate) fn nondeterminism_reason(recording: &Recording) -> Option<String> {
+pub fn nondeterminism_reason(recording: &Recording) -> Option<String> {
     if !is_simulated(recording) {
         return nondeterminism_reason_of_plan(&recording.plan);
     }
@@ -156,7 +157,7 @@ pub(crate) fn nondeterminism_reason(recording: &Recording) -> Option<String> {
 
 /// Returns why the metrics of a future run will not be deterministic, or `None` if they will be.
 #[must_use]
-pub(crate) fn nondeterminism_reason_of_plan(plan: &Plan) -> Option<String> {
+pub fn nondeterminism_reason_of_plan(plan: &Plan) -> Option<String> {
     plan.own_plans().iter().find_map(of_one_plan)
 }
 
@@ -387,9 +388,9 @@ fn is_price_of_a_gain(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::recording::fixture::{self, zipf_read};
-    use crate::model::recording::packed_columns::{pack_bits, unpack_bits};
-    use crate::requests::workload::objectives::ToleranceKind;
+    use cachebench_model::recording::fixture::{self, zipf_read};
+    use cachebench_model::recording::packed_columns::{pack_bits, unpack_bits};
+    use cachebench_workload::objectives::ToleranceKind;
 
     const PHASES: &str = "keys: { count: 9 }\nphases: [save: {}, read: {}, flood: {}]\n";
 
@@ -457,7 +458,7 @@ mod tests {
         ];
         for (figure, improve) in changes {
             let mut worse = lru_flood();
-            worse.plan.phases = crate::requests::workload::parse(PHASES).unwrap().phases;
+            worse.plan.phases = cachebench_workload::parse(PHASES).unwrap().phases;
             for one in worse
                 .variants
                 .iter_mut()
@@ -539,10 +540,9 @@ mod tests {
     #[test]
     fn the_reason_names_the_phase() {
         let mut recording = zipf_read();
-        recording.plan = crate::requests::workload::parse(
-            "keys: { count: 9 }\nphases: [{ save: { clients: 4 } }]\n",
-        )
-        .unwrap();
+        recording.plan =
+            cachebench_workload::parse("keys: { count: 9 }\nphases: [{ save: { clients: 4 } }]\n")
+                .unwrap();
         let why = nondeterminism_reason(&recording).unwrap();
         assert!(why.starts_with("phase `save` has 4 clients"), "{why}");
     }

@@ -1,18 +1,18 @@
 //! Evaluates the expectations of a workload, such as `read.hit_ratio > 90%`.
 
-use crate::model::plan::Side;
-use crate::model::plan::metric::{AnyMetric, Part, PhaseMeasure};
-use crate::model::plan::{Comparison, Expectation, Plan};
-use crate::model::recording::metric::Selector;
-use crate::model::recording::records::{VariantRecord, Verdict};
-use crate::model::recording::warm_start::HitRange;
+use cachebench_model::plan::Side;
+use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure};
+use cachebench_model::plan::{Comparison, Expectation, Plan};
+use cachebench_model::recording::metric::Selector;
+use cachebench_model::recording::records::{VariantRecord, Verdict};
+use cachebench_model::recording::warm_start::HitRange;
 
 /// Relative difference up to which two numbers count as equal, because sums have rounding errors.
 const TOLERANCE: f64 = 1e-9;
 
 /// Returns for each expectation and variant whether the expectation is met, in the order of the workload.
 #[must_use]
-pub(crate) fn verdicts(plan: &Plan, variants: &[VariantRecord]) -> Vec<Verdict> {
+pub fn verdicts(plan: &Plan, variants: &[VariantRecord]) -> Vec<Verdict> {
     let rows = plan.expect.iter().flat_map(|expectation| {
         let listed = expectation
             .variants
@@ -23,7 +23,7 @@ pub(crate) fn verdicts(plan: &Plan, variants: &[VariantRecord]) -> Vec<Verdict> 
     rows.collect()
 }
 
-pub(crate) fn verdict(plan: &Plan, expectation: &Expectation, variant: &VariantRecord) -> Verdict {
+pub fn verdict(plan: &Plan, expectation: &Expectation, variant: &VariantRecord) -> Verdict {
     let side = |side| match side {
         Side::Number(number) => Some(number),
         Side::Metric(metric) => Selector::of(plan, metric)?
@@ -44,7 +44,7 @@ pub(crate) fn verdict(plan: &Plan, expectation: &Expectation, variant: &VariantR
 }
 
 /// Returns the range of a hit ratio if the replayed log is too short to tell whether it meets `expectation`.
-pub(crate) fn open_range(
+pub fn open_range(
     plan: &Plan,
     expectation: &Expectation,
     variant: &VariantRecord,
@@ -62,7 +62,7 @@ pub(crate) fn open_range(
     (!range.is_precise() && holds_at(range.low) != holds_at(range.high)).then_some(range)
 }
 
-pub(crate) fn holds(left: f64, comparison: Comparison, right: f64) -> bool {
+pub fn holds(left: f64, comparison: Comparison, right: f64) -> bool {
     let equal = (left - right).abs() <= TOLERANCE * right.abs().max(1.0);
     match comparison {
         Comparison::Less => left < right && !equal,
@@ -95,20 +95,21 @@ mod tests {
 
     #[test]
     fn keys_that_cannot_be_read_count_as_lost() {
-        let mut variant = crate::model::recording::fixture::zipf_read()
+        let mut variant = cachebench_model::recording::fixture::zipf_read()
             .variants
             .remove(0);
         variant.repetitions.truncate(1);
-        variant.repetitions[0].read_back = Some(crate::model::recording::records::ReadBackRecord {
-            keys: 10,
-            kept: 6,
-            lost: 1,
-            unread: 3,
-            ..Default::default()
-        });
-        let plan = crate::model::recording::fixture::zipf_read().plan;
+        variant.repetitions[0].read_back =
+            Some(cachebench_model::recording::records::ReadBackRecord {
+                keys: 10,
+                kept: 6,
+                lost: 1,
+                unread: 3,
+                ..Default::default()
+            });
+        let plan = cachebench_model::recording::fixture::zipf_read().plan;
         assert_eq!(
-            Selector::of(&plan, crate::model::plan::Metric::LostWrites)
+            Selector::of(&plan, cachebench_model::plan::Metric::LostWrites)
                 .unwrap()
                 .value(&variant),
             Some(4.0)

@@ -1,10 +1,10 @@
 //! Failed requests meet no limit for latency. A server refuses a request faster than it executes one, and the histograms contain both.
 
-use crate::model::plan::Side;
-use crate::model::plan::metric::{AnyMetric, Part, PhaseMeasure};
-use crate::model::plan::{Comparison, Expectation, Plan};
-use crate::model::recording::metric::{Scope, Selector};
-use crate::model::recording::records::{PhaseRecord, VariantRecord};
+use cachebench_model::plan::Side;
+use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure};
+use cachebench_model::plan::{Comparison, Expectation, Plan};
+use cachebench_model::recording::metric::{Scope, Selector};
+use cachebench_model::recording::records::{PhaseRecord, VariantRecord};
 
 /// The errors with which a server refuses only writes.
 const OF_WRITES: [&str; 4] = ["OOM", "READONLY", "MISCONF", "NOREPLICAS"];
@@ -17,11 +17,7 @@ struct Shares {
 }
 
 /// Returns the share of failed requests if `expectation` limits a latency, and is missed when they count as slower than all others.
-pub(crate) fn missed(
-    plan: &Plan,
-    expectation: &Expectation,
-    variant: &VariantRecord,
-) -> Option<f64> {
+pub fn missed(plan: &Plan, expectation: &Expectation, variant: &VariantRecord) -> Option<f64> {
     let [left, right] = expectation.sides;
     let (limited, limit) = match expectation.comparison {
         Comparison::Less | Comparison::AtMost => (left, right),

@@ -8,10 +8,10 @@ use super::Contested;
 use super::ab_decision::{Figures, Pair};
 use super::comparable::matching_variants;
 use super::limits::{self, Stance, stance};
-use crate::model::plan::metric::{AnyMetric, Part, PhaseMeasure, RunMeasure};
-use crate::model::plan::{ApplicationAction, Plan};
-use crate::model::recording::metric::Scope;
-use crate::model::recording::records::{PhaseRecord, Recording, Repetition, VariantRecord};
+use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure, RunMeasure};
+use cachebench_model::plan::{ApplicationAction, Plan};
+use cachebench_model::recording::metric::Scope;
+use cachebench_model::recording::records::{PhaseRecord, Recording, Repetition, VariantRecord};
 
 /// If the baseline has failures too, the candidate's share of failures may be higher by this much, because failures can
 /// occur by chance.
@@ -83,27 +83,27 @@ fn is_no_worse(baseline: Option<Failed>, candidate: Failed) -> bool {
 
 /// A kind of failure in a variant, which the user has neither limited nor expected.
 #[derive(Debug, Clone)]
-pub(crate) struct Unexpected {
-    pub(crate) variant: String,
+pub struct Unexpected {
+    pub variant: String,
     /// The name of `metric` in objectives, such as `mix.errors`.
-    pub(crate) name: String,
-    pub(crate) metric: AnyMetric,
+    pub name: String,
+    pub metric: AnyMetric,
     /// What has happened to the failed ones, such as `requests got an error reply`.
-    pub(crate) what: &'static str,
+    pub what: &'static str,
     /// The kinds of error replies, the most frequent one first.
-    pub(crate) kinds: Vec<String>,
+    pub kinds: Vec<String>,
     /// In all repetitions together.
-    pub(crate) candidate: Failed,
+    pub candidate: Failed,
     /// The largest number in one repetition.
-    pub(crate) most: u64,
-    pub(crate) baseline: Option<Failed>,
+    pub most: u64,
+    pub baseline: Option<Failed>,
     /// The same in the public enum, with the name of the phase.
     public: Option<(Failure, String)>,
 }
 
 impl Unexpected {
     /// Whether the baseline had as many failures, and at least something has worked.
-    pub(crate) fn is_as_in_baseline(&self) -> bool {
+    pub fn is_as_in_baseline(&self) -> bool {
         self.candidate.failed < self.candidate.all && is_no_worse(self.baseline, self.candidate)
     }
 
@@ -120,7 +120,7 @@ impl Unexpected {
 }
 
 /// Returns the failures of `recording` that the user has neither limited nor expected.
-pub(crate) fn unexpected(recording: &Recording, baseline: Option<&Recording>) -> Vec<Unexpected> {
+pub fn unexpected(recording: &Recording, baseline: Option<&Recording>) -> Vec<Unexpected> {
     let mut found = counted(recording, baseline);
     found.retain(|one| one.candidate.failed > 0);
     found
@@ -129,14 +129,14 @@ pub(crate) fn unexpected(recording: &Recording, baseline: Option<&Recording>) ->
 /// Compares the failures of each kind in each phase with those of the baseline. A phase is skipped if the user has limited this kind
 /// of failure there, as in `mix.error_rate < 5%`.
 #[must_use]
-pub(crate) fn decide(baseline: &Recording, candidate: &Recording) -> Vec<FailureGate> {
+pub fn decide(baseline: &Recording, candidate: &Recording) -> Vec<FailureGate> {
     let all = counted(candidate, Some(baseline)).into_iter();
     all.filter_map(Unexpected::gate).collect()
 }
 
 /// Like [`decide`], without a baseline, so that any failure counts.
 #[must_use]
-pub(crate) fn decide_alone(recording: &Recording) -> Vec<FailureGate> {
+pub fn decide_alone(recording: &Recording) -> Vec<FailureGate> {
     let all = counted(recording, None).into_iter();
     all.filter_map(Unexpected::gate).collect()
 }
@@ -285,7 +285,7 @@ fn total(
 
 /// Returns the failures of the candidate that fail an A/B test. `plan` is the candidate's, if it has expectations or objectives.
 /// Where these allow failures without naming a rate, the candidate may have as many as the baseline.
-pub(crate) fn unexpected_in_contest(contest: &Contested, plan: Option<&Plan>) -> Vec<FailureGate> {
+pub fn unexpected_in_contest(contest: &Contested, plan: Option<&Plan>) -> Vec<FailureGate> {
     let place = plan.and_then(|plan| {
         let variant = plan
             .variants
@@ -350,15 +350,15 @@ pub fn of_contest(contest: &Contested) -> Vec<FailureGate> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::recording::fixture::{deliveries, zipf_read};
-    use crate::model::recording::records::Verified;
-    use crate::requests::workload::objectives::objective;
-    use crate::verdicts::gate::demand;
+    use crate::gate::demand;
+    use cachebench_model::recording::fixture::{deliveries, zipf_read};
+    use cachebench_model::recording::records::Verified;
+    use cachebench_workload::objectives::objective;
 
     fn recording(errors: u64, corrupt: u64) -> Recording {
         let mut recording = zipf_read();
         let phases = "keys: { count: 9 }\nphases: [save: {}, mix: { operations: get, count: 9 }]\n";
-        recording.plan.phases = crate::requests::workload::parse(phases).unwrap().phases;
+        recording.plan.phases = cachebench_workload::parse(phases).unwrap().phases;
         let mix = &mut recording.variants[0].repetitions[0].phases[1];
         (mix.due, mix.errors) = (10_000, [("OOM".to_owned(), errors)].into());
         mix.verified = Some(Verified {

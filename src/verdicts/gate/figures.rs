@@ -1,22 +1,25 @@
 //! The metrics that are compared with a stored baseline: all of the catalogue that do not depend on speed, with the names under which
 //! a user can give them a tolerance.
 
-use crate::model::plan::metric::{AnyMetric, FigureKind, Part, PhaseMeasure, RunMeasure, Topic};
-use crate::model::plan::{Better, Phase, Plan, Unit};
-use crate::requests::workload::Problems;
-use crate::requests::workload::tolerance::{self, Allowance, Amount};
+use cachebench_model::SurvivalExt as _;
+use cachebench_model::plan::metric::{
+    AnyMetric, FigureKind, Part, PhaseMeasure, RunMeasure, Topic,
+};
+use cachebench_model::plan::{Better, Phase, Plan, Unit};
+use cachebench_workload::Problems;
+use cachebench_workload::tolerance::{self, Allowance, Amount};
 
 #[derive(Debug, Clone)]
-pub(crate) struct Figure {
+pub struct Figure {
     /// The name in the result of a gate, such as `mix.sessions.hit_ratio`.
-    pub(crate) name: String,
-    pub(crate) metric: AnyMetric,
+    pub name: String,
+    pub metric: AnyMetric,
     /// The names of the tolerances that apply, the most specific one first.
     names: Vec<String>,
 }
 
 /// The figures of `plan`. Those of a phase come before those of its key spaces.
-pub(crate) fn of(plan: &Plan) -> Vec<Figure> {
+pub fn of(plan: &Plan) -> Vec<Figure> {
     let mut figures = Vec::new();
     for (index, phase) in plan.phases.iter().enumerate() {
         let spaces = plan.keys.spaces.iter().enumerate();
@@ -80,12 +83,12 @@ fn of_whole_run(measure: RunMeasure, groups: &[&str]) -> Figure {
 }
 
 /// Parses `text`, a tolerance for some figures of `plan` in the command line option `option`.
-pub(crate) fn allowance(option: &str, text: &str, plan: &Plan) -> Result<Allowance, Problems> {
+pub fn allowance(option: &str, text: &str, plan: &Plan) -> Result<Allowance, Problems> {
     tolerance::parse(option, text, &names(&of(plan)).collect::<Vec<_>>())
 }
 
 /// The names of the tolerances for `figures`, with their units.
-pub(crate) fn names(figures: &[Figure]) -> impl Iterator<Item = (&str, Unit)> {
+pub fn names(figures: &[Figure]) -> impl Iterator<Item = (&str, Unit)> {
     figures.iter().flat_map(|figure| {
         figure
             .names
@@ -95,12 +98,12 @@ pub(crate) fn names(figures: &[Figure]) -> impl Iterator<Item = (&str, Unit)> {
 }
 
 impl Figure {
-    pub(crate) fn unit(&self) -> Unit {
+    pub fn unit(&self) -> Unit {
         self.metric.definition().unit
     }
 
     /// The requests of a trace are work that the application asks for, so fewer are better.
-    pub(crate) fn better(&self) -> Better {
+    pub fn better(&self) -> Better {
         match self.is_requests() {
             true => Better::Lower,
             false => self.metric.definition().better,
@@ -108,7 +111,7 @@ impl Figure {
     }
 
     /// Whether the figure is the number of requests of a replay.
-    pub(crate) fn is_requests(&self) -> bool {
+    pub fn is_requests(&self) -> bool {
         matches!(
             self.metric,
             AnyMetric::Phase(_, _, PhaseMeasure::Operations)
@@ -116,25 +119,25 @@ impl Figure {
     }
 
     /// The measure, if the figure belongs to one of `phases`.
-    pub(crate) fn measure_in(&self, phases: &[usize]) -> Option<PhaseMeasure> {
+    pub fn measure_in(&self, phases: &[usize]) -> Option<PhaseMeasure> {
         match self.metric {
             AnyMetric::Phase(phase, _, measure) if phases.contains(&phase) => Some(measure),
             _ => None,
         }
     }
 
-    pub(crate) fn answers_to(&self, allowance: &Allowance) -> bool {
+    pub fn answers_to(&self, allowance: &Allowance) -> bool {
         self.names.contains(&allowance.name)
     }
 
     /// The most specific tolerance that the user has given, and of several equal ones the last.
-    pub(crate) fn tolerance(&self, allowances: &[Allowance]) -> Option<Amount> {
+    pub fn tolerance(&self, allowances: &[Allowance]) -> Option<Amount> {
         let given = |name: &String| allowances.iter().rfind(|one| one.name == *name);
         Some(self.names.iter().find_map(given)?.amount)
     }
 
     /// Whether a gate always shows the figure, and not only if it has changed.
-    pub(crate) fn is_main(&self) -> bool {
+    pub fn is_main(&self) -> bool {
         use RunMeasure::{BytesPerKey, EvictedKeys, GroupSurvivors, Survivors};
         matches!(
             self.metric,
@@ -144,7 +147,7 @@ impl Figure {
     }
 
     /// The metric that stands for this one and for others that measure nearly the same. A tolerance for one of them covers them all.
-    pub(crate) fn leader(&self) -> AnyMetric {
+    pub fn leader(&self) -> AnyMetric {
         use PhaseMeasure::{ErrorRate, Errors, HitRatio, Hits, Misses};
         match self.metric {
             AnyMetric::Phase(phase, part, Hits | Misses) => AnyMetric::Phase(phase, part, HitRatio),
@@ -186,7 +189,7 @@ impl Figure {
     }
 }
 
-pub(crate) fn counts_failures(metric: AnyMetric) -> bool {
+pub fn counts_failures(metric: AnyMetric) -> bool {
     let definition = metric.definition();
     definition.kind == FigureKind::Errors
         || matches!(definition.topic, Topic::Values | Topic::ReadBack)

@@ -5,8 +5,8 @@ use std::time::Duration;
 use serde::Deserialize as _;
 use serde_json::Value;
 
-use crate::model::stats::format;
-use crate::support::words;
+use cachebench_model::stats::format;
+use cachebench_support::words;
 
 /// Maximum number of differing parts of one setting that are named.
 const SHOWN: usize = 4;

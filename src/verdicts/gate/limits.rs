@@ -1,8 +1,8 @@
 //! What the expectations and objectives of a run say about a kind of failure.
 
-use crate::model::plan::Side;
-use crate::model::plan::metric::{AnyMetric, Part, PhaseMeasure};
-use crate::model::plan::{Better, Comparison, Plan};
+use cachebench_model::plan::Side;
+use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure};
+use cachebench_model::plan::{Better, Comparison, Plan};
 
 /// Later variants take precedence.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

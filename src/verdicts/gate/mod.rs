@@ -8,34 +8,34 @@
 //! the same machine differ by 15 % (standard deviation of the log ratio), so a third of such gates would fail without
 //! any change.
 
-pub(crate) mod released;
-pub(crate) mod ab;
-pub(crate) mod ab_decision;
-mod ab_result;
-pub(crate) mod batched_latency;
-pub(crate) mod behaviour;
-pub(crate) mod changes;
-pub(crate) mod comparable;
-pub(crate) mod exact;
-pub(crate) mod expectations;
-pub(crate) mod failed_latency;
-pub(crate) mod failures;
-pub(crate) mod figures;
+pub mod ab;
+pub mod ab_decision;
+pub(crate) mod ab_result;
+pub mod batched_latency;
+pub mod behaviour;
+pub mod changes;
+pub mod comparable;
+pub mod exact;
+pub mod expectations;
+pub mod failed_latency;
+pub mod failures;
+pub mod figures;
 mod in_words;
 mod limits;
-pub(crate) mod settings;
-pub(crate) mod side_by_side;
-pub(crate) mod traces;
-pub(crate) mod unanswered;
-pub(crate) mod warm_up;
+pub mod released;
+pub mod settings;
+pub mod side_by_side;
+pub mod traces;
+pub mod unanswered;
+pub mod warm_up;
 
 pub use ab_result::{AbResult, CacheFigures, Contested, Replayed};
 
-use crate::model::plan::Expectation;
-use crate::model::recording::records::Recording;
+use cachebench_model::plan::Expectation;
+use cachebench_model::recording::records::Recording;
 
 /// Adds `objectives` from the command line to the expectations of `recording`, and evaluates all of them.
-pub(crate) fn demand(recording: &mut Recording, objectives: &[Expectation]) {
+pub fn demand(recording: &mut Recording, objectives: &[Expectation]) {
     recording
         .plan
         .change_all(|own| own.expect.extend_from_slice(objectives));

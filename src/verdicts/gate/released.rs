@@ -4,6 +4,10 @@
 use super::ab::{AbMetric, Finding, Judgement, Rules, Sample, Samples, judge};
 use super::ab_decision::{Compared, Decision, Figures, Metric, Pair, Verdict};
 use super::comparable::Aspect;
+use crate::AbMetricExt as _;
+use crate::JudgementExt as _;
+use crate::SampleExt as _;
+use cachebench_workload::AmountExt as _;
 
 impl Metric {
     /// Returns the name of the metric for reports.
@@ -83,4 +87,3 @@ impl Aspect {
         self.makes_incomparable()
     }
 }
-

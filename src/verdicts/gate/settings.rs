@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::comparable::{self, Aspect, Difference, matching_variants};
 use super::{Contested, changes};
-use crate::model::plan::{Capacity, Directive, Plan};
-use crate::model::recording::records::{Recording, Server, VariantRecord};
+use cachebench_model::plan::{Capacity, Directive, Plan};
+use cachebench_model::recording::records::{Recording, Server, VariantRecord};
 
 const MAXMEMORY: &str = "maxmemory";
 const CALIBRATED: &str = " (calibrated)";
@@ -13,7 +13,7 @@ const CALIBRATED: &str = " (calibrated)";
 const NOT_SET: &str = "(default)";
 
 /// The differences between two recordings. That of the machine is left out, because speed is not compared.
-pub(crate) fn of_recordings(baseline: &Recording, candidate: &Recording) -> Vec<Difference> {
+pub fn of_recordings(baseline: &Recording, candidate: &Recording) -> Vec<Difference> {
     let mut found = Vec::new();
     for (first, other) in matching_variants(baseline, candidate) {
         let [before, now] = [(baseline, first), (candidate, other)].map(|(one, index)| {
@@ -56,7 +56,7 @@ pub(crate) fn of_recordings(baseline: &Recording, candidate: &Recording) -> Vec<
 
 /// Whether the user has changed a setting between two recordings. Releases differ in what they calibrate, assume and note down, so that
 /// does not count.
-pub(crate) fn are_changed(baseline: &Recording, candidate: &Recording) -> bool {
+pub fn are_changed(baseline: &Recording, candidate: &Recording) -> bool {
     let (before, now) = (&baseline.plan, &candidate.plan);
     let is_given = |name: &str| {
         let of = |plan: &Plan| {
@@ -85,11 +85,7 @@ pub(crate) fn are_changed(baseline: &Recording, candidate: &Recording) -> bool {
 }
 
 /// The differences between the servers of an A/B test, which have these plans.
-pub(crate) fn of_contest(
-    contest: &Contested,
-    baseline: &Plan,
-    candidate: &Plan,
-) -> Vec<Difference> {
+pub fn of_contest(contest: &Contested, baseline: &Plan, candidate: &Plan) -> Vec<Difference> {
     let sides = [
         (&contest.baseline, baseline),
         (&contest.candidate, candidate),

@@ -1,12 +1,12 @@
 //! Combines one variant of each of several recordings into a single recording, so that every plot can overlay them.
 
 use super::comparable::matching_variants;
-use crate::model::recording::records::Recording;
+use cachebench_model::recording::records::Recording;
 
 /// Combines variant number `variant` of the first recording with the matching variants of the others. Each variant is
 /// labelled with the name of its recording. Returns `None` if the first recording has no such variant.
 #[must_use]
-pub(crate) fn merge(recordings: &[(&str, &Recording)], variant: usize) -> Option<Recording> {
+pub fn merge(recordings: &[(&str, &Recording)], variant: usize) -> Option<Recording> {
     let (_, first) = recordings.first()?;
     let mut merged = first.setup_of(variant).into_owned();
     merged.variants.clear();
@@ -25,7 +25,7 @@ pub(crate) fn merge(recordings: &[(&str, &Recording)], variant: usize) -> Option
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::recording::fixture::lru_flood;
+    use cachebench_model::recording::fixture::lru_flood;
 
     #[test]
     fn variants_of_one_label_lie_side_by_side() {

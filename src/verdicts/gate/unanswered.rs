@@ -5,8 +5,8 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::limits::{Stance, stance};
-use crate::model::plan::metric::{AnyMetric, Part, PhaseMeasure};
-use crate::model::recording::records::{Recording, VariantRecord};
+use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure};
+use cachebench_model::recording::records::{Recording, VariantRecord};
 
 /// Requests without a reply in one variant, over all repetitions.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
@@ -25,7 +25,7 @@ pub struct UnansweredGate {
 /// Counts the unanswered requests of each variant. Phases with a user-defined limit on `unanswered`, `errors` or
 /// `error_rate` are skipped, and so are variants that have no other phases.
 #[must_use]
-pub(crate) fn decide(recording: &Recording) -> Vec<UnansweredGate> {
+pub fn decide(recording: &Recording) -> Vec<UnansweredGate> {
     let variants = recording.variants.iter().enumerate();
     variants
         .filter_map(|(index, variant)| of_variant(recording, index, variant))
@@ -67,16 +67,16 @@ fn of_variant(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::recording::fixture::zipf_read;
-    use crate::requests::workload::objectives::objective;
-    use crate::verdicts::gate::demand;
+    use crate::gate::demand;
+    use cachebench_model::recording::fixture::zipf_read;
+    use cachebench_workload::objectives::objective;
 
     /// Creates a recording in which 20 requests had no reply at the end of the phase, 3 timed out, and 4 got an error
     /// reply, which counts as an answer.
     fn frozen() -> Recording {
         let mut recording = zipf_read();
         let phases = "keys: { count: 9 }\nphases: [save: {}, mix: { operations: get, count: 9 }]\n";
-        recording.plan.phases = crate::requests::workload::parse(phases).unwrap().phases;
+        recording.plan.phases = cachebench_workload::parse(phases).unwrap().phases;
         let mix = &mut recording.variants[0].repetitions[0].phases[1];
         mix.in_flight = 20;
         mix.errors.insert("timeout".to_owned(), 3);

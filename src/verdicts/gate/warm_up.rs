@@ -2,9 +2,9 @@
 
 use super::exact::ExactGate;
 use super::figures::{self, Figure};
-use crate::model::plan::metric::{AnyMetric, Topic};
-use crate::model::plan::{Expectation, Load, Phase, Plan};
-use crate::requests::workload::tolerance::Allowance;
+use cachebench_model::plan::metric::{AnyMetric, Topic};
+use cachebench_model::plan::{Expectation, Load, Phase, Plan};
+use cachebench_workload::tolerance::Allowance;
 
 fn reads(phase: &Phase) -> bool {
     phase.load().is_some_and(Load::reads)
@@ -50,10 +50,7 @@ fn implied_phase<'a>(plan: &'a Plan, objective: &Expectation) -> Option<&'a Phas
 }
 
 /// Removes the hits of warm-ups from the `expectations` of one objective, unless nothing else would be checked.
-pub(crate) fn without_warm_ups(
-    plan: &Plan,
-    mut expectations: Vec<Expectation>,
-) -> Vec<Expectation> {
+pub fn without_warm_ups(plan: &Plan, mut expectations: Vec<Expectation>) -> Vec<Expectation> {
     let is_judged = |objective: &Expectation| {
         !implied_phase(plan, objective).is_some_and(|phase| phase.is_warm_up)
     };
@@ -64,7 +61,7 @@ pub(crate) fn without_warm_ups(
 }
 
 /// The warm-ups whose hits were not judged, although a comparison or an objective has judged those of all other phases.
-pub(crate) fn unjudged<'a>(plan: &'a Plan, gates: &[ExactGate]) -> Vec<&'a str> {
+pub fn unjudged<'a>(plan: &'a Plan, gates: &[ExactGate]) -> Vec<&'a str> {
     let compared = figures::of(plan)
         .into_iter()
         .filter(|figure| gates.iter().any(|gate| gate.figure == figure.name));

@@ -1,22 +1,13 @@
 //! What the answer of a report is about: the metrics in `answer`, and the phases that are only a warm-up.
 
 use super::phases::warm_ups;
-use crate::model::plan::Plan;
-use crate::model::plan::metric::Topic;
-use crate::requests::workload::context::Context;
-use crate::requests::workload::expression;
-use crate::requests::workload::syntax::{AnswerMetrics, Workload};
+use crate::context::Context;
+use crate::expression;
+use crate::syntax::{AnswerMetrics, Workload};
+use cachebench_model::plan::Plan;
 
 /// More metrics do not fit into a few sentences.
 const METRICS_MAX: usize = 4;
-
-impl Plan {
-    /// Whether the run must measure something about `topic` for its answer.
-    pub(super) fn answers_with(&self, topic: Topic) -> bool {
-        let mut metrics = self.answer_metrics();
-        metrics.any(|metric| metric.definition().topic == topic)
-    }
-}
 
 /// Adds both settings to `plan`, whose phases are complete.
 pub(super) fn keep(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {

@@ -3,22 +3,22 @@
 use std::time::Duration;
 
 use super::modes;
-use crate::model::limits;
-use crate::model::plan::modes::Mode;
-use crate::model::plan::{
+use crate::context::Context;
+use crate::from_yaml::{FromYaml, Node, ProblemList, Spanned};
+use crate::problem::Span;
+use crate::quantity::{Count, PositiveDuration};
+use crate::syntax::{
+    self, Event, OriginMap, OriginName, OriginPermission, PostgresOrigin, Workload,
+};
+use crate::target_url::Program;
+use cachebench_model::limits;
+use cachebench_model::plan::modes::Mode;
+use cachebench_model::plan::{
     self, ApplicationAction, ApplicationEvent, CachePlace, Database, Directive, LocalCache,
     LocalCapacity, Origin, Phase, Plan,
 };
-use crate::requests::workload::context::Context;
-use crate::requests::workload::from_yaml::{FromYaml, Node, ProblemList, Spanned};
-use crate::requests::workload::problem::Span;
-use crate::requests::workload::quantity::{Count, PositiveDuration};
-use crate::requests::workload::syntax::{
-    self, Event, OriginMap, OriginName, OriginPermission, PostgresOrigin, Workload,
-};
-use crate::requests::workload::target_url::Program;
-use crate::support::url::libpq;
-use crate::support::words;
+use cachebench_support::url::libpq;
+use cachebench_support::words;
 
 /// The number of pages for which a local cache has room by default.
 const LOCAL_PAGES: u64 = 1000;

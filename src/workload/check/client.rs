@@ -1,12 +1,12 @@
 //! The clients that send the requests of a workload, and the replies that they lose.
 
-use crate::model::plan::{Client, LostReplies, Plan};
-use crate::requests::workload::client_libraries;
-use crate::requests::workload::context::Context;
-use crate::requests::workload::from_yaml::Spanned;
-use crate::requests::workload::quantity::PositiveDuration;
-use crate::requests::workload::syntax;
-use crate::requests::workload::syntax::{ClientSettings, Workload};
+use crate::client_libraries;
+use crate::context::Context;
+use crate::from_yaml::Spanned;
+use crate::quantity::PositiveDuration;
+use crate::syntax;
+use crate::syntax::{ClientSettings, Workload};
+use cachebench_model::plan::{Client, LostReplies, Plan};
 
 /// The clients of the workload.
 pub(super) fn client(written: &Spanned<syntax::Client>, cx: &Context<'_>) -> Client {

@@ -3,16 +3,14 @@
 use std::collections::BTreeSet;
 
 use super::application::{COMPARED, with_setting};
-use crate::model::limits;
-use crate::model::plan::{
-    Application, Capacity, Client, Directive, Plan, Target, Variant, compared::Dimension,
-    compared::SEPARATOR,
-};
-use crate::requests::workload::context::Context;
-use crate::requests::workload::directives;
-use crate::requests::workload::from_yaml::{FromText as _, Spanned};
-use crate::requests::workload::quantity::DirectiveValue;
-use crate::requests::workload::syntax::{Compare, ComparedValues as Values, Workload};
+use crate::context::Context;
+use crate::directives;
+use crate::from_yaml::{FromText as _, Spanned};
+use crate::quantity::DirectiveValue;
+use crate::syntax::{Compare, ComparedValues as Values, Workload};
+use cachebench_model::limits;
+use cachebench_model::plan::compared::{Dimension, SEPARATOR};
+use cachebench_model::plan::{Application, Capacity, Client, Directive, Plan, Target, Variant};
 
 /// The label of the only variant of a workload that compares nothing.
 const ONLY: &str = "run";
@@ -172,7 +170,7 @@ fn directives_of(
     let directive = |given: &Spanned<DirectiveValue>| {
         let value = directives::value_of(&name, given, target.is_embedded(), cx)?;
         if !seen.insert(value.clone()) {
-            let why = match name == crate::model::plan::MEMORY_LIKE {
+            let why = match name == cachebench_model::plan::MEMORY_LIKE {
                 true => ", counting the versions that it stands in for",
                 false => "",
             };
@@ -227,11 +225,8 @@ fn with(
 /// The part of a variant's label for one directive: its value, such as `allkeys-lru`. A number or a short value is
 /// ambiguous alone, so the name of the directive stands before it, as in `maxmemory-samples 10`. A password is replaced by its
 /// number in the list, which is `index` + 1.
-pub(in crate::requests::workload) fn label_of_directive(
-    Directive { name, value }: &Directive,
-    index: usize,
-) -> String {
-    if crate::support::mask::directive(name, value) != *value {
+pub(crate) fn label_of_directive(Directive { name, value }: &Directive, index: usize) -> String {
+    if cachebench_support::mask::directive(name, value) != *value {
         return format!("{name} #{}", index + 1);
     }
     let is_word = !["true", "false"].contains(&value.as_str());

@@ -2,14 +2,14 @@
 
 use super::keys::Keys;
 use super::{order, phases};
-use crate::model::limits;
-use crate::model::plan::{Cycle, KeyChoice, Load, Plan, SeparateKeys};
-use crate::requests::workload::context::Context;
-use crate::requests::workload::from_yaml::{Entries, Spanned};
-use crate::requests::workload::problem::Span;
-use crate::requests::workload::quantity::Count;
-use crate::requests::workload::syntax::{self, Workload};
-use crate::support::words;
+use crate::context::Context;
+use crate::from_yaml::{Entries, Spanned};
+use crate::problem::Span;
+use crate::quantity::Count;
+use crate::syntax::{self, Workload};
+use cachebench_model::limits;
+use cachebench_model::plan::{Cycle, KeyChoice, Load, Plan, SeparateKeys};
+use cachebench_support::words;
 
 /// How far the share of an operation in the steps can be from its share in `operations`.
 const TOLERANCE: f64 = 0.01;

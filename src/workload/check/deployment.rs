@@ -1,12 +1,12 @@
 //! Targets with several servers outside a cluster: servers that the client shards, and a master with replicas and Sentinels.
 
-use crate::model::plan::{
+use crate::context::Context;
+use crate::from_yaml::Spanned;
+use crate::quantity::Count;
+use crate::syntax::{Spawn, TargetMap, Workload};
+use cachebench_model::plan::{
     self, Capacity, Hashing, KeyHash, Phase, Plan, SENTINEL_DIRECTIVES, Servers, Sharding,
 };
-use crate::requests::workload::context::Context;
-use crate::requests::workload::from_yaml::Spanned;
-use crate::requests::workload::quantity::Count;
-use crate::requests::workload::syntax::{Spawn, TargetMap, Workload};
 
 /// The settings with which a workload asks cachebench to start several servers.
 struct Written<'a> {

@@ -2,11 +2,11 @@
 
 use std::path::PathBuf;
 
-use crate::model::plan::{self, Address, Authority, Identity, Tls, Verification};
-use crate::requests::workload::context::Context;
-use crate::requests::workload::from_yaml::Spanned;
-use crate::requests::workload::problem::Span;
-use crate::requests::workload::syntax::{Endpoint, Permission, TlsSettings};
+use crate::context::Context;
+use crate::from_yaml::Spanned;
+use crate::problem::Span;
+use crate::syntax::{Endpoint, Permission, TlsSettings};
+use cachebench_model::plan::{self, Address, Authority, Identity, Tls, Verification};
 
 /// Converts the settings of an `endpoint` target to the form of the plan. The result is none if the server's URL is
 /// missing or wrong.
@@ -46,7 +46,7 @@ pub(super) fn endpoint(written: &Endpoint, cx: &Context<'_>) -> Option<plan::End
     }
     let allowed = written.allow.value();
     for permission in allowed.iter().filter_map(Spanned::get) {
-        endpoint.allow(*permission.0);
+        permission.0.grant(&mut endpoint);
     }
     Some(endpoint)
 }
@@ -74,13 +74,13 @@ pub(super) fn inherit(option: &mut plan::Endpoint, written: &plan::Endpoint) {
     }
 }
 
-impl plan::Endpoint {
-    /// Grants cachebench a permission on the server, such as the one to send CONFIG SET.
-    pub(crate) fn allow(&mut self, permission: Permission) {
-        match permission {
-            Permission::Flush => self.allow_flush = true,
-            Permission::Config => self.allow_config = true,
-            Permission::Cluster => self.allow_cluster = true,
+impl Permission {
+    /// Grants cachebench this permission on the server, such as the one to send CONFIG SET.
+    pub(crate) fn grant(self, endpoint: &mut plan::Endpoint) {
+        match self {
+            Permission::Flush => endpoint.allow_flush = true,
+            Permission::Config => endpoint.allow_config = true,
+            Permission::Cluster => endpoint.allow_cluster = true,
             // The plan keeps these permissions.
             Permission::Evict
             | Permission::Overwrite

@@ -4,16 +4,16 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::resize;
-use crate::model::limits;
-use crate::model::plan::{
+use crate::context::Context;
+use crate::from_yaml::Spanned;
+use crate::problem::Span;
+use crate::quantity::{Name, SlotRange};
+use crate::syntax::{self, Workload};
+use cachebench_model::limits;
+use cachebench_model::plan::{
     ClusterAction, ClusterNode, Event, Phase, Resize, Servers, SlotMove, Target, Variant,
 };
-use crate::requests::workload::context::Context;
-use crate::requests::workload::from_yaml::Spanned;
-use crate::requests::workload::problem::Span;
-use crate::requests::workload::quantity::{Name, SlotRange};
-use crate::requests::workload::syntax::{self, Workload};
-use crate::support::words;
+use cachebench_support::words;
 
 /// The actions that an event can have on a cluster of embedded servers. Other servers cannot be cut off from each other.
 const ACTIONS: [&str; 8] = [
@@ -152,7 +152,7 @@ pub(super) fn events(
     let nodes = match Nodes::of((target, servers), variants) {
         Some(nodes) => nodes,
         _ if cx.target.is_some() => {
-            let [ignored, _] = crate::model::plan::Plan::NO_EVENTS;
+            let [ignored, _] = cachebench_model::plan::Plan::NO_EVENTS;
             cx.warn(format!("{ignored} of the workload, because they need a cluster; to run them, write --target embedded-cluster"));
             return Vec::new();
         }

@@ -1,12 +1,12 @@
 //! Keys that are already in the server: the workload may only read them.
 
-use crate::model::limits;
-use crate::model::plan::{ExistingKeys, KeySearch, Plan, Rate, Template};
-use crate::requests::workload::context::Context;
-use crate::requests::workload::from_yaml::Spanned;
-use crate::requests::workload::permission;
-use crate::requests::workload::problem::Span;
-use crate::requests::workload::syntax::{self, Existing, OneKind, Workload};
+use crate::context::Context;
+use crate::from_yaml::Spanned;
+use crate::permission;
+use crate::problem::Span;
+use crate::syntax::{self, Existing, OneKind, Workload};
+use cachebench_model::limits;
+use cachebench_model::plan::{ExistingKeys, KeySearch, Plan, Rate, Template};
 
 /// The setting `existing`, unless it is `false`, and the settings beside it.
 fn written(workload: &Workload) -> Option<(&Existing, Span, &OneKind)> {

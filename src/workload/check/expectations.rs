@@ -1,14 +1,14 @@
 //! Expectations: their expressions, and the variants to which they apply.
 
 use super::compare::parts_of_label;
-use crate::model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure, Topic};
-use crate::model::plan::{Expectation, Plan, Variant};
-use crate::requests::workload::context::Context;
-use crate::requests::workload::directives::{POLICIES, POLICY, as_servers_read};
-use crate::requests::workload::expression;
-use crate::requests::workload::from_yaml::Spanned;
-use crate::requests::workload::syntax::{Expect, Workload};
-use crate::support::words;
+use crate::context::Context;
+use crate::directives::{POLICIES, POLICY, as_servers_read};
+use crate::expression;
+use crate::from_yaml::Spanned;
+use crate::syntax::{Expect, Workload};
+use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure, Topic};
+use cachebench_model::plan::{Expectation, Plan, Variant};
+use cachebench_support::words;
 
 /// Parses the expectations in the workload file. They refer to the phases and variants of `plan`, which is complete
 /// except for its expectations.
@@ -133,7 +133,7 @@ pub(crate) fn needs_survival(expectation: &Expectation) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use crate::requests::workload::{Overrides, load};
+    use crate::{Overrides, load};
 
     #[test]
     fn an_expectation_can_name_a_compared_number_of_masters() {

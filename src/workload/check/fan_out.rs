@@ -2,16 +2,16 @@
 
 use super::load::{Named, check_bytes_in_flight, clients, until};
 use super::values::{largest, smallest, values};
-use crate::model::limits;
-use crate::model::plan::{
+use crate::context::Context;
+use crate::from_yaml::Spanned;
+use crate::problem::Span;
+use crate::quantity::Count;
+use crate::syntax;
+use cachebench_model::limits;
+use cachebench_model::plan::{
     FanOut, KeyDistribution, KeySpace, Load, Operation, Subscription, Template, Values,
 };
-use crate::requests::workload::context::Context;
-use crate::requests::workload::from_yaml::Spanned;
-use crate::requests::workload::problem::Span;
-use crate::requests::workload::quantity::Count;
-use crate::requests::workload::syntax;
-use crate::support::words;
+use cachebench_support::words;
 
 /// Converts a `fan_out` phase, which publishes messages, to the load of the plan.
 pub(super) fn fan_out(phase: &syntax::FanOut, named: Named<'_>, cx: &Context<'_>) -> Load {

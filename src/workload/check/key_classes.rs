@@ -1,12 +1,12 @@
 //! The traffic that a key space describes: its data type, its TTL, and its classes of keys with their rates.
 
 use super::{order, shares};
-use crate::model::plan::{KeyClass, KeyDistribution, KeyRequest, Members, SpaceTraffic, Ttl};
-use crate::requests::workload::context::Context;
-use crate::requests::workload::from_yaml::Spanned;
-use crate::requests::workload::problem::Span;
-use crate::requests::workload::syntax::{self, KeyRequests};
-use crate::requests::workload::traffic_commands::{NamedSpace, TrafficCommands};
+use crate::context::Context;
+use crate::from_yaml::Spanned;
+use crate::problem::Span;
+use crate::syntax::{self, KeyRequests};
+use crate::traffic_commands::{NamedSpace, TrafficCommands};
+use cachebench_model::plan::{KeyClass, KeyDistribution, KeyRequest, Members, SpaceTraffic, Ttl};
 
 /// Checks the traffic of a key space, and adds its operations to `commands`. The keys of each class are numbered from 0, and a class
 /// whose keys are born has none yet.

@@ -1,11 +1,11 @@
 //! The `fill` of a `traffic` phase, which writes the keys that a long warm-up would leave in the cache.
 
-use crate::model::limits;
-use crate::model::plan::{KeyClass, KeyFill, KeyRequest, Members};
-use crate::requests::workload::context::Context;
-use crate::requests::workload::syntax;
-use crate::requests::workload::traffic_commands::{NamedSpace, TrafficCommands};
-use crate::support::words;
+use crate::context::Context;
+use crate::syntax;
+use crate::traffic_commands::{NamedSpace, TrafficCommands};
+use cachebench_model::limits;
+use cachebench_model::plan::{KeyClass, KeyFill, KeyRequest, Members};
+use cachebench_support::words;
 
 /// On a virtual clock, a fill takes this share of the shortest TTL, so that few keys expire meanwhile. Within that, it takes up to a
 /// minute, so that the LRU clock tells its writes apart.

@@ -1,11 +1,12 @@
 //! The `ttl` of keys and key spaces, for the phases that have none of their own.
 
 use super::key_classes::setting_for_traffic;
-use crate::model::plan::{Effect, Load, Operation, Plan, Space, Ttl};
-use crate::requests::workload::context::Context;
-use crate::requests::workload::from_yaml::Spanned;
-use crate::requests::workload::problem::Span;
-use crate::requests::workload::syntax::{Keys, Workload};
+use crate::context::Context;
+use crate::from_yaml::Spanned;
+use crate::problem::Span;
+use crate::syntax::{Keys, Workload};
+use cachebench_model::OperationLookupExt as _;
+use cachebench_model::plan::{Effect, Load, Operation, Plan, Space, Ttl};
 
 /// One setting for each key space, or one for all keys. A key space with traffic has its TTL in its own commands.
 fn written(workload: &Workload) -> Vec<Spanned<Ttl>> {

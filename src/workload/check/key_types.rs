@@ -4,15 +4,17 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use super::keys::Keys;
-use crate::model::plan::{
+use crate::context::Context;
+use crate::from_yaml::Spanned;
+use crate::quantity::Count;
+use crate::syntax::{self, Workload};
+use crate::{commands, traffic_commands};
+use cachebench_model::OperationExt as _;
+use cachebench_model::OperationLookupExt as _;
+use cachebench_model::plan::{
     Argument, ArgumentPart, CommandOptions, Effect, FollowUp, FollowUpCondition, KeyChoice,
     KeyDistribution, KeyType, Load, Operation, Ttl, chain,
 };
-use crate::requests::workload::context::Context;
-use crate::requests::workload::from_yaml::Spanned;
-use crate::requests::workload::quantity::Count;
-use crate::requests::workload::syntax::{self, Workload};
-use crate::requests::workload::{commands, traffic_commands};
 
 /// What each key of a key space contains.
 #[derive(Clone, Copy, Default)]

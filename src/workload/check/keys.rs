@@ -5,14 +5,14 @@ use std::ops::Range;
 use super::key_classes::setting_for_traffic;
 use super::traffic::Described;
 use super::values;
-use crate::model::limits;
-use crate::model::plan::{KeySpace, Plan, Space, Template, Values};
-use crate::requests::workload::context::Context;
-use crate::requests::workload::from_yaml::{Entries, FromText, Spanned};
-use crate::requests::workload::problem::Span;
-use crate::requests::workload::quantity::{Count, KeyRange, Name};
-use crate::requests::workload::syntax::{self, OneKind, Phase, Workload};
-use crate::support::words;
+use crate::context::Context;
+use crate::from_yaml::{Entries, FromText, Spanned};
+use crate::problem::Span;
+use crate::quantity::{Count, KeyRange, Name};
+use crate::syntax::{self, OneKind, Phase, Workload};
+use cachebench_model::limits;
+use cachebench_model::plan::{KeySpace, Plan, Space, Template, Values};
+use cachebench_support::words;
 
 /// The keys of a workload while its file is checked.
 pub(super) struct Keys {

@@ -1,12 +1,12 @@
 //! Settings that phases of several kinds have in common: clients, pipeline, and the end of the phase.
 
-use crate::model::limits;
-use crate::model::plan::{Argument, ArgumentPart, Load, Operation, PhaseEnd, Rate};
-use crate::requests::workload::context::Context;
-use crate::requests::workload::from_yaml::Spanned;
-use crate::requests::workload::problem::Span;
-use crate::requests::workload::quantity::{Count, PositiveDuration};
-use crate::support::words;
+use crate::context::Context;
+use crate::from_yaml::Spanned;
+use crate::problem::Span;
+use crate::quantity::{Count, PositiveDuration};
+use cachebench_model::limits;
+use cachebench_model::plan::{Argument, ArgumentPart, Load, Operation, PhaseEnd, Rate};
+use cachebench_support::words;
 
 /// The name of a phase, and its position in the file.
 pub(super) type Named<'a> = (&'a str, Span);
@@ -83,7 +83,7 @@ fn text_bytes(operation: &Operation) -> u64 {
         _ => &[],
     });
     let length = |part: &ArgumentPart| match part {
-        ArgumentPart::Text(text) => crate::model::plan::text_bytes::bytes(text).len() as u64,
+        ArgumentPart::Text(text) => cachebench_model::plan::text_bytes::bytes(text).len() as u64,
         _ => 0,
     };
     parts.map(length).sum()

@@ -3,15 +3,15 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crate::model::plan::memcached_options::{self as options, PAGE_BYTES, PROTOCOL};
-use crate::model::plan::modes::Mode;
-use crate::model::plan::{Capacity, Directive, Plan, Protocol, Target, Ttl};
-use crate::requests::workload::context::Context;
-use crate::requests::workload::directives::{NO_EVICTION, POLICY};
-use crate::requests::workload::from_yaml::FromText as _;
-use crate::requests::workload::quantity::Size;
-use crate::requests::workload::syntax::Workload;
-use crate::support::words;
+use crate::context::Context;
+use crate::directives::{NO_EVICTION, POLICY};
+use crate::from_yaml::FromText as _;
+use crate::quantity::Size;
+use crate::syntax::Workload;
+use cachebench_model::plan::memcached_options::{self as options, PAGE_BYTES, PROTOCOL};
+use cachebench_model::plan::modes::Mode;
+use cachebench_model::plan::{Capacity, Directive, Plan, Protocol, Target, Ttl};
+use cachebench_support::words;
 
 /// The long options that a workload can set. The others decide how the server is reached, which is up to cachebench.
 const OPTIONS: [&str; 17] = [

@@ -41,15 +41,15 @@ mod values;
 pub(super) use compare::label_of_directive;
 pub(super) use expectations::{needs_read_back, needs_survival};
 pub(super) use read_back::enable as enable_read_back;
-pub(crate) use target::cluster_conflicts;
+pub use target::cluster_conflicts;
 
 use super::context::Context;
 use super::quantity::Title;
 use super::syntax::{Timeouts, Workload};
-use crate::model::plan::clean_up::CleanUp;
-use crate::model::plan::metric::Topic;
-use crate::model::plan::{self, Plan};
-use crate::model::plan::{RateSource, Servers, ValueOptions};
+use cachebench_model::plan::clean_up::CleanUp;
+use cachebench_model::plan::metric::Topic;
+use cachebench_model::plan::{self, Plan};
+use cachebench_model::plan::{RateSource, Servers, ValueOptions};
 
 /// Checks `workload` and returns its plan.
 pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {

@@ -1,11 +1,11 @@
 //! Reports what the modes that a workload chooses itself refuse: a search, an application and memcached.
 
 use super::phases;
-use crate::model::plan::Plan;
-use crate::model::plan::modes::{At, Mode, Refusal};
-use crate::requests::workload::context::Context;
-use crate::requests::workload::problem::Span;
-use crate::requests::workload::syntax::Workload;
+use crate::context::Context;
+use crate::problem::Span;
+use crate::syntax::Workload;
+use cachebench_model::plan::Plan;
+use cachebench_model::plan::modes::{At, Mode, Refusal};
 
 /// `span_of` gives the position of a refusal.
 pub(super) fn check(mode: Mode, plan: &Plan, span_of: impl Fn(&Refusal) -> Span, cx: &Context<'_>) {

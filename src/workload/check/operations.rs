@@ -2,20 +2,19 @@
 
 use super::load::Named;
 use super::{shares, transactions};
-use crate::model::limits;
-use crate::model::plan::{
+use crate::context::Context;
+use crate::from_yaml::{Entries, FromText, Spanned};
+use crate::problem::Span;
+use crate::quantity::{CommandText, Count, Name, ShareOrWeight};
+use crate::syntax::{self, Commands, Followers, OperationSettings, OperationShare, Operations};
+use crate::{command_template, commands, ttl};
+use cachebench_model::OperationExt as _;
+use cachebench_model::limits;
+use cachebench_model::plan::{
     Argument, CommandOptions, Effect, FollowUp, FollowUpCondition, KeyChoice, Operation,
     PhaseOptions, Space, TransactionCommand, Ttl,
 };
-use crate::requests::workload::context::Context;
-use crate::requests::workload::from_yaml::{Entries, FromText, Spanned};
-use crate::requests::workload::problem::Span;
-use crate::requests::workload::quantity::{CommandText, Count, Name, ShareOrWeight};
-use crate::requests::workload::syntax::{
-    self, Commands, Followers, OperationSettings, OperationShare, Operations,
-};
-use crate::requests::workload::{command_template, commands, ttl};
-use crate::support::words;
+use cachebench_support::words;
 
 /// The default number of keys in a request of an operation with several keys, such as `mget`.
 const KEYS: u32 = 10;

@@ -4,12 +4,12 @@ use std::ops::Range;
 
 use super::keys::Keys;
 use super::shares;
-use crate::model::plan::{KeyDistribution, PopularityShare};
-use crate::requests::workload::context::Context;
-use crate::requests::workload::from_yaml::{FromYaml, Node, Spanned};
-use crate::requests::workload::problem::Span;
-use crate::requests::workload::quantity::{Fraction, KeyRange};
-use crate::requests::workload::syntax::{self, Distribution, PhaseKeys, Popularity};
+use crate::context::Context;
+use crate::from_yaml::{FromYaml, Node, Spanned};
+use crate::problem::Span;
+use crate::quantity::{Fraction, KeyRange};
+use crate::syntax::{self, Distribution, PhaseKeys, Popularity};
+use cachebench_model::plan::{KeyDistribution, PopularityShare};
 
 /// The keys that a phase requests, and their distribution.
 pub(super) struct Drawn {

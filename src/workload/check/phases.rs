@@ -11,13 +11,13 @@ use super::order::{Drawn, drawn};
 use super::traffic::Described;
 use super::values::largest;
 use super::{fan_out, replay, search};
-use crate::model::limits;
-use crate::model::plan::{Action, Effect, KeyChoice, Load, Operation, Phase, Values};
-use crate::requests::workload::context::Context;
-use crate::requests::workload::from_yaml::Spanned;
-use crate::requests::workload::problem::Span;
-use crate::requests::workload::quantity::Name;
-use crate::requests::workload::syntax::{self, Pause, Workload};
+use crate::context::Context;
+use crate::from_yaml::Spanned;
+use crate::problem::Span;
+use crate::quantity::Name;
+use crate::syntax::{self, Pause, Workload};
+use cachebench_model::limits;
+use cachebench_model::plan::{Action, Effect, KeyChoice, Load, Operation, Phase, Values};
 
 /// Names that a phase cannot have, because they have another meaning in expectations, as in `server.evicted_keys`.
 const RESERVED: [&str; 3] = ["survival", "read_back", "server"];
@@ -32,7 +32,7 @@ struct Data<'a> {
     verifies: bool,
     /// Whether the requests go to an application. Users do not wait for each other, so it gets many clients by default.
     has_application: bool,
-    ttls: Vec<crate::model::plan::Ttl>,
+    ttls: Vec<cachebench_model::plan::Ttl>,
     shapes: Vec<super::key_types::Shape>,
 }
 

@@ -2,12 +2,13 @@
 
 use super::expectations::needs_read_back;
 use super::values::smallest;
-use crate::model::limits;
-use crate::model::plan::metric::Topic;
-use crate::model::plan::{Capacity, GeneratedValues, Operation, Plan, Values};
-use crate::requests::workload::context::Context;
-use crate::requests::workload::syntax::Workload;
-use crate::support::words;
+use crate::context::Context;
+use crate::syntax::Workload;
+use cachebench_model::OperationExt as _;
+use cachebench_model::limits;
+use cachebench_model::plan::metric::Topic;
+use cachebench_model::plan::{Capacity, GeneratedValues, Operation, Plan, Values};
+use cachebench_support::words;
 
 /// Decides whether the run reads all acknowledged writes again. The user or an expectation can ask for this check.
 /// Otherwise the run makes it if the workload has events and no other setting prevents it. The values are then

@@ -3,18 +3,18 @@
 use std::path::{Path, PathBuf};
 
 use super::load::{clients, until};
-use crate::model::plan::{
+use crate::context::Context;
+use crate::from_yaml::Spanned;
+use crate::permission;
+use crate::problem::Span;
+use crate::quantity::CommandText;
+use crate::syntax::{self, Columns, Format, Meaning, TraceFiles};
+use cachebench_model::plan::{
     Action, Effect, FollowUp, FollowUpCondition, Load, Operation, Phase, Rate, RecordedTrace,
     Speed, TraceColumns, TraceFormat, Ttl,
 };
-use crate::requests::workload::context::Context;
-use crate::requests::workload::from_yaml::Spanned;
-use crate::requests::workload::permission;
-use crate::requests::workload::problem::Span;
-use crate::requests::workload::quantity::CommandText;
-use crate::requests::workload::syntax::{self, Columns, Format, Meaning, TraceFiles};
-use crate::support::input::is_stdin;
-use crate::support::words;
+use cachebench_support::input::is_stdin;
+use cachebench_support::words;
 
 /// The operations under which a replay counts the replies. The requests of most traces are single operations on keys.
 /// The whole commands of a `monitor` trace are grouped by their effect, as in `reads` and `writes`.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::model::plan::{Event, Resize};
+use cachebench_model::plan::{Event, Resize};
 
 /// Returns what is wrong with the `events`, which are in order of time. The target has the servers from 1 to `first` at the start, and
 /// further ones if cachebench can start them. `noun` is the word for one of them.

@@ -1,8 +1,9 @@
 //! `capacity` with `scale: true`, with which an external server keeps its own memory limit.
 
-use crate::model::plan::{self, Plan, Scaling};
-use crate::requests::workload::context::Context;
-use crate::requests::workload::syntax::{Capacity, Phase, Target, TargetMap, Workload};
+use crate::context::Context;
+use crate::permission::prefix_of;
+use crate::syntax::{Capacity, Phase, Target, TargetMap, Workload};
+use cachebench_model::plan::{self, Plan, Scaling};
 
 /// Replaces the memory limit of `plan` by a scaling of its keys, if the workload asks for that and the server is external.
 pub(super) fn decide(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
@@ -34,7 +35,7 @@ pub(super) fn decide(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
     }
     // Filling the server would overwrite and delete keys that do not have the prefix of the workload.
     if plan.reads_existing_keys()
-        || plan.target.is_external() && !plan.keys.name.before.starts_with(&plan.key_prefix())
+        || plan.target.is_external() && !plan.keys.name.before.starts_with(&prefix_of(plan))
     {
         return cx.report(
             span,

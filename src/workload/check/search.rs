@@ -3,18 +3,19 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::model::limits;
-use crate::model::plan::Side;
-use crate::model::plan::metric::{AnyMetric, PhaseMeasure, Topic};
-use crate::model::plan::modes::{Mode, Refusal};
-use crate::model::plan::{Action, Expectation, PhaseEnd, Plan, search::Search};
-use crate::requests::workload::context::Context;
-use crate::requests::workload::expression;
-use crate::requests::workload::from_yaml::Spanned;
-use crate::requests::workload::problem::Span;
-use crate::requests::workload::quantity::{Count, PositiveDuration};
-use crate::requests::workload::rate::{PhaseRate, SearchSettings};
-use crate::requests::workload::syntax::{self, Workload};
+use crate::context::Context;
+use crate::expression;
+use crate::from_yaml::Spanned;
+use crate::problem::Span;
+use crate::quantity::{Count, PositiveDuration};
+use crate::rate::{PhaseRate, SearchSettings};
+use crate::syntax::{self, Workload};
+use cachebench_model::limits;
+use cachebench_model::plan::Side;
+use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, Topic};
+use cachebench_model::plan::modes::{Mode, Refusal};
+use cachebench_model::plan::search::Search;
+use cachebench_model::plan::{Action, PhaseEnd, Plan};
 
 /// A confirming trial is this many times as long as the others, unless the phase has a `for`.
 const CONFIRMING: u32 = 3;
@@ -22,18 +23,6 @@ const CONFIRMING: u32 = 3;
 /// The connections of a search that has neither `clients` nor `pipeline`. With those of other phases, it would only measure a round trip.
 const CLIENTS: u32 = 50;
 const PIPELINE: u32 = 16;
-
-impl Plan {
-    /// The conditions of `search`, as expectations for its phase.
-    pub(crate) fn conditions_of(&self, search: &Search) -> Vec<Expectation> {
-        let phase = self.phases.iter().position(|one| one.name == search.phase);
-        let condition = |text: &String| {
-            let expression = expression::parse(text, self, phase).ok()?;
-            Some(expression.in_variants(format!("{}: {text}", search.phase), vec![0]))
-        };
-        search.objective.iter().filter_map(condition).collect()
-    }
-}
 
 /// The end of a phase that searches, which is that of a confirming trial; `None` for other phases.
 pub(super) fn until(

@@ -1,8 +1,8 @@
 //! Shares that make a whole, such as those of the operations of a phase.
 
-use crate::requests::workload::context::Context;
-use crate::requests::workload::problem::Span;
-use crate::requests::workload::quantity::ShareOrWeight;
+use crate::context::Context;
+use crate::problem::Span;
+use crate::quantity::ShareOrWeight;
 
 /// A sum that is this close to 1 differs only by the errors of floating-point numbers.
 const EXACT: f64 = 1e-6;

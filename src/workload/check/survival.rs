@@ -1,12 +1,12 @@
 //! Survival groups, and whether a run checks which keys survived.
 
 use super::keys::Keys;
-use crate::model::limits;
-use crate::model::plan::{Group, Plan, Survival, SurvivalCsv};
-use crate::requests::workload::context::Context;
-use crate::requests::workload::from_yaml::{Entries, FromText, Spanned};
-use crate::requests::workload::quantity::{KeyRange, Name};
-use crate::requests::workload::syntax::{self, Workload};
+use crate::context::Context;
+use crate::from_yaml::{Entries, FromText, Spanned};
+use crate::quantity::{KeyRange, Name};
+use crate::syntax::{self, Workload};
+use cachebench_model::limits;
+use cachebench_model::plan::{Group, Plan, Survival, SurvivalCsv};
 
 /// The name of the metric `survival.fidelity`, which no survival group can have.
 const FIDELITY: &str = "fidelity";

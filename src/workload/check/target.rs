@@ -4,22 +4,22 @@ use std::path::PathBuf;
 
 use super::deployment;
 use super::endpoint::{endpoint, inherit};
-use crate::model::limits;
-use crate::model::plan::RateSource;
-use crate::model::plan::{
-    self, Action, ClockKind, Deployment, Directive, Operation, Phase, PhaseEnd, Plan, Servers,
-    Template,
-};
-use crate::requests::workload::context::Context;
-use crate::requests::workload::directives;
-use crate::requests::workload::from_yaml::{Entries, Spanned};
-use crate::requests::workload::quantity::{Count, DirectiveValue};
-use crate::requests::workload::syntax::{
+use crate::context::Context;
+use crate::directives;
+use crate::from_yaml::{Entries, Spanned};
+use crate::quantity::{Count, DirectiveValue};
+use crate::syntax::{
     Capacity, EmbeddedSettings, MemoryLimit, Permission, Spawn, SpawnSettings, Target, TargetMap,
     Workload,
 };
-use crate::requests::workload::target_url::{MASTERS, REPLICAS};
-use crate::requests::workload::{commands, nominal_rate, permission};
+use crate::target_url::{MASTERS, REPLICAS};
+use crate::{commands, nominal_rate, permission};
+use cachebench_model::limits;
+use cachebench_model::plan::RateSource;
+use cachebench_model::plan::{
+    self, Action, ClockKind, Deployment, Directive, Operation, Phase, PhaseEnd, Plan, Servers,
+    Template,
+};
 
 /// The target of a plan, with the settings that the plan stores beside it.
 pub(super) struct Driven {
@@ -434,7 +434,7 @@ pub(super) fn check_cluster(plan: &Plan, workload: &Workload, cx: &Context<'_>) 
 }
 
 /// A message for each setting of `plan` that is not possible on a cluster.
-pub(crate) fn cluster_conflicts(plan: &Plan) -> Vec<String> {
+pub fn cluster_conflicts(plan: &Plan) -> Vec<String> {
     let mut conflicts = Vec::new();
     if plan.capacity != plan::Capacity::AsConfigured && plan.target.is_external() {
         conflicts.push(format!(

@@ -7,17 +7,17 @@ use super::key_classes::{setting_for_traffic, space_traffic};
 use super::key_fill;
 use super::load::{Named, check_bytes_in_flight, clients};
 use super::values::largest;
-use crate::model::limits;
-use crate::model::plan::RateSource;
-use crate::model::plan::{
+use crate::context::Context;
+use crate::from_yaml::Spanned;
+use crate::problem::Span;
+use crate::syntax::{self, Workload};
+use crate::traffic_commands::{NamedSpace, TrafficCommands, written};
+use cachebench_model::limits;
+use cachebench_model::plan::RateSource;
+use cachebench_model::plan::{
     Capacity, KeyClass, KeyDistribution, KeyTraffic, KeyType, Load, Members, Operation, PhaseEnd,
     Plan, Rate, RateStep, Space, SpaceTraffic, Ttl,
 };
-use crate::requests::workload::context::Context;
-use crate::requests::workload::from_yaml::Spanned;
-use crate::requests::workload::problem::Span;
-use crate::requests::workload::syntax::{self, Workload};
-use crate::requests::workload::traffic_commands::{NamedSpace, TrafficCommands, written};
 
 /// Key numbers beyond the expected births of a class, in standard deviations and in keys. If they do not suffice, the numbers of the
 /// class's first keys are used again.

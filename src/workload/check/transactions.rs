@@ -2,15 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use crate::model::command_table::Command;
-use crate::model::command_table::command_keys::arguments;
-use crate::model::limits;
-use crate::model::plan::{
+use crate::context::Context;
+use crate::syntax::Workload;
+use cachebench_model::command_table::Command;
+use cachebench_model::command_table::command_keys::arguments;
+use cachebench_model::limits;
+use cachebench_model::plan::{
     Argument, ArgumentPart, FollowUpCondition, Operation, PhaseOptions, Plan, Template,
     TransactionCommand, chain,
 };
-use crate::requests::workload::context::Context;
-use crate::requests::workload::syntax::Workload;
 
 const EXAMPLE: &str = "write the whole transaction as one operation, as in transfer: { send: [MULTI, \"INCR {key}\", EXEC] } or \
     transfer: { send: [\"WATCH {key}\", \"GET {key}\"], then: [MULTI, \"SET {key} {value}\", EXEC] }";

@@ -2,10 +2,10 @@
 
 use std::ops::Range;
 
-use crate::model::plan::{NewEachWrite, Plan, RisingSizes, ValueFile, ValueOptions, Values};
-use crate::requests::workload::context::Context;
-use crate::requests::workload::from_yaml::Spanned;
-use crate::requests::workload::syntax::{self, Workload};
+use crate::context::Context;
+use crate::from_yaml::Spanned;
+use crate::syntax::{self, Workload};
+use cachebench_model::plan::{NewEachWrite, Plan, RisingSizes, ValueFile, ValueOptions, Values};
 
 /// Checks these settings in the `values` of the workload and of its key spaces, and keeps them in the plan.
 pub(super) fn keep(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
@@ -50,7 +50,7 @@ fn rising(values: &syntax::Values, plan: &Plan, cx: &Context<'_>) -> Option<Risi
     let (range, span) = values.rising_over.get()?;
     let is_possible = plan.keys.spaces.is_empty()
         && values.new_each_write.value() != NewEachWrite::Size
-        && !matches!(plan.capacity, crate::model::plan::Capacity::Keys(_))
+        && !matches!(plan.capacity, cachebench_model::plan::Capacity::Keys(_))
         && plan.loads().all(|load| load.recorded.is_none());
     let Some((sizes, _)) = values.uniform.get().filter(|_| is_possible) else {
         cx.report(span, NOT_RISING);

@@ -1,15 +1,15 @@
 //! The values of a workload: their sizes, their contents, and whether they are verified.
 
-use crate::model::limits;
-use crate::model::plan::{Contents, GeneratedValues, HistogramBucket, SizeDistribution, Values};
-use crate::requests::workload::context::Context;
-use crate::requests::workload::from_yaml::Spanned;
-use crate::requests::workload::problem::Span;
-use crate::requests::workload::quantity::{Number, Size, Weight};
-use crate::requests::workload::syntax::{
-    self, Histogram, LognormalSizes, SizeWeight, UniformSizes,
+use crate::context::Context;
+use crate::from_yaml::Spanned;
+use crate::problem::Span;
+use crate::quantity::{Number, Size, Weight};
+use crate::syntax::{self, Histogram, LognormalSizes, SizeWeight, UniformSizes};
+use cachebench_model::limits;
+use cachebench_model::plan::{
+    Contents, GeneratedValues, HistogramBucket, SizeDistribution, Values,
 };
-use crate::support::words;
+use cachebench_support::words;
 
 /// The highest compression ratio that the setting `compressible` accepts. Short runs of zeros do not reach a higher
 /// one.

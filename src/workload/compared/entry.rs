@@ -1,20 +1,21 @@
 //! One compared setting of the load or the target: its values, their labels, and the places in a workload at which they are written.
 
-use crate::model::limits;
-use crate::model::plan::{Capacity, Target, compared::Dimension, compared::SEPARATOR};
-use crate::requests::workload::from_yaml::{FromText, ProblemList};
-use crate::requests::workload::overrides::{self, child, put};
-use crate::requests::workload::problem::Span;
-use crate::requests::workload::quantity::{self, Title};
-use crate::requests::workload::yaml::{Content, Node};
-use crate::support::words;
+use crate::from_yaml::{FromText, ProblemList};
+use crate::overrides::{self, child, put};
+use crate::problem::Span;
+use crate::quantity::{self, Title};
+use crate::yaml::{Content, Node};
+use cachebench_model::limits;
+use cachebench_model::plan::compared::{Dimension, SEPARATOR};
+use cachebench_model::plan::{Capacity, Target};
+use cachebench_support::words;
 
 /// One combination of the compared values.
-pub(in crate::requests::workload) struct Combination {
+pub(crate) struct Combination {
     /// The workload with these values.
-    pub(in crate::requests::workload) tree: Node,
+    pub(crate) tree: Node,
     /// A target that is given by its name or URL. It has the effect of `--target`.
-    pub(in crate::requests::workload) target: Option<(String, Span)>,
+    pub(crate) target: Option<(String, Span)>,
 }
 
 pub(super) struct Entry {
@@ -134,7 +135,7 @@ impl Entry {
 fn named((key, node): &(Node, Node), problems: &ProblemList) -> Option<Item> {
     let label = Title::from_text(key.text()?).and_then(|Title(label)| match label.contains(SEPARATOR) {
         true => Err(format!("a label cannot contain `{SEPARATOR}`, which stands between the labels of a variant; remove the spaces")),
-        false => Ok(crate::support::mask::excerpt(&label)),
+        false => Ok(cachebench_support::mask::excerpt(&label)),
     });
     Some(Item {
         label: label
@@ -198,7 +199,7 @@ fn label(name: &str, node: &Node) -> String {
         (_, Some((text, _))) => format!("{name} {text}"),
         (_, None) => format!("{name} {}", words_of(node)),
     };
-    let label = crate::support::mask::one_line(&label).replace(SEPARATOR, "/");
+    let label = cachebench_support::mask::one_line(&label).replace(SEPARATOR, "/");
     label.chars().take(limits::NAME_CHARACTERS).collect()
 }
 

@@ -1,8 +1,8 @@
 //! Tests that each variant gets the plan that its values describe.
 
-use crate::stored::plan::frozen;
-use crate::model::plan::{Capacity, Plan, Rate, Variant};
-use crate::requests::workload::{Overrides, load, parse};
+use crate::{Overrides, load, parse};
+use cachebench_model::plan::{Capacity, Plan, Rate, Variant};
+use cachebench_stored::plan::frozen;
 
 const PHASES: &str = "keys: { count: 100 }\nphases: [ save, mix: { operations: { get: 50%, set: 50% }, count: 200 } ]\n";
 
@@ -119,7 +119,7 @@ fn passwords_reach_their_targets_and_nothing_that_is_shown() {
         ["first-secret", "second-secret"]
     );
     let shown = serde_json::to_string(&frozen::Plan::from(&plan.clone().masked())).unwrap()
-        + &crate::requests::workload::describe(&plan);
+        + &crate::describe(&plan);
     assert!(!shown.contains("secret"), "{shown}");
 }
 

@@ -2,12 +2,12 @@
 
 use super::needs::Need;
 use super::{Reach, WITHOUT_CONFIG, flush, reach};
-use crate::model::plan::{Capacity, Operation, Plan};
-use crate::requests::workload::syntax::Permission;
+use crate::syntax::Permission;
+use cachebench_model::plan::{Capacity, Operation, Plan};
 
 /// Where the user has named the server. Its permissions must be given in the same place.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum GivenIn {
+pub enum GivenIn {
     CommandLine,
     Workload,
 }

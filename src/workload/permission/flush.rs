@@ -1,10 +1,10 @@
 //! Decides what the permission `flush` does in a run, and puts that into words.
 
 use super::{Footprint, Reach, footprint, needs, reach};
-use crate::model::plan::clean_up::CleanUp;
-use crate::model::plan::{Endpoint, Plan};
-use crate::requests::workload::syntax::Permission;
-use crate::support::words::counted;
+use crate::syntax::Permission;
+use cachebench_model::plan::clean_up::CleanUp;
+use cachebench_model::plan::{Endpoint, Plan};
+use cachebench_support::words::counted;
 
 /// Whether the run may treat all keys in the database of `endpoint` as its own.
 pub(crate) fn gives_up_database(plan: &Plan, endpoint: &Endpoint) -> bool {
@@ -13,13 +13,13 @@ pub(crate) fn gives_up_database(plan: &Plan, endpoint: &Endpoint) -> bool {
 
 /// Whether cachebench cleans up with FLUSHDB. That empties all nodes of a cluster, so a cluster is
 /// flushed only if the run may write keys with any name.
-pub(crate) fn is_used_to_clean_up(plan: &Plan, endpoint: &Endpoint) -> bool {
+pub fn is_used_to_clean_up(plan: &Plan, endpoint: &Endpoint) -> bool {
     gives_up_database(plan, endpoint)
         && (!endpoint.cluster || footprint(plan) == Footprint::Database)
 }
 
 /// Whether an emptied database may be the permitted work of the workload's commands or scripts.
-pub(crate) fn may_come_from_workload(plan: &Plan) -> bool {
+pub fn may_come_from_workload(plan: &Plan) -> bool {
     let is_allowed = plan
         .target
         .endpoint()
@@ -28,7 +28,7 @@ pub(crate) fn may_come_from_workload(plan: &Plan) -> bool {
 }
 
 /// Whether the workload sends FLUSHALL.
-pub(crate) fn reaches_all_databases(plan: &Plan) -> bool {
+pub fn reaches_all_databases(plan: &Plan) -> bool {
     plan.operations()
         .any(|operation| operation.command().eq_ignore_ascii_case("flushall"))
 }
@@ -53,10 +53,7 @@ fn moment(plan: &Plan, endpoint: &Endpoint) -> Option<&'static str> {
 
 /// Says what `flush` costs on the target of `plan`; none if it costs nothing. `count_keys` returns
 /// the number of keys at stake, if that is known.
-pub(crate) fn warning(
-    plan: &Plan,
-    count_keys: impl FnOnce(&Endpoint) -> Option<u64>,
-) -> Option<String> {
+pub fn warning(plan: &Plan, count_keys: impl FnOnce(&Endpoint) -> Option<u64>) -> Option<String> {
     let endpoint = plan.target.endpoint()?;
     let moment = moment(plan, endpoint).filter(|_| endpoint.allow_flush);
     if plan.is_on_replica || moment.is_none() && !gives_up_database(plan, endpoint) {
@@ -106,7 +103,7 @@ fn alternative(plan: &Plan, endpoint: &Endpoint) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::requests::workload::parse;
+    use crate::parse;
 
     fn warning_for(endpoint: &str, clean_up: &str, send: &str) -> Option<String> {
         let text = format!(

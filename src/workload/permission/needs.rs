@@ -1,8 +1,8 @@
 //! Finds the permissions that a plan needs and lacks.
 
 use super::{PREFIX, Reach, changes_nothing, flush, reach};
-use crate::model::plan::{Capacity, Endpoint, Operation, Plan};
-use crate::requests::workload::syntax::Permission;
+use crate::syntax::Permission;
+use cachebench_model::plan::{Capacity, Endpoint, Operation, Plan};
 
 /// The least harmful permission for something that a plan does.
 pub(super) struct Need {
@@ -116,9 +116,9 @@ fn needs_cluster(plan: &Plan) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use crate::model::plan::Target;
-    use crate::requests::workload::parse;
-    use crate::requests::workload::permission::refusal;
+    use crate::parse;
+    use crate::permission::refusal;
+    use cachebench_model::plan::Target;
 
     /// The permissions that are missing beside those in `allow`.
     fn missing(is_existing: bool, send: &str, allow: &str) -> String {

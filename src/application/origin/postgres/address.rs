@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use super::environment::{Environment, stored_password};
-use crate::model::plan::{Authority, Identity};
-use crate::support::url::libpq::Settings;
+use cachebench_model::plan::{Authority, Identity};
+use cachebench_support::url::libpq::Settings;
 
 /// The port of PostgreSQL unless the address has another one.
 const PORT: u16 = 5432;
@@ -93,7 +93,7 @@ impl Address {
             settings.set_default("password", password)?;
         }
         environment.complete(&mut settings)?;
-        crate::support::mask::remember(settings.get("password").unwrap_or_default());
+        cachebench_support::mask::remember(settings.get("password").unwrap_or_default());
         let mut users = match settings.get("user") {
             Some(user) => vec![user.to_owned()],
             None => ["postgres".to_owned()]

@@ -4,7 +4,7 @@ use std::io;
 
 use super::address::Address;
 use super::wire::Failure;
-use crate::load::origin::OriginError;
+use crate::origin::OriginError;
 
 /// Explains why a connection to `address` could not be opened.
 pub(super) fn connection_error(address: &Address, failure: &Failure) -> OriginError {

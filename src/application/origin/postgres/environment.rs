@@ -6,8 +6,8 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
-use crate::support::mask;
-use crate::support::url::libpq::Settings;
+use cachebench_support::mask;
+use cachebench_support::url::libpq::Settings;
 
 /// The environment variables that concern connections to PostgreSQL.
 #[derive(Debug, Default)]
@@ -16,7 +16,7 @@ pub(super) struct Environment(BTreeMap<String, String>);
 static OF_PROCESS: OnceLock<Environment> = OnceLock::new();
 
 /// Lets all connections to the user's PostgreSQL take their defaults from these environment variables, as psql does.
-pub(crate) fn use_environment(variables: impl Iterator<Item = (String, String)>) {
+pub fn use_environment(variables: impl Iterator<Item = (String, String)>) {
     OF_PROCESS.get_or_init(|| Environment::of(variables));
 }
 

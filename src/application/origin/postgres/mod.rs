@@ -20,12 +20,12 @@ use postgres_protocol::message::backend::DataRowBody;
 
 use super::page::{Column, PAGE_BYTES_MAX, Page, PageWriter};
 use super::{OriginError, Session, shop};
-use crate::model::plan::KeySpace;
-use crate::requests::traffic::KeyNames;
 use address::Address;
 use advice::{connection_error, statement_error};
+use cachebench_model::plan::KeySpace;
+use cachebench_traffic::KeyNames;
 use environment::Environment;
-pub(crate) use environment::use_environment;
+pub use environment::use_environment;
 pub(super) use server::Server;
 use wire::{Statement, Wire};
 

@@ -16,9 +16,9 @@ use tempfile::TempDir;
 use super::address::{Address, socket};
 use super::advice::connection_error;
 use super::login;
-use crate::load::loadgen::StopFlag;
-use crate::load::origin::OriginError;
-use crate::load::targets::child_process::Process;
+use crate::origin::OriginError;
+use cachebench_loadgen::StopFlag;
+use cachebench_support::child_process::Process;
 
 /// The maximum length of the path of a Unix socket in bytes, on macOS. Linux allows four more.
 const SOCKET_BYTES_MAX: usize = 103;
@@ -55,7 +55,7 @@ const SETTINGS: &[&str] = &[
 
 /// A PostgreSQL server that is stopped when this value is dropped.
 #[derive(Debug)]
-pub(in crate::load::origin) struct Server {
+pub(in crate::origin) struct Server {
     process: Process,
     programs: Programs,
     address: Address,
@@ -80,10 +80,7 @@ impl Server {
     /// Creates a database in a temporary folder, starts the server `program`, and waits until it accepts connections.
     ///
     /// The server ends with the thread that calls this function, even if cachebench is killed.
-    pub(in crate::load::origin) fn start(
-        program: &Path,
-        stop: &StopFlag,
-    ) -> Result<Self, OriginError> {
+    pub(in crate::origin) fn start(program: &Path, stop: &StopFlag) -> Result<Self, OriginError> {
         let programs = Programs::find(program)?;
         let folder = temporary_folder()
             .map_err(|source| OriginError::system("creating a temporary folder", &source))?;

@@ -4,9 +4,9 @@ use std::io::Write as _;
 
 use super::PostgresSession;
 use super::advice::statement_error;
-use crate::load::loadgen::StopFlag;
-use crate::load::origin::OriginError;
-use crate::load::origin::shop::{Rows, Shop};
+use crate::origin::OriginError;
+use crate::origin::shop::{Rows, Shop};
+use cachebench_loadgen::StopFlag;
 
 /// The tables. The index on reviews contains the stars, so that a query does not need the table itself.
 const TABLES: &str = "

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use super::*;
-use crate::load::loadgen::StopFlag;
-use crate::load::origin::{Calibration, Origin, Source};
-use crate::model::plan::{self, Database, Template};
-use crate::support::test_runtime::run;
+use crate::origin::{Calibration, Origin, Source};
+use cachebench_loadgen::StopFlag;
+use cachebench_model::plan::{self, Database, Template};
+use cachebench_support::test_runtime::run;
 
 /// Starts a server, or says that the test is skipped.
 fn server() -> Option<Server> {
@@ -63,7 +63,7 @@ fn the_shop_survives_a_restart_of_the_server() {
         shop::build(&mut session, &rows, planned, &StopFlag::new()).unwrap();
     assert!(calibration.page_time > Duration::ZERO);
     assert!(session.name().unwrap().starts_with("PostgreSQL 1"));
-    let pool = crate::load::origin::Pool::open(&Source::Postgres(database), 1).unwrap();
+    let pool = crate::origin::Pool::open(&Source::Postgres(database), 1).unwrap();
     run(async {
         let page = pool.page(7).await.result.unwrap();
         let body: serde_json::Value = serde_json::from_slice(&page.body).unwrap();

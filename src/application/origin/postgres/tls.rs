@@ -18,9 +18,9 @@ pub(super) fn encrypt(
     use tokio_rustls::rustls::ProtocolVersion;
 
     use super::address::Mode;
-    use crate::load::loadgen::tls::Connector;
-    use crate::load::loadgen::tls::certificate::Certificate;
-    use crate::model::plan::{TlsSettings, Verification};
+    use cachebench_loadgen::tls::Connector;
+    use cachebench_loadgen::tls::certificate::Certificate;
+    use cachebench_model::plan::{TlsSettings, Verification};
 
     let encryption = &address.encryption;
     let settings = TlsSettings {

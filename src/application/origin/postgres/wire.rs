@@ -8,8 +8,8 @@ use postgres_protocol::IsNull;
 use postgres_protocol::message::backend::{DataRowBody, ErrorResponseBody, Header, Message};
 use postgres_protocol::message::frontend;
 
-use crate::load::origin::page::PAGE_BYTES_MAX;
-use crate::support::mask;
+use crate::origin::page::PAGE_BYTES_MAX;
+use cachebench_support::mask;
 
 /// The maximum length of the output buffer while rows are copied, in bytes.
 const COPY_BYTES: usize = 64 << 10;

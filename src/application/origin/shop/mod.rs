@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 pub(super) use rows::Rows;
 
 use super::{OriginError, Session};
-use crate::load::loadgen::StopFlag;
+use cachebench_loadgen::StopFlag;
 
 /// The query for the page of a product. SQLite and PostgreSQL use the same text.
 pub(super) const PAGE: &str = "

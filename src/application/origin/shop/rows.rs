@@ -1,7 +1,7 @@
 //! The rows of the shop. They are computed from the run's seed.
 
-use crate::load::origin::OriginError;
-use crate::requests::traffic::rng::{below, derive, mix};
+use crate::origin::OriginError;
+use cachebench_traffic::rng::{below, derive, mix};
 
 /// The maximum number of products, which bounds the time and the space that the shop takes.
 const PRODUCTS_MAX: u64 = 500_000;
@@ -48,26 +48,26 @@ const PHRASES: [&str; 16] = [
 
 /// The rows of a shop with a certain number of products.
 #[derive(Debug, Clone, Copy)]
-pub(in crate::load::origin) struct Rows {
+pub(in crate::origin) struct Rows {
     products: u64,
     seed: u64,
 }
 
 /// A product with its price and stock.
 #[derive(Debug, PartialEq, Eq)]
-pub(in crate::load::origin) struct Product {
-    pub(in crate::load::origin) category: u64,
-    pub(in crate::load::origin) name: String,
-    pub(in crate::load::origin) description: String,
+pub(in crate::origin) struct Product {
+    pub(in crate::origin) category: u64,
+    pub(in crate::origin) name: String,
+    pub(in crate::origin) description: String,
     /// The price in cents.
-    pub(in crate::load::origin) cents: u64,
+    pub(in crate::origin) cents: u64,
     /// The number of pieces in stock.
-    pub(in crate::load::origin) pieces: u64,
+    pub(in crate::origin) pieces: u64,
 }
 
 impl Rows {
     /// Creates the rows for `products` products.
-    pub(in crate::load::origin) fn new(products: u64, seed: u64) -> Result<Self, OriginError> {
+    pub(in crate::origin) fn new(products: u64, seed: u64) -> Result<Self, OriginError> {
         if products > PRODUCTS_MAX {
             return Err(OriginError::Setup(format!(
                 "the shop has a product for each key, and supports up to {PRODUCTS_MAX} of them; the workload has {products} keys: \
@@ -79,18 +79,18 @@ impl Rows {
     }
 
     /// The number of products. Their ids start at 0.
-    pub(in crate::load::origin) fn products(&self) -> u64 {
+    pub(in crate::origin) fn products(&self) -> u64 {
         self.products
     }
 
     /// The number of categories.
-    pub(in crate::load::origin) fn categories(&self) -> u64 {
+    pub(in crate::origin) fn categories(&self) -> u64 {
         let needed = self.products.div_ceil(PRODUCTS_PER_CATEGORY);
         needed.max(CATEGORIES).min(self.products)
     }
 
     /// Returns the product with this id.
-    pub(in crate::load::origin) fn product(&self, id: u64) -> Product {
+    pub(in crate::origin) fn product(&self, id: u64) -> Product {
         let mut random = Random(derive(self.seed, &[PRODUCT, id]));
         let name = format!("{} {}", random.one_of(&ADJECTIVES), random.one_of(&NOUNS));
         let length = DESCRIPTION_BYTES + random.below(DESCRIPTION_SPREAD);
@@ -111,11 +111,7 @@ impl Rows {
 
     /// Returns the stars of all reviews of a product, from 1 to 5. A product has between half and one and a half times
     /// `mean` reviews. Review `n` has the same stars for every `mean`.
-    pub(in crate::load::origin) fn stars(
-        &self,
-        id: u64,
-        mean: u64,
-    ) -> impl Iterator<Item = u8> + use<> {
+    pub(in crate::origin) fn stars(&self, id: u64, mean: u64) -> impl Iterator<Item = u8> + use<> {
         let mut random = Random(derive(self.seed, &[REVIEWS, id]));
         // A share of the mean, so that the average is exactly `mean`.
         let count = mean - mean / 2 + random.below(mean / 2 * 2 + 1);

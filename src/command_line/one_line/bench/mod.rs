@@ -14,8 +14,8 @@ use super::unsupported::{Table, Unsupported};
 use super::{OwnArgs, positive, totals};
 use crate::command_line::exit_code::Exit;
 use crate::command_line::{signals, terminal};
-use crate::model::recording::records::Recording;
-use crate::requests::workload;
+use cachebench_model::recording::records::Recording;
+use cachebench_workload as workload;
 
 const EXAMPLES: &str = "\
 Examples:

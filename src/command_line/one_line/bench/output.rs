@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use super::Arguments;
 use super::phases::Titles;
 use crate::command_line::one_line::totals::{Totals, phases};
-use crate::model::recording::records::Recording;
-use crate::support::mask;
+use cachebench_model::recording::records::Recording;
+use cachebench_support::mask;
 
 const HEADING: &str = r#""test","rps","avg_latency_ms","min_latency_ms","p50_latency_ms","p95_latency_ms","p99_latency_ms","max_latency_ms""#;
 

@@ -4,10 +4,10 @@ use super::Arguments;
 use super::suite::{self, Test};
 use crate::command_line::one_line::template::{Command, Piece, Templates};
 use crate::command_line::one_line::{Translation, at_most, seed_of_time, send};
-use crate::model::limits;
-use crate::model::plan::SLOTS;
-use crate::support::input::BadInput;
-use crate::support::yaml_text::Map;
+use cachebench_model::limits;
+use cachebench_model::plan::SLOTS;
+use cachebench_support::input::BadInput;
+use cachebench_support::yaml_text::Map;
 
 const REQUESTS: u64 = 100_000;
 const VALUE_BYTES: u64 = 3;

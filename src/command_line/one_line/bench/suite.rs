@@ -5,8 +5,8 @@ use std::io::Read as _;
 
 use super::Arguments;
 use crate::command_line::one_line::template::{Command, Piece, pieces};
-use crate::model::limits;
-use crate::support::input::BadInput;
+use cachebench_model::limits;
+use cachebench_support::input::BadInput;
 
 /// The placeholders of valkey-benchmark for numbers that a request can repeat.
 const NAMED: [&str; 9] = [
@@ -194,7 +194,7 @@ pub(super) fn given(arguments: &Arguments) -> Result<Test, BadInput> {
             _ => "sequence".to_owned(),
         },
         title: Some(
-            crate::support::mask::arguments(
+            cachebench_support::mask::arguments(
                 &arguments.command.iter().map(text).collect::<Vec<_>>(),
             )
             .join(" "),

@@ -11,8 +11,8 @@ use serde_json::{Map, Value, json};
 use super::Arguments;
 use super::numbers::Pattern;
 use crate::command_line::one_line::totals::Totals;
-use crate::model::recording::records::{Interval, PhaseRecord, Recording};
-use crate::support::mask;
+use cachebench_model::recording::records::{Interval, PhaseRecord, Recording};
+use cachebench_support::mask;
 
 pub(super) fn rounded(number: f64) -> f64 {
     (number * 1e3).round() / 1e3

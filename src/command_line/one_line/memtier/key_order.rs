@@ -4,10 +4,10 @@ use std::ops::Range;
 
 use super::KeyArgs;
 use super::numbers::Pattern;
-use crate::model::limits;
-use crate::support::input::BadInput;
-use crate::support::words::percent;
-use crate::support::yaml_text::{Map, Yaml};
+use cachebench_model::limits;
+use cachebench_support::input::BadInput;
+use cachebench_support::words::percent;
+use cachebench_support::yaml_text::{Map, Yaml};
 
 /// Enough to tell apart single keys of the largest range.
 const DECIMALS: i32 = 10;

@@ -20,8 +20,8 @@ use super::unsupported::{Table, Unsupported};
 use super::{OwnArgs, positive, totals};
 use crate::command_line::exit_code::Exit;
 use crate::command_line::{signals, terminal};
-use crate::model::recording::records::Recording;
-use crate::stored::own_files;
+use cachebench_files::own_files;
+use cachebench_model::recording::records::Recording;
 use commands::Commands;
 use numbers::{Pattern, Percentiles, Requests, Sizes};
 

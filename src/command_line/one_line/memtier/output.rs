@@ -6,8 +6,8 @@ use super::json_parts::{self, percentile_key, rounded};
 use super::phases::Runs;
 use super::{Arguments, row_bytes};
 use crate::command_line::one_line::totals::{Totals, phases};
-use crate::model::plan::Operation;
-use crate::model::recording::records::{PhaseRecord, Recording};
+use cachebench_model::plan::Operation;
+use cachebench_model::recording::records::{PhaseRecord, Recording};
 
 const TOTALS: &str = "Totals";
 
@@ -374,7 +374,7 @@ impl<'a> Tables<'a> {
             * 1e3)
             .round() as i64;
         let is_interrupted =
-            self.recording.outcome != crate::model::recording::records::Outcome::Complete;
+            self.recording.outcome != cachebench_model::recording::records::Outcome::Complete;
         json!({
             "Start time": start,
             "Finish time": start + duration,

@@ -5,9 +5,9 @@ use super::numbers::{Pattern, Requests};
 use super::steps::Round;
 use crate::command_line::one_line::template::{Command, Templates};
 use crate::command_line::one_line::{Translation, at_most, seed_of_time, send};
-use crate::model::limits;
-use crate::support::input::BadInput;
-use crate::support::yaml_text::{Map, Yaml};
+use cachebench_model::limits;
+use cachebench_support::input::BadInput;
+use cachebench_support::yaml_text::{Map, Yaml};
 
 const REQUESTS: u64 = 10_000;
 

@@ -1,10 +1,10 @@
 //! Divides the bytes of a run among the rows of its table. The load generator counts them only by connection, which costs nothing per
 //! request.
 
-use crate::model::plan::{Operation, Plan};
-use crate::model::recording::records::PhaseRecord;
-use crate::requests::phase::encode::RequestKeys;
-use crate::requests::phase::phase_traffic::PhaseTraffic;
+use cachebench_model::plan::{Operation, Plan};
+use cachebench_model::recording::records::PhaseRecord;
+use cachebench_traffic::phase::encode::RequestKeys;
+use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
 
 /// The number of requests that are generated again to find their mean length.
 const SAMPLE: u64 = 20_000;

@@ -5,8 +5,8 @@ use super::commands::Given;
 use super::numbers::Pattern;
 use crate::command_line::one_line::at_most;
 use crate::command_line::one_line::template::{Command, Piece, pieces};
-use crate::model::limits;
-use crate::support::input::BadInput;
+use cachebench_model::limits;
+use cachebench_support::input::BadInput;
 
 /// A kind of request, which becomes an operation.
 #[derive(Debug, Clone)]

@@ -10,7 +10,8 @@ use super::super::node_connection::{ASKING, LOST, UNREACHABLE};
 use super::super::redirect::{REDIRECTIONS_MAX, Redirection};
 use super::super::split_by_slot::{Joined, Parts};
 use super::{FOREVER, Failure, Library};
-use crate::model::plan::{LostReplies, Resend};
+use crate::MapExt as _;
+use cachebench_model::plan::{LostReplies, Resend};
 
 /// Errors of a cluster that has not recovered yet. A library may wait and send the request again.
 const TEMPORARY: [&[u8]; 4] = [b"-CLUSTERDOWN", b"-TRYAGAIN", b"-LOADING", b"-MASTERDOWN"];

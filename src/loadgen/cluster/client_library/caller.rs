@@ -14,9 +14,9 @@ use super::super::key_of_request;
 use super::super::unread_replies::UnreadReplies;
 use super::Library;
 use super::call::call;
-use crate::load::loadgen::allowance::GuardedConnection;
-use crate::load::loadgen::memcached::MemcachedConnection;
-use crate::load::loadgen::transport::Stream;
+use crate::allowance::GuardedConnection;
+use crate::memcached::MemcachedConnection;
+use crate::transport::Stream;
 
 /// A request that the library is working on.
 enum Work {
@@ -65,19 +65,15 @@ impl LibraryConnection {
         }))
     }
 
-    pub(in crate::load::loadgen) fn memcached(connection: MemcachedConnection) -> Self {
+    pub(crate) fn memcached(connection: MemcachedConnection) -> Self {
         Self(Kind::Memcached(Box::new(connection)))
     }
 
-    pub(in crate::load::loadgen) fn guarded(connection: GuardedConnection<Stream>) -> Self {
+    pub(crate) fn guarded(connection: GuardedConnection<Stream>) -> Self {
         Self(Kind::Guarded(Box::new(connection)))
     }
 
-    pub(in crate::load::loadgen) fn write_now(
-        &mut self,
-        bytes: &[u8],
-        waker: &Waker,
-    ) -> io::Result<usize> {
+    pub(crate) fn write_now(&mut self, bytes: &[u8], waker: &Waker) -> io::Result<usize> {
         match &mut self.0 {
             Kind::Cluster(caller) => caller.write_now(bytes, waker),
             Kind::Memcached(connection) => connection.write_now(bytes, waker),

@@ -24,12 +24,13 @@ use super::node_connection::{SLOTS, access_to_nodes};
 use super::slot_map::Map;
 use super::topology;
 use super::topology::Shard;
-use crate::load::loadgen::connect::open_connection;
-use crate::load::loadgen::resp::value::Value;
-use crate::load::loadgen::server_address::{Access, Peer};
-use crate::model::plan::{ClientLibrary, LostReplies, ReadFrom, Resubscriptions};
-use crate::requests::traffic::rng::derive;
-use crate::requests::traffic::slot;
+use crate::MapExt as _;
+use crate::connect::open_connection;
+use crate::resp::value::Value;
+use crate::server_address::{Access, Peer};
+use cachebench_model::plan::{ClientLibrary, LostReplies, ReadFrom, Resubscriptions};
+use cachebench_traffic::rng::derive;
+use cachebench_traffic::slot;
 use node::NodeConnection;
 
 /// Part of the seed for the random numbers that are used after failures, which makes them independent of others.
@@ -128,7 +129,7 @@ impl Library {
     /// Returns the same library with connections of its own, for one worker. Connections end with the runtime of the worker that has opened
     /// them, so another worker would lose its requests.
     #[must_use]
-    pub(in crate::load::loadgen) fn for_worker(&self) -> Self {
+    pub(crate) fn for_worker(&self) -> Self {
         Self {
             settings: self.settings.clone(),
             lost_replies: self.lost_replies,
@@ -338,8 +339,8 @@ fn random_delay(settings: &ClientLibrary, failures: u32, chance: f64) -> Duratio
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::plan::Client;
-    use crate::requests::workload;
+    use cachebench_model::plan::Client;
+    use cachebench_workload as workload;
 
     /// The mean sum of the ten delays in `ExponentialWithJitterBackoff` of redis-py, with a base of 10 ms and a cap of 1 s.
     #[test]

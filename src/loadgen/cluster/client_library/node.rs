@@ -6,8 +6,8 @@ use std::task::{Context, Waker};
 
 use tokio::io::{AsyncRead as _, AsyncReadExt as _, AsyncWriteExt as _, ReadBuf};
 
-use crate::load::loadgen::resp::scan::{Scanner, Step};
-use crate::load::loadgen::transport::Stream;
+use crate::resp::scan::{Scanner, Step};
+use crate::transport::Stream;
 
 /// Minimum free space in the buffer before each read, in bytes.
 const READ_BYTES: usize = 16 * 1024;

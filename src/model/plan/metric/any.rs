@@ -4,7 +4,7 @@ use super::{Definition, Metric, PhaseMeasure, RunMeasure};
 
 /// Any row of the catalogue, with the part of a plan that it describes.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) enum AnyMetric {
+pub enum AnyMetric {
     /// The number is an index into the plan's phases.
     Phase(usize, Part, PhaseMeasure),
     Run(RunMeasure),
@@ -12,7 +12,7 @@ pub(crate) enum AnyMetric {
 
 /// The requests of a phase that a metric describes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Part {
+pub enum Part {
     Whole,
     /// The number is an index into the phase's operations.
     Operation(usize),
@@ -21,7 +21,7 @@ pub(crate) enum Part {
 }
 
 impl AnyMetric {
-    pub(crate) fn definition(self) -> Definition {
+    pub fn definition(self) -> Definition {
         match self {
             Self::Phase(_, _, measure) => measure.definition(),
             Self::Run(measure) => measure.definition(),
@@ -29,7 +29,7 @@ impl AnyMetric {
     }
 
     /// The index of the phase that the metric describes; `None` for a metric of the whole repetition.
-    pub(crate) fn phase(self) -> Option<usize> {
+    pub fn phase(self) -> Option<usize> {
         match self {
             Self::Phase(phase, ..) => Some(phase),
             Self::Run(_) => None,
@@ -37,7 +37,7 @@ impl AnyMetric {
     }
 
     /// The same metric in the public enum, if that has it.
-    pub(crate) fn public(self) -> Option<Metric> {
+    pub fn public(self) -> Option<Metric> {
         Some(match self {
             Self::Phase(phase, Part::Whole, measure) => Metric::Phase(phase, measure.public()?),
             Self::Phase(phase, Part::Operation(index), measure) => {

@@ -7,10 +7,10 @@
 macro_rules! catalogue {
     (
         $(#[$public_attribute:meta])* pub enum $public:ident { $($public_rows:tt)+ }
-        $(#[$attribute:meta])* pub(crate) enum $enum:ident { $($rows:tt)+ }
+        $(#[$attribute:meta])* pub enum $enum:ident { $($rows:tt)+ }
     ) => {
         catalogue! { @public $enum, $(#[$public_attribute])* $public, $($public_rows)+ }
-        catalogue! { $(#[$attribute])* pub(crate) enum $enum { $($public_rows)+ $($rows)+ } }
+        catalogue! { $(#[$attribute])* pub enum $enum { $($public_rows)+ $($rows)+ } }
     };
     (
         @public $enum:ident, $(#[$attribute:meta])* $public:ident,
@@ -43,24 +43,24 @@ macro_rules! catalogue {
         }
     };
     (
-        $(#[$attribute:meta])* pub(crate) enum $enum:ident {$(
+        $(#[$attribute:meta])* pub enum $enum:ident {$(
             $(#[doc = $doc:literal])+
             $name:literal $(as $title:literal)? => $variant:ident $(($field:ident: $number:ty))?,
             $unit:ident, $better:ident, $combine:ident, $kind:ident, $topic:ident;
         )+}
     ) => {
         $(#[$attribute])*
-        pub(crate) enum $enum {
+        pub enum $enum {
             $($(#[doc = $doc])+ $variant $(($number))?,)+
         }
 
         impl $enum {
             /// One value for each row of the catalogue. A percentile or the index of a group is 0.
-            pub(crate) fn all() -> impl Iterator<Item = Self> + Clone {
+            pub fn all() -> impl Iterator<Item = Self> + Clone {
                 [$(Self::$variant $((<$number>::default()))?),+].into_iter()
             }
 
-            pub(crate) fn definition(self) -> Definition {
+            pub fn definition(self) -> Definition {
                 match self {
                     $(Self::$variant { .. } => Definition {
                         name: $name,

@@ -4,10 +4,8 @@
 mod tests {
     use std::fmt::Write as _;
 
-    use crate::model::plan::metric::{
-        Combine, Definition, Exported, PhaseMeasure, RunMeasure, Topic,
-    };
-    use crate::model::plan::{Better, Unit};
+    use crate::plan::metric::{Combine, Definition, Exported, PhaseMeasure, RunMeasure, Topic};
+    use crate::plan::{Better, Unit};
 
     const UPDATE: &str = "UPDATE_DOCS=1 cargo test --workspace --lib metrics_md";
 
@@ -106,7 +104,7 @@ mod tests {
 
     #[test]
     fn metrics_md_is_current() {
-        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/docs/metrics.md");
+        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/metrics.md");
         let page = std::fs::read_to_string(path).unwrap();
         let mark = "<!-- The rest is generated from src/model/plan/metric.rs: ";
         let (introduction, _) = page.split_once(mark).unwrap();

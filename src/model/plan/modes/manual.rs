@@ -4,8 +4,9 @@
 mod tests {
     use std::fmt::Write as _;
 
-    use crate::model::plan::modes::{Decision, Mode, Setting, uses};
-    use crate::requests::workload;
+    use crate::plan::modes::{Decision, Mode, Setting, uses};
+    use crate::plan::{Action, Load, Phase, RecordedTrace, Speed, TraceFormat};
+    use crate::recording::fixture;
 
     const UPDATE: &str = "UPDATE_DOCS=1 cargo test --workspace --lib what_works_where";
 
@@ -20,9 +21,20 @@ mod tests {
     ];
 
     fn settings() -> Vec<&'static Setting> {
-        let both = "keys: { count: 1 }\nphases: [ read, replay: { file: trace, format: ids } ]";
+        let (mut plan, generated) = (fixture::nothing().plan, Load::of(Vec::new(), 0..1));
+        let mut replayed = generated.clone();
+        replayed.recorded = Some(Box::new(RecordedTrace {
+            files: Vec::new(),
+            format: TraceFormat::Lcs,
+            speed: Speed::Unpaced,
+            prefix: String::new(),
+            content: None,
+            learns: false,
+        }));
+        let phase = |load| Phase::new(String::new(), false, Action::Load(load));
+        plan.phases = vec![phase(generated), phase(replayed)];
         let mut all: Vec<&Setting> = Vec::new();
-        for one in uses::of(&workload::parse(both).unwrap()) {
+        for one in uses::of(&plan) {
             if all.iter().all(|known| known.name != one.setting.name) {
                 all.push(one.setting);
             }
@@ -80,7 +92,10 @@ mod tests {
 
     #[test]
     fn what_works_where_is_current() {
-        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/docs/what-works-where.md");
+        let path = concat!(
+            env!("CARGO_MANIFEST_DIR"),
+            "/../../docs/what-works-where.md"
+        );
         let page = std::fs::read_to_string(path).unwrap();
         let mark = "<!-- The rest is generated from src/model/plan/modes/table.rs: ";
         let (introduction, _) = page.split_once(mark).unwrap();

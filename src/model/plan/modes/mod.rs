@@ -14,7 +14,7 @@ use super::Plan;
 
 /// A way to use a workload other than a plain `run`. The order is that of the decisions in a row of the table.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Mode {
+pub enum Mode {
     AbTest,
     Simulate,
     /// `cachebench plan` and `cachebench fit`.
@@ -50,7 +50,7 @@ enum Decision {
 
 /// The key of a workload file at which a refusal is shown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum At {
+pub enum At {
     Target,
     Client,
     Capacity,
@@ -64,27 +64,27 @@ pub(crate) enum At {
 
 /// A setting of a plan that a mode refuses.
 #[derive(Debug)]
-pub(crate) struct Refusal {
-    pub(crate) at: At,
+pub struct Refusal {
+    pub at: At,
     /// It is none for a setting of the whole workload.
-    pub(crate) phase: Option<usize>,
-    pub(crate) message: String,
+    pub phase: Option<usize>,
+    pub message: String,
 }
 
 impl Mode {
     /// The error names the first setting of `plan` that this mode refuses.
-    pub(crate) fn check(self, plan: &Plan) -> Result<(), String> {
+    pub fn check(self, plan: &Plan) -> Result<(), String> {
         self.check_phases(plan, 0..plan.phases.len())
     }
 
     /// Like [`Self::check`], if only these `phases` run in this mode, and the others as usual.
-    pub(crate) fn check_phases(self, plan: &Plan, phases: Range<usize>) -> Result<(), String> {
+    pub fn check_phases(self, plan: &Plan, phases: Range<usize>) -> Result<(), String> {
         let mut all = self.refusals(plan).into_iter();
         let first = all.find(|one| one.phase.is_none_or(|phase| phases.contains(&phase)));
         first.map_or(Ok(()), |refusal| Err(refusal.message))
     }
 
-    pub(crate) fn refusals(self, plan: &Plan) -> Vec<Refusal> {
+    pub fn refusals(self, plan: &Plan) -> Vec<Refusal> {
         let refusal = |(decision, one): (Decision, uses::Use)| match decision {
             Decision::No(why) => Some(Refusal {
                 at: one.setting.at,
@@ -97,7 +97,7 @@ impl Mode {
     }
 
     /// One sentence for each setting of `plan` that makes the result an estimate.
-    pub(crate) fn warnings(self, plan: &Plan) -> Vec<String> {
+    pub fn warnings(self, plan: &Plan) -> Vec<String> {
         let mut all = Vec::new();
         for (decision, one) in self.decisions(plan) {
             if let Decision::Warns(text) = decision {

@@ -1,10 +1,11 @@
 //! Finds the rows of the table that a plan uses. No pattern here has `..`, so that the compiler asks for the row of a new field.
 
 use super::{Setting, table as row};
-use crate::model::command_table::command_keys::{KnownArgument, known_arguments};
-use crate::model::plan::clean_up::CleanUp;
-use crate::model::plan::compared::Dimension;
-use crate::model::plan::{
+use crate::GeneratedValuesExt as _;
+use crate::command_table::command_keys::{KnownArgument, known_arguments};
+use crate::plan::clean_up::CleanUp;
+use crate::plan::compared::Dimension;
+use crate::plan::{
     Action, Capacity, CommandOptions, FollowUpCondition, GeneratedValues, KeyChoice, Load,
     LostReplies, MemcachedRequest, NewEachWrite, Operation, Phase, PhaseOptions, Plan, ReadFrom,
     RecordedTrace, Servers, SizeDistribution, Speed, Survival, Threads, TraceFormat,

@@ -1,9 +1,9 @@
 //! Adds the requests that several parts of a run sent to the nodes and hash slots of a cluster.
 
 use super::Damaged;
-use crate::model::plan::{Plan, SLOTS};
-use crate::model::recording::packed_columns::{pack_numbers, unpack_numbers};
-use crate::model::recording::records::{ClusterLoad, ClusterSlice, HotSlot, Repetition};
+use crate::plan::{Plan, SLOTS};
+use crate::recording::packed_columns::{pack_numbers, unpack_numbers};
+use crate::recording::records::{ClusterLoad, ClusterSlice, HotSlot, Repetition};
 
 /// Adds the requests of another part. Its time slices have other limits, so each is added to the slice that contains its
 /// middle. The slots of each node stay as they are in `mine`. The hottest slots are not added here, but by [`hottest`].
@@ -95,9 +95,9 @@ fn has_requests(plan: &Plan, repetition: &Repetition, phase: usize) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::recording::fixture;
-    use crate::model::recording::merge::add_repetition;
-    use crate::model::recording::records::PhaseRecord;
+    use crate::recording::fixture;
+    use crate::recording::merge::add_repetition;
+    use crate::recording::records::PhaseRecord;
 
     fn load(slices: &[(f64, u64)], name: &str, slot: u16) -> ClusterLoad {
         let slice = |(at_s, count): &(f64, u64)| ClusterSlice {

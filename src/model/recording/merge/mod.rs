@@ -15,9 +15,9 @@ use super::records::{
     ClusterRecord, Drawn, EventRecord, FanOutRecord, Latency, Outcome, PhaseRecord, Recording,
     Repetition,
 };
-use crate::model::plan::metric::{AnyMetric, PhaseMeasure, Topic};
-use crate::model::plan::{Plan, Rate};
-use crate::model::stats::histograms::pool;
+use crate::plan::metric::{AnyMetric, PhaseMeasure, Topic};
+use crate::plan::{Plan, Rate};
+use crate::stats::histograms::pool;
 
 /// Data in a recording that cannot be decoded, so that it cannot be added to another.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -36,7 +36,7 @@ pub enum Damaged {
 /// # Errors
 ///
 /// When a latency histogram cannot be decoded.
-pub(crate) fn add_repetition(
+pub fn add_repetition(
     plan: &Plan,
     whole: &mut Repetition,
     other: &Repetition,
@@ -242,7 +242,7 @@ fn sum(mine: &Latency, theirs: &Latency) -> Result<Latency, Damaged> {
 /// # Errors
 ///
 /// When `other` has data that cannot be decoded.
-pub(crate) fn add_recording(whole: &mut Recording, other: &Recording) -> Result<(), Damaged> {
+pub fn add_recording(whole: &mut Recording, other: &Recording) -> Result<(), Damaged> {
     #[rustfmt::skip]
     let Recording {
         outcome, variants, parts,
@@ -280,7 +280,7 @@ pub(crate) fn add_recording(whole: &mut Recording, other: &Recording) -> Result<
 
 /// Whether both recordings contain parts of the same run.
 #[must_use]
-pub(crate) fn have_common_run(one: &Recording, other: &Recording) -> bool {
+pub fn have_common_run(one: &Recording, other: &Recording) -> bool {
     let mut parts = one.parts.iter();
     parts.any(|part| other.parts.iter().any(|other| other.run == part.run))
 }
@@ -295,7 +295,7 @@ fn add_rates(mine: &mut [PhaseRecord], theirs: &[PhaseRecord]) {
 }
 
 /// Whether `cachebench merge` leaves `metric` out, because it cannot be computed from separate recordings.
-pub(crate) fn leaves_out(metric: AnyMetric) -> bool {
+pub fn leaves_out(metric: AnyMetric) -> bool {
     use Topic::{Application, KeyFrequency, ReadBack, ServerCpu, Survival};
     let topic = metric.definition().topic;
     matches!(
@@ -344,10 +344,10 @@ mod tests {
     use hdrhistogram::Histogram;
 
     use super::*;
-    use crate::model::plan::Action;
-    use crate::model::recording::fixture;
-    use crate::model::recording::records::{Interval, PartRecord, ReadBackRecord};
-    use crate::requests::traffic::rng::derive;
+    use crate::plan::Action;
+    use crate::recording::fixture;
+    use crate::recording::records::{Interval, PartRecord, ReadBackRecord};
+    use cachebench_traffic::rng::derive;
 
     fn latency(values: impl IntoIterator<Item = u64>) -> Latency {
         let mut histogram = Histogram::new(3).unwrap();

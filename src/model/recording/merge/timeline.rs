@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 
 use super::{add, add_counts};
-use crate::model::recording::latency::quarter_s;
-use crate::model::recording::records::{Interval, Repetition};
+use crate::recording::latency::quarter_s;
+use crate::recording::records::{Interval, Repetition};
 
 /// Accepted deviation of an interval's start from a multiple of the width, as a share of the width.
 const ROUNDING: f64 = 0.01;

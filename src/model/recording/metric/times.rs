@@ -2,13 +2,13 @@
 
 use hdrhistogram::Histogram;
 
-use crate::model::plan::metric::PhaseMeasure;
-use crate::model::recording::records::{FanOutRecord, Latency};
-use crate::model::stats::{percentile_s, pool};
+use crate::plan::metric::PhaseMeasure;
+use crate::recording::records::{FanOutRecord, Latency};
+use crate::stats::{percentile_s, pool};
 
 /// A distribution of times. A lost delivery has no time, and counts as slower than any other in percentiles.
 #[derive(Debug, Clone)]
-pub(crate) struct Times {
+pub struct Times {
     nanoseconds: Histogram<u64>,
     delivered: u64,
     lost: u64,
@@ -16,7 +16,7 @@ pub(crate) struct Times {
 
 impl Times {
     /// Merges `latencies`, without those that cannot be decoded. Returns `None` if there are none.
-    pub(crate) fn merged<'a>(latencies: impl Iterator<Item = &'a Latency>) -> Option<Self> {
+    pub fn merged<'a>(latencies: impl Iterator<Item = &'a Latency>) -> Option<Self> {
         Some(Self {
             nanoseconds: pool(latencies.filter_map(|one| one.histogram().ok()))?,
             delivered: 0,
@@ -76,12 +76,12 @@ impl Times {
         }
     }
 
-    pub(crate) fn max_s(&self) -> Option<f64> {
+    pub fn max_s(&self) -> Option<f64> {
         Some(self.measured()?.max() as f64 * 1e-9)
     }
 
     /// The result is infinite if the percentile falls on a lost delivery.
-    pub(crate) fn percentile_s(&self, percentile: f64) -> Option<f64> {
+    pub fn percentile_s(&self, percentile: f64) -> Option<f64> {
         match among_delivered(percentile, self.delivered, self.lost) {
             Some(percentile) => Some(percentile_s(self.measured()?, percentile)),
             None => Some(f64::INFINITY),

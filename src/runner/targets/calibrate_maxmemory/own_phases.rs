@@ -4,12 +4,12 @@
 use std::time::{Duration, Instant};
 
 use super::{Calibration, PIPELINE, SPARE, Search, Trial, lasting, overhead, pipeline};
-use crate::load::targets::memory_overhead::counted_memory;
-use crate::load::targets::{Info, RunningTarget, TargetError};
-use crate::model::plan::{
+use crate::targets::memory_overhead::counted_memory;
+use crate::targets::{Info, RunningTarget, TargetError};
+use cachebench_model::plan::{
     Effect, KeyDistribution, Load, LostReplies, Operation, PhaseEnd, Plan, Rate, Ttl,
 };
-use crate::requests::phase::phase_traffic::PhaseTraffic;
+use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
 
 /// A phase is cut short after it could have filled the cache this many times, but not before [`REQUESTS_UNCUT`] requests.
 const FILLS: u64 = 5;

@@ -1,10 +1,10 @@
 //! Finds the number of pages with which memcached comes closest to the wanted number of keys.
 
 use super::{Calibration, Trial};
-use crate::load::targets::TargetError;
-use crate::load::targets::memcached::slabs::used_pages;
-use crate::load::targets::memory_overhead::MemoryOverhead;
-use crate::model::plan::memcached_options::{PAGE_BYTES, PAGES_MIN};
+use crate::targets::TargetError;
+use crate::targets::memcached::slabs::used_pages;
+use crate::targets::memory_overhead::MemoryOverhead;
+use cachebench_model::plan::memcached_options::{PAGE_BYTES, PAGES_MIN};
 
 /// The first estimate is right within a page for each size class, so few trials follow.
 const TRIALS: usize = 6;

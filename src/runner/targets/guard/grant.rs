@@ -1,12 +1,12 @@
 //! Computes from the figures of a node how much of its memory a run may use.
 
-use crate::load::loadgen::allowance::{
+use crate::targets::admin_connection::Info;
+use crate::targets::memcached::{extstore, slabs};
+use crate::targets::{free_memory, product};
+use cachebench_loadgen::allowance::{
     Free, NEW_KEY_BYTES_MIN, SlabClass, Slabs, Stranding, clients_within,
 };
-use crate::load::targets::admin_connection::Info;
-use crate::load::targets::memcached::{extstore, slabs};
-use crate::load::targets::{free_memory, product};
-use crate::model::plan::memcached_options::PAGE_BYTES;
+use cachebench_model::plan::memcached_options::PAGE_BYTES;
 
 /// The part of the free memory that is left to other clients, as a divisor.
 const LEFT_TO_OTHERS: u64 = 10;

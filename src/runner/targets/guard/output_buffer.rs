@@ -1,11 +1,12 @@
 //! How large the output buffer of a connection that only listens may grow, such as that of MONITOR. It counts against `maxmemory`.
 
 use super::grant::{ADMINISTRATION_BYTES, reading_bytes};
-use crate::load::targets::admin_connection::{Control, Info};
-use crate::load::targets::{TargetError, free_memory};
+use crate::InfoExt as _;
+use crate::targets::admin_connection::{Control, Info};
+use crate::targets::{TargetError, free_memory};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum BufferAllowance {
+pub enum BufferAllowance {
     /// The server has no `maxmemory`.
     Unlimited,
     /// So many bytes fit into the free memory.
@@ -16,12 +17,12 @@ pub(crate) enum BufferAllowance {
 
 impl BufferAllowance {
     /// Returns the server's `maxmemory` in bytes: 0 if there is no limit, `None` if that is unknown.
-    pub(crate) fn limit(control: &mut Control, info: &Info) -> Result<Option<u64>, TargetError> {
+    pub fn limit(control: &mut Control, info: &Info) -> Result<Option<u64>, TargetError> {
         free_memory::limit(control, info)
     }
 
     /// `limit` is what [`Self::limit`] has returned. The owner can have changed it since, which `info` then shows.
-    pub(crate) fn of(info: &Info, limit: Option<u64>) -> Self {
+    pub fn of(info: &Info, limit: Option<u64>) -> Self {
         let shown = Some(info.count("maxmemory")).filter(|bytes| *bytes > 0);
         let limit = match shown.or(limit) {
             Some(0) => return Self::Unlimited,
@@ -42,12 +43,12 @@ impl BufferAllowance {
     }
 
     /// The share of its keys that such a buffer may cost a full server.
-    pub(crate) fn displaceable_share(info: &Info) -> f64 {
+    pub fn displaceable_share(info: &Info) -> f64 {
         let used = info.count("used_memory").max(1);
         (reading_bytes(used) as f64 / used as f64).min(1.0)
     }
 
-    pub(crate) fn bytes(self) -> u64 {
+    pub fn bytes(self) -> u64 {
         match self {
             Self::Unlimited => u64::MAX,
             Self::Free(bytes) | Self::Displacing(bytes) => bytes,

@@ -1,17 +1,17 @@
 //! The options with which cachebench starts memcached.
 
-use crate::model::plan::Directive;
-use crate::model::plan::memcached_options::{PROTOCOL, closest_pages, is_extended};
+use cachebench_model::plan::Directive;
+use cachebench_model::plan::memcached_options::{PROTOCOL, closest_pages, is_extended};
 
 /// The number of clients for which the default of 1,024 connections is enough.
-pub(in crate::load::targets) const DEFAULT_CLIENTS: u64 = 1024 - OWN_FILES;
+pub(in crate::targets) const DEFAULT_CLIENTS: u64 = 1024 - OWN_FILES;
 /// memcached counts its own files as connections, five for each thread.
 const OWN_FILES: u64 = 512;
 /// The limit in pages that stands for none. memcached takes pages only when it needs them.
 const UNLIMITED: u64 = 1 << 20;
 
 /// Returns the arguments of memcached, one in each line. Of two values for an option, it takes the later one.
-pub(in crate::load::targets) fn text(port: u16, directives: &[Directive]) -> String {
+pub(in crate::targets) fn text(port: u16, directives: &[Directive]) -> String {
     // memcached refuses to run as root unless it is told to, and other users ignore this option.
     let mut text = format!("--listen=127.0.0.1\n--port={port}\n--udp-port=0\n--user=root\n");
     let is_last = |(place, one): &(usize, &Directive)| {

@@ -5,9 +5,9 @@
 
 use std::time::{Duration, Instant};
 
-use crate::load::loadgen::memcached::STATS;
-use crate::load::loadgen::{Access, StopFlag};
-use crate::load::targets::admin_connection::{Control, Info};
+use crate::targets::admin_connection::{Control, Info};
+use cachebench_loadgen::memcached::STATS;
+use cachebench_loadgen::{Access, StopFlag};
 
 const PATIENCE: Duration = Duration::from_secs(60);
 const RETRY: Duration = Duration::from_millis(20);
@@ -16,7 +16,7 @@ const RETRY: Duration = Duration::from_millis(20);
 const SPARE_PAGES: u64 = 2;
 
 /// Returns how much of the file is free if all items in memory go there too. None without extstore.
-pub(in crate::load::targets) fn free_bytes(info: &Info) -> Option<u64> {
+pub(in crate::targets) fn free_bytes(info: &Info) -> Option<u64> {
     let told = |name: &str| info.count(&format!("{STATS}extstore_{name}"));
     let pages = told("pages_free").saturating_add(told("pages_used"));
     let page_bytes = told("limit_maxbytes").checked_div(pages)?;
@@ -25,7 +25,7 @@ pub(in crate::load::targets) fn free_bytes(info: &Info) -> Option<u64> {
 }
 
 /// Returns whether every key that `node` has from now on has its value. A proxy does not tell whether its servers use extstore.
-pub(in crate::load::targets) fn remove_dead_keys(node: &Access, interrupt: &StopFlag) -> bool {
+pub(in crate::targets) fn remove_dead_keys(node: &Access, interrupt: &StopFlag) -> bool {
     let Ok(mut control) = Control::open(node) else {
         return false;
     };

@@ -3,7 +3,7 @@
 
 pub(super) mod command_line;
 pub(super) mod extstore;
-pub(crate) mod pages;
+pub mod pages;
 pub(super) mod slabs;
 
 use std::collections::BTreeMap;
@@ -12,9 +12,9 @@ use std::time::Duration;
 
 use super::admin_connection::{Control, Info};
 use super::error::TargetError;
-use crate::load::loadgen::memcached::{SETTINGS, STATS};
-use crate::model::plan::Plan;
-use crate::model::plan::memcached_options::PAGE_BYTES;
+use cachebench_loadgen::memcached::{SETTINGS, STATS};
+use cachebench_model::plan::Plan;
+use cachebench_model::plan::memcached_options::PAGE_BYTES;
 
 /// memcached lists all of its keys at once. With more than these, that could take longer than a reply may.
 const LISTED_MAX: u64 = 1_000_000;

@@ -8,12 +8,13 @@ use std::collections::BTreeMap;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use crate::load::loadgen::memcached::{SLABS, STATS};
-use crate::load::loadgen::{Access, StopFlag};
-use crate::load::targets::admin_connection::{Control, Info};
-use crate::load::targets::{RunningTarget, TargetError, external};
-use crate::model::plan::memcached_options::PAGE_BYTES;
-use crate::model::plan::{Endpoint, Timeouts, Wire};
+use crate::targets::admin_connection::{Control, Info};
+use crate::targets::{RunningTarget, TargetError, external};
+use cachebench_loadgen::AccessWireExt as _;
+use cachebench_loadgen::memcached::{SLABS, STATS};
+use cachebench_loadgen::{Access, StopFlag};
+use cachebench_model::plan::memcached_options::PAGE_BYTES;
+use cachebench_model::plan::{Endpoint, Timeouts, Wire};
 
 /// Pages stay where they are if the server has moved none for this time.
 const PATIENCE: Duration = Duration::from_secs(5);
@@ -168,7 +169,7 @@ pub(crate) struct IdlePages {
 
 impl RunningTarget {
     /// Remembers the pages of a running memcached, for [`Self::return_pages`].
-    pub(in crate::load::targets) fn note_pages(&mut self) {
+    pub(in crate::targets) fn note_pages(&mut self) {
         if self.access.wire().is_memcached() {
             self.pages = Pages::read(&mut self.control);
         }
@@ -176,7 +177,7 @@ impl RunningTarget {
 
     /// Returns the pages that were emptied since they were noted, and notes the result. A failure is not reported here: the run
     /// tells in the end which pages have stayed.
-    pub(in crate::load::targets) fn return_pages(&mut self) {
+    pub(in crate::targets) fn return_pages(&mut self) {
         if let Some(before) = self.pages.take() {
             move_spare_pages(&self.access, &mut self.control, &before);
             self.note_pages();

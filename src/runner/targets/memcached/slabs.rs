@@ -1,11 +1,11 @@
 //! Reads the pages and slab classes of a memcached from its statistics.
 
-use crate::load::loadgen::allowance::{SlabClass, Slabs, Stranding};
-use crate::load::loadgen::memcached::{SETTINGS, SLABS, STATS};
-use crate::load::targets::admin_connection::Info;
-use crate::model::plan::Plan;
-use crate::model::plan::memcached_options::{PAGE_BYTES, chunk_sizes, item_overhead_bytes};
-use crate::requests::traffic::{KeyNames, ValueGenerator};
+use crate::targets::admin_connection::Info;
+use cachebench_loadgen::allowance::{SlabClass, Slabs, Stranding};
+use cachebench_loadgen::memcached::{SETTINGS, SLABS, STATS};
+use cachebench_model::plan::Plan;
+use cachebench_model::plan::memcached_options::{PAGE_BYTES, chunk_sizes, item_overhead_bytes};
+use cachebench_traffic::{KeyNames, ValueGenerator};
 
 /// The number of keys from which the sizes of a workload's items are estimated.
 const KEYS_SAMPLED: u64 = 1024;
@@ -17,7 +17,7 @@ const STRANDED_PAGES_MIN: u64 = 2;
 const LEASE_CHUNKS: u64 = 2;
 
 /// Returns the lengths of key and value together for some keys of `plan`, in ascending order.
-pub(in crate::load::targets) fn sampled_sizes(plan: &Plan) -> Vec<u64> {
+pub(in crate::targets) fn sampled_sizes(plan: &Plan) -> Vec<u64> {
     let (names, count) = (KeyNames::new(&plan.keys), plan.keys.count);
     let values = ValueGenerator::of(&plan.keys, &plan.values, plan.seed);
     let sampled = count.min(KEYS_SAMPLED);
@@ -31,14 +31,14 @@ pub(in crate::load::targets) fn sampled_sizes(plan: &Plan) -> Vec<u64> {
 }
 
 /// Returns the number of pages that the server has given to its slab classes, if it tells.
-pub(in crate::load::targets) fn used_pages(info: &Info) -> Option<u64> {
+pub(in crate::targets) fn used_pages(info: &Info) -> Option<u64> {
     let bytes: u64 = info.text(&format!("{SLABS}total_malloced")).parse().ok()?;
     let unassigned = info.count(&format!("{STATS}slab_global_page_pool"));
     Some(bytes.div_ceil(PAGE_BYTES).saturating_sub(unassigned))
 }
 
 /// Returns the free memory, or none if the server is no memcached or does not report its slabs.
-pub(in crate::load::targets) fn free(info: &Info) -> Option<Slabs> {
+pub(in crate::targets) fn free(info: &Info) -> Option<Slabs> {
     let used_pages = used_pages(info)?;
     let setting = |name: &str| info.text(&format!("{SETTINGS}{name}"));
     let number = |name: &str| setting(name).parse::<f64>().ok();

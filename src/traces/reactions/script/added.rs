@@ -1,12 +1,12 @@
 //! Sends the commands that a replay adds to a log. Each imitates a recorded one, with the names and the size that fit its lookup.
 
 use super::{Added, Asked, DEPTH_MAX, Interned, Playing, Sink};
-use crate::model::command_table::Flag;
-use crate::requests::reactions::renaming::{rename_fields, renamed};
-use crate::requests::reactions::uses::{Act, some};
-use crate::requests::reactions::{Cue, forms};
-use crate::requests::trace::Exchange;
-use crate::requests::trace::replayed::Replayed;
+use crate::reactions::renaming::{rename_fields, renamed};
+use crate::reactions::uses::{Act, some};
+use crate::reactions::{Cue, forms};
+use crate::trace::Exchange;
+use crate::trace::replayed::Replayed;
+use cachebench_model::command_table::Flag;
 
 impl Playing<'_> {
     #[inline]

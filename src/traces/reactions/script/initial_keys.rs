@@ -1,19 +1,19 @@
 //! The commands that create the keys with which a replay starts.
 
 use super::{Added, Asked, Playing, Script, Sink};
-use crate::model::command_table::Command;
-use crate::requests::key_uses::number;
-use crate::requests::reactions::initial::InitialKey;
-use crate::requests::reactions::uses::some;
-use crate::requests::reactions::{Cue, State};
-use crate::requests::trace::Exchange;
-use crate::requests::trace::replayed::{Fill, Replayed, shorten_ttls};
+use crate::key_uses::number;
+use crate::reactions::initial::InitialKey;
+use crate::reactions::uses::some;
+use crate::reactions::{Cue, State};
+use crate::trace::Exchange;
+use crate::trace::replayed::{Fill, Replayed, shorten_ttls};
+use cachebench_model::command_table::Command;
 
 type Words = Vec<Vec<u8>>;
 
 impl Script {
     /// Passes on the writes of the next key that existed before the log. Returns false if none is left.
-    pub(crate) fn next_initial_key(&mut self, send: &mut dyn Sink) -> bool {
+    pub fn next_initial_key(&mut self, send: &mut dyn Sink) -> bool {
         let Some(&key) = self.reactions.initial.keys.get(self.position.initial_keys) else {
             return false;
         };

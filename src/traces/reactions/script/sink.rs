@@ -1,18 +1,18 @@
 //! The receiver of the commands of a [`Script`](super::Script).
 
-use crate::requests::reactions::Cue;
-use crate::requests::trace::replayed::Replayed;
+use crate::reactions::Cue;
+use crate::trace::replayed::Replayed;
 
 /// A command for one key, given by numbers instead of words.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Interned {
-    pub(crate) at_ns: u64,
-    pub(crate) key: u32,
+pub struct Interned {
+    pub at_ns: u64,
+    pub key: u32,
     /// Commands that differ only in their keys, or in the bytes of a long string, have the same form.
-    pub(crate) form: u32,
+    pub form: u32,
 }
 
-pub(crate) trait Sink {
+pub trait Sink {
     /// `leader` is the first key of the unconditional command from which this one follows.
     fn command(&mut self, command: &Replayed<'_>, cue: Cue, leader: Option<&[u8]>);
 

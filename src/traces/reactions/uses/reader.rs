@@ -3,14 +3,15 @@
 use embedded_server::embed::socketless::{DATABASES, Executable, KeyNote, Socketless, Words};
 
 use super::{Act, Kind, Log, Mark, NONE, OnConnection, Use};
-use crate::model::command_table::{Command, Flag, KeyType};
-use crate::model::plan::Effect;
-use crate::requests::key_pattern::of_traces::KeyNames;
-use crate::requests::reactions::forms;
-use crate::requests::reactions::from_memory::Remainder;
-use crate::requests::trace::replayed::{Commands, Replayed, number};
-use crate::requests::trace::{Outcome, Trace};
-use crate::support::system::memory_limit;
+use crate::TraceExt as _;
+use crate::key_pattern::of_traces::KeyNames;
+use crate::reactions::forms;
+use crate::reactions::from_memory::Remainder;
+use crate::trace::replayed::{Commands, Replayed, number};
+use crate::trace::{Outcome, Trace};
+use cachebench_model::command_table::{Command, Flag, KeyType};
+use cachebench_model::plan::Effect;
+use cachebench_support::system::memory_limit;
 
 /// The peak memory of the analysis for each use, with a margin: 60 million commands take 80 bytes each.
 const BYTES_PER_USE: u64 = 100;
@@ -23,11 +24,7 @@ const PLAN_BYTES_PER_USE: usize = 200;
 const PLAN_BYTES_PER_KEY: usize = 450;
 
 impl Log {
-    pub(in crate::requests::reactions) fn read(
-        mut trace: Trace,
-        limit: u64,
-        bytes_max: usize,
-    ) -> Self {
+    pub(in crate::reactions) fn read(mut trace: Trace, limit: u64, bytes_max: usize) -> Self {
         let mut reader = Reader {
             log: Self::default(),
             server: Socketless::new([]),
@@ -402,7 +399,7 @@ impl Reader {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::requests::reactions::test_log::TestLog;
+    use crate::reactions::test_log::TestLog;
 
     #[test]
     fn reading_ends_at_the_limit_of_memory() {

@@ -6,7 +6,7 @@
 use std::io::{self, BufRead as _, Read as _};
 
 use super::line::{Head, head, unwrapped};
-use crate::requests::trace::decompress::Bytes;
+use crate::trace::decompress::Bytes;
 
 /// So many times in a row end with 6 by chance in one of 10^12 logs.
 const TIMES_MIN: usize = 12;

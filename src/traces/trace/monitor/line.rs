@@ -4,9 +4,9 @@ use std::borrow::Cow;
 
 use wide::u8x16;
 
-use crate::requests::trace::fault::shown;
-use crate::requests::trace::time::seconds_to_ns;
-use crate::support::input::BYTE_ORDER_MARK;
+use crate::trace::fault::shown;
+use crate::trace::time::seconds_to_ns;
+use cachebench_support::input::BYTE_ORDER_MARK;
 
 /// Maximum number of brackets in a line that are tried as those of the database and the client.
 const BRACKETS_MAX: usize = 16;

@@ -1,7 +1,7 @@
 //! Divides a command with too many words into several with the same effect.
 
 use super::line::{WORDS_MAX, quoted};
-use crate::model::command_table::Command;
+use cachebench_model::command_table::Command;
 
 /// Commands whose key is followed only by elements, or pairs of them, that are applied one after the other.
 const OF_ELEMENTS: [&str; 12] = [

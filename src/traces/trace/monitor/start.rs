@@ -4,9 +4,9 @@ use std::io::{BufRead as _, Read};
 
 use super::line::{head, unwrapped};
 use super::sampling::SamplingFilter;
-use crate::requests::trace::decompressed;
-use crate::requests::trace::recorded::{Header, is_trace};
-use crate::support::input::decoded;
+use crate::trace::decompressed;
+use crate::trace::recorded::{Header, is_trace};
+use cachebench_support::input::decoded;
 
 /// How much of a log is searched for a sampler: the 100 ms between two groups of sampled keys, on
 /// a server that logs 80 MB/s.
@@ -16,15 +16,15 @@ const SAMPLER_WORDS: usize = 3;
 
 /// Times in microseconds since the Unix epoch. They stay if the file is renamed or compressed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct LogStart {
-    pub(crate) started_us: u64,
+pub struct LogStart {
+    pub started_us: u64,
     /// When the log first shows `cachebench capture` sampling keys.
-    pub(crate) sampled_us: Option<u64>,
+    pub sampled_us: Option<u64>,
 }
 
 impl LogStart {
     /// Returns `None` unless `file` is a log of MONITOR or a trace of `cachebench record`.
-    pub(crate) fn read(file: impl Read + Send + 'static) -> Option<Self> {
+    pub fn read(file: impl Read + Send + 'static) -> Option<Self> {
         let (begin, text) = decompressed(file).ok()?;
         let (_, text) = decoded(text, begin.len() as u64).ok()?;
         let mut lines = text.take(START_BYTES).split(b'\n').map_while(Result::ok);

@@ -3,7 +3,9 @@
 use std::io::Cursor;
 
 use super::*;
-use crate::requests::trace::{Format, Trace, survey::Survey};
+use crate::TraceExt as _;
+use crate::trace::survey::Survey;
+use crate::trace::{Format, Trace};
 
 fn open(log: &str) -> Trace {
     Trace::of_format("t", Cursor::new(log.to_owned()), &Format::Monitor).unwrap()

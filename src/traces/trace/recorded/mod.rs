@@ -3,9 +3,9 @@
 //! A file has two lines of text, and then blocks that are compressed one by one. A block needs no other to be read, so a file can be cut
 //! off anywhere, and the writer can drop blocks if the disk is too slow.
 
-pub(crate) mod names;
+pub mod names;
 mod read;
-pub(crate) mod write;
+pub mod write;
 
 use std::collections::BTreeMap;
 
@@ -22,15 +22,15 @@ const HEADER_BYTES_MAX: usize = 64 << 10;
 /// Maximum size in bytes of a block, before and after compression.
 const BLOCK_BYTES_MAX: usize = 32 << 20;
 /// Maximum number of words in a command.
-pub(crate) const WORDS_MAX: usize = 1 << 20;
+pub const WORDS_MAX: usize = 1 << 20;
 /// Maximum size in bytes of the words of a command, with its values. Servers have the same limit (`client-query-buffer-limit`).
-pub(crate) const COMMAND_BYTES_MAX: u64 = 1 << 30;
+pub const COMMAND_BYTES_MAX: u64 = 1 << 30;
 /// Commands are stored when their replies arrive, and read in the order in which they were sent. For this, the time of a command is at
 /// most so many microseconds before that of any command before it in the file.
-pub(crate) const DISORDER_MAX_US: u64 = 100_000;
+pub const DISORDER_MAX_US: u64 = 100_000;
 
 /// The byte of which the stand-ins for values consist.
-pub(crate) const FILLER: u8 = b'x';
+pub const FILLER: u8 = b'x';
 
 /// The first byte of each record.
 mod tag {
@@ -45,7 +45,7 @@ mod tag {
     pub(super) const NUMBER: u8 = 0x08;
     pub(super) const LENGTH: u8 = 0x10;
     pub(super) const SIZES: u8 = 0x18;
-    /// The bits of the [`Outcome`](crate::requests::trace::Outcome), which are 0 without a reply.
+    /// The bits of the [`Outcome`](crate::trace::Outcome), which are 0 without a reply.
     pub(super) const OUTCOME: u8 = 0x07;
 }
 
@@ -58,45 +58,45 @@ mod form {
 }
 
 /// Whether a file that begins with these bytes is such a trace, of any version.
-pub(crate) fn is_trace(begin: &[u8]) -> bool {
+pub fn is_trace(begin: &[u8]) -> bool {
     begin.starts_with(NAME.as_bytes())
 }
 
 /// The second line of a file, in JSON.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
-pub(crate) struct Header {
+pub struct Header {
     /// The program that has written the file, with its version.
-    pub(crate) program: String,
+    pub program: String,
     /// The time 0 of the trace, in microseconds since the Unix epoch.
-    pub(crate) started_us: u64,
+    pub started_us: u64,
     /// Whether the commands that scripts have executed are stored.
-    pub(crate) has_script_commands: bool,
+    pub has_script_commands: bool,
     /// If names are hashed, the words that stay readable, each with its hash.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) pattern_words: Option<BTreeMap<String, String>>,
+    pub pattern_words: Option<BTreeMap<String, String>>,
     /// If names are hashed, a text that is equal in traces with the same secret. Earlier releases did not write it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) hash_check: Option<String>,
+    pub hash_check: Option<String>,
 }
 
 /// The last record of a complete file, in JSON.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
-pub(crate) struct End {
+pub struct End {
     /// The exit code of the command that was run, if there was one.
-    pub(crate) exit_code: Option<i32>,
+    pub exit_code: Option<i32>,
     /// Number of connections whose later commands are missing, because they stopped following RESP or were too far ahead of the replies.
-    pub(crate) unread_connections: u64,
+    pub unread_connections: u64,
     /// Number of messages that the server sent without a request, such as those of pub/sub.
-    pub(crate) pushes: u64,
+    pub pushes: u64,
     /// The blocks before that of this record. Earlier releases did not write it.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) blocks: Option<Chain>,
+    pub blocks: Option<Chain>,
 }
 
 /// Stands for a sequence of blocks. Each block is valid alone, so only this shows that one was lost, repeated or moved.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Chain {
+pub struct Chain {
     count: u64,
     xxh3: u64,
 }
@@ -122,11 +122,11 @@ impl Chain {
 
 /// What the commands of one batch have in common.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct Context {
+pub struct Context {
     /// Microseconds since the start of the trace.
-    pub(crate) at_us: u64,
-    pub(crate) connection: u64,
-    pub(crate) round_trip: u64,
-    pub(crate) database: u32,
-    pub(crate) latency_us: u64,
+    pub at_us: u64,
+    pub connection: u64,
+    pub round_trip: u64,
+    pub database: u32,
+    pub latency_us: u64,
 }

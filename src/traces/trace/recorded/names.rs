@@ -6,12 +6,12 @@
 use std::collections::{BTreeMap, HashMap};
 
 /// Whether a byte belongs to the parts that are hashed. Spaces and punctuation are kept, and with them hash tags.
-pub(crate) fn is_hashed(byte: u8) -> bool {
+pub fn is_hashed(byte: u8) -> bool {
     byte != b' ' && !byte.is_ascii_punctuation()
 }
 
 /// Calls `change` with each run of bytes between punctuation.
-pub(crate) fn for_each_part(name: &mut [u8], mut change: impl FnMut(&mut [u8])) {
+pub fn for_each_part(name: &mut [u8], mut change: impl FnMut(&mut [u8])) {
     let mut follows_percent = false;
     for part in name.chunk_by_mut(|a, b| is_hashed(*a) && is_hashed(*b)) {
         // `%40` is the `@` by which patterns recognize an e-mail address.
@@ -28,7 +28,7 @@ pub(crate) fn for_each_part(name: &mut [u8], mut change: impl FnMut(&mut [u8])) 
 }
 
 /// The number of letters if a part consists of letters and then digits, as in `user12`. Either may be missing.
-pub(crate) fn word_length(part: &[u8]) -> Option<usize> {
+pub fn word_length(part: &[u8]) -> Option<usize> {
     let letters = part.iter().take_while(|byte| byte.is_ascii_alphabetic());
     let letters = letters.count();
     part[letters..]

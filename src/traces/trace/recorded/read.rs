@@ -9,9 +9,9 @@ use super::{
     BLOCK_BYTES_MAX, COMMAND_BYTES_MAX, Chain, Context, DISORDER_MAX_US, End, FILLER,
     HEADER_BYTES_MAX, Header, NAME, VERSION, WORDS_MAX, form, is_trace, tag,
 };
-use crate::requests::trace::decompress::{Bytes, fill};
-use crate::requests::trace::monitor::expire_after;
-use crate::requests::trace::{Action, ErrorCode, Exchange, Fault, Outcome, Reader, Reply, Request};
+use crate::trace::decompress::{Bytes, fill};
+use crate::trace::monitor::expire_after;
+use crate::trace::{Action, ErrorCode, Exchange, Fault, Outcome, Reader, Reply, Request};
 
 /// Maximum memory in bytes for commands that wait for their turn. Beyond it, they are returned although an earlier one may follow.
 const WAITING_BYTES_MAX: usize = 64 << 20;
@@ -292,7 +292,7 @@ impl Sorter {
 }
 
 /// Reads the commands of a trace.
-pub(in crate::requests::trace) struct Records {
+pub(in crate::trace) struct Records {
     header: Header,
     pattern_words: PatternWords,
     blocks: Blocks,
@@ -335,7 +335,7 @@ fn header(bytes: &mut Bytes) -> Result<(Header, u64), Fault> {
 }
 
 impl Records {
-    pub(in crate::requests::trace) fn new(mut bytes: Bytes) -> Result<Self, Fault> {
+    pub(in crate::trace) fn new(mut bytes: Bytes) -> Result<Self, Fault> {
         let (header, length) = header(&mut bytes)?;
         let blocks = Blocks {
             bytes,
@@ -367,7 +367,7 @@ impl Records {
         })
     }
 
-    pub(in crate::requests::trace) fn description(&self) -> String {
+    pub(in crate::trace) fn description(&self) -> String {
         let mut text = format!("{NAME}{VERSION}");
         if self.header.pattern_words.is_some() {
             text.push_str(", with hashed names");
@@ -378,32 +378,32 @@ impl Records {
         text
     }
 
-    pub(in crate::requests::trace) fn header(&self) -> &Header {
+    pub(in crate::trace) fn header(&self) -> &Header {
         &self.header
     }
 
-    pub(in crate::requests::trace) fn restore_words(&mut self, hashes: &BTreeMap<String, String>) {
+    pub(in crate::trace) fn restore_words(&mut self, hashes: &BTreeMap<String, String>) {
         self.pattern_words = PatternWords::new(hashes);
     }
 
-    pub(in crate::requests::trace) fn exit_code(&self) -> Option<i32> {
+    pub(in crate::trace) fn exit_code(&self) -> Option<i32> {
         self.blocks.end.as_ref()?.exit_code
     }
 
     /// Reads all blocks, and says how they differ from those that were written.
-    pub(in crate::requests::trace) fn find_block_fault(mut self) -> Option<String> {
+    pub(in crate::trace) fn find_block_fault(mut self) -> Option<String> {
         // The reader of the commands reports a damaged block, if a phase gets that far.
         while let Ok(true) = self.blocks.next(&mut self.batch, &mut self.sizes) {}
         self.blocks.fault
     }
 
     /// Makes a fault known before the end, which a replay with a limit never reads.
-    pub(in crate::requests::trace) fn note_block_fault(&mut self, fault: Option<String>) {
+    pub(in crate::trace) fn note_block_fault(&mut self, fault: Option<String>) {
         self.blocks.fault = fault;
     }
 
     /// Says what is missing in the part that has been read.
-    pub(in crate::requests::trace) fn gaps(&self) -> Option<String> {
+    pub(in crate::trace) fn gaps(&self) -> Option<String> {
         let Blocks { missing, end, .. } = &self.blocks;
         let unread = end.as_ref().map_or(0, |end| end.unread_connections);
         let gaps = [
@@ -423,7 +423,7 @@ impl Records {
         })
     }
 
-    pub(in crate::requests::trace) fn next_exchange(
+    pub(in crate::trace) fn next_exchange(
         &mut self,
     ) -> Result<Option<(Request<'_>, Exchange<'_>)>, Fault> {
         if self.used == self.batch.records.len() {

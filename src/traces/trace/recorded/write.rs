@@ -3,7 +3,7 @@
 use std::io;
 
 use super::{Chain, Context, End, HEADER_BYTES_MAX, Header, NAME, VERSION, form, tag};
-use crate::requests::trace::{ErrorCode, Outcome};
+use crate::trace::{ErrorCode, Outcome};
 
 /// Higher levels make the proxy slower, and save little.
 const COMPRESSION_LEVEL: i32 = 1;
@@ -12,7 +12,7 @@ const PADDED_HEADER_BYTES: usize = HEADER_BYTES_MAX / 4;
 
 impl Header {
     /// Returns the first two lines of a file. Their length does not depend on the words of patterns.
-    pub(crate) fn lines(&self) -> Vec<u8> {
+    pub fn lines(&self) -> Vec<u8> {
         let mut json = serde_json::to_vec(self).unwrap_or_default();
         if self.pattern_words.is_some() {
             let mut shorter = self.clone();
@@ -51,7 +51,7 @@ fn put_bytes(bytes: &[u8], out: &mut Vec<u8>) {
 
 /// What is stored of a word of a command.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Word<'a> {
+pub enum Word<'a> {
     Literal(&'a [u8]),
     Size(u32),
     /// The length and a hash, for words of more than 16 bytes.
@@ -62,7 +62,7 @@ pub(crate) enum Word<'a> {
 
 impl Word<'_> {
     #[inline(always)]
-    pub(crate) fn append_to(self, out: &mut Vec<u8>) {
+    pub fn append_to(self, out: &mut Vec<u8>) {
         let mut head = |length: usize, form: u64| put((length as u64) << 2 | form, out);
         match self {
             Self::Literal(bytes) => {
@@ -84,14 +84,14 @@ impl Word<'_> {
 
 /// What is stored of a reply.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct StoredReply<'a> {
-    pub(crate) outcome: Outcome,
-    pub(crate) bytes: u64,
-    pub(crate) detail: Detail<'a>,
+pub struct StoredReply<'a> {
+    pub outcome: Outcome,
+    pub bytes: u64,
+    pub detail: Detail<'a>,
 }
 
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Detail<'a> {
+pub enum Detail<'a> {
     None,
     /// An integer, or the number of elements of an aggregate.
     Number(i64),
@@ -104,31 +104,31 @@ pub(crate) enum Detail<'a> {
 
 /// The records of a block before compression.
 #[derive(Debug, Default)]
-pub(crate) struct Block {
+pub struct Block {
     bytes: Vec<u8>,
     commands: u64,
     context: Option<Context>,
 }
 
 impl Block {
-    pub(crate) fn with_capacity(bytes: usize) -> Self {
+    pub fn with_capacity(bytes: usize) -> Self {
         Self {
             bytes: Vec::with_capacity(bytes),
             ..Self::default()
         }
     }
 
-    pub(crate) fn bytes(&self) -> &[u8] {
+    pub fn bytes(&self) -> &[u8] {
         &self.bytes
     }
 
-    pub(crate) fn commands(&self) -> u64 {
+    pub fn commands(&self) -> u64 {
         self.commands
     }
 
     /// Appends a command. `words` are encoded by [`Word::append_to`].
     #[inline]
-    pub(crate) fn command(
+    pub fn command(
         &mut self,
         context: &Context,
         is_in_script: bool,
@@ -180,12 +180,12 @@ impl Block {
     }
 
     /// Marks the place of commands that are missing.
-    pub(crate) fn gap(&mut self, commands: u64) {
+    pub fn gap(&mut self, commands: u64) {
         self.bytes.push(tag::GAP);
         put(commands, &mut self.bytes);
     }
 
-    pub(crate) fn end(&mut self, end: &End, before: Chain) {
+    pub fn end(&mut self, end: &End, before: Chain) {
         let end = &End {
             blocks: Some(before),
             ..end.clone()
@@ -199,15 +199,15 @@ impl Block {
 }
 
 /// Compresses blocks.
-pub(crate) struct Packer {
+pub struct Packer {
     compressor: zstd::bulk::Compressor<'static>,
     frame: Vec<u8>,
     /// The blocks that were packed so far.
-    pub(crate) chain: Chain,
+    pub chain: Chain,
 }
 
 impl Packer {
-    pub(crate) fn new() -> io::Result<Self> {
+    pub fn new() -> io::Result<Self> {
         let mut compressor = zstd::bulk::Compressor::new(COMPRESSION_LEVEL)?;
         compressor.include_checksum(true)?;
         Ok(Self {
@@ -218,7 +218,7 @@ impl Packer {
     }
 
     /// Appends a block as it is stored in a file.
-    pub(crate) fn pack(&mut self, block: &Block, out: &mut Vec<u8>) -> io::Result<()> {
+    pub fn pack(&mut self, block: &Block, out: &mut Vec<u8>) -> io::Result<()> {
         self.frame.clear();
         (self.frame).reserve(zstd::zstd_safe::compress_bound(block.bytes.len()));
         let length = (self.compressor).compress_to_buffer(&block.bytes, &mut self.frame)? as u32;

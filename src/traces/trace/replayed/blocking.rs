@@ -9,7 +9,7 @@ use std::collections::{HashMap, VecDeque};
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::{Held, Replayed, number};
-use crate::model::command_table::{Command, Flag};
+use cachebench_model::command_table::{Command, Flag};
 
 /// Further pops are executed where they are in the log, because every record looks at all that wait.
 const WAITING_MAX: usize = 256;

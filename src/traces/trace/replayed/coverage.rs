@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::Treatment;
-use crate::requests::trace::exchange::Exchange;
+use crate::trace::exchange::Exchange;
 
 /// Further names of commands are counted together.
 const NAMES_MAX: usize = 32;
@@ -12,7 +12,7 @@ const NAME_BYTES_MAX: usize = 32;
 
 /// Why a command that may have used keys is not executed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Reason {
+pub enum Reason {
     Unknown,
     Invalid,
     Server,
@@ -42,7 +42,7 @@ impl Reason {
 
 /// What was done with the records of a log.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Coverage {
+pub struct Coverage {
     records: u64,
     has_commands: bool,
     has_commands_of_scripts: bool,
@@ -86,7 +86,7 @@ impl Coverage {
     }
 
     /// How often each command was left out.
-    pub(crate) fn left_out(&self) -> BTreeMap<String, u64> {
+    pub fn left_out(&self) -> BTreeMap<String, u64> {
         let mut all = BTreeMap::new();
         for (name, count) in self.by_reason().flat_map(|(_, names)| names) {
             *all.entry(name.clone()).or_default() += count;
@@ -95,24 +95,24 @@ impl Coverage {
     }
 
     /// How often each command occurs that uses no keys, so that nothing is missing without it.
-    pub(crate) fn ignored(&self) -> &BTreeMap<String, u64> {
+    pub fn ignored(&self) -> &BTreeMap<String, u64> {
         &self.ignored
     }
 
     /// How many commands were left out, and how many the log has. The result is none for a trace without commands, of which nothing
     /// is ever left out.
-    pub(crate) fn counts(&self) -> Option<(u64, u64)> {
+    pub fn counts(&self) -> Option<(u64, u64)> {
         (self.has_commands).then(|| (self.left_out().values().sum(), self.records))
     }
 
     /// The share of the records that were left out, from 0 to 1.
-    pub(crate) fn left_out_share(&self) -> f64 {
+    pub fn left_out_share(&self) -> f64 {
         let share = |(count, records)| count as f64 / records as f64;
         self.counts().map_or(0.0, share)
     }
 
     /// The warning for a result, if commands were left out.
-    pub(crate) fn sentence(&self) -> Option<String> {
+    pub fn sentence(&self) -> Option<String> {
         let (count, records) = self.counts().filter(|(count, _)| *count > 0)?;
         let reasons = self.by_reason().map(|(reason, names)| {
             let names = names.iter().map(|(name, count)| format!("{name} {count}"));

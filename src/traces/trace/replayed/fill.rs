@@ -1,11 +1,11 @@
 //! The write that follows a miss of a key of which a log shows no write. It has the type and the sizes that the lookup suggests.
 
 use super::Replayed;
-use crate::model::command_table::{KeyType, Miss};
-use crate::requests::trace::{Outcome, Reply, SIZE_MAX};
+use crate::trace::{Outcome, Reply, SIZE_MAX};
+use cachebench_model::command_table::{KeyType, Miss};
 
 /// Values up to this length consist of digits, because they may be counters. A longer one could exceed the range of INCR.
-pub(crate) const COUNTER_DIGITS: usize = 18;
+pub const COUNTER_DIGITS: usize = 18;
 /// A collection gets no more elements, however many a recorded reply had.
 const ELEMENTS_MAX: usize = 100_000;
 

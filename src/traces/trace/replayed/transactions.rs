@@ -3,8 +3,8 @@
 //! MONITOR shows them only then, but a log that another tool has written can have them where they were sent, or discarded.
 
 use super::Held;
-use crate::model::command_table::Command;
-use crate::requests::trace::exchange::Exchange;
+use crate::trace::exchange::Exchange;
+use cachebench_model::command_table::Command;
 
 /// A transaction that stays open longer belongs to a connection that was closed, and whose address another one may have now.
 const OPEN_MAX_NS: u64 = 60_000_000_000;

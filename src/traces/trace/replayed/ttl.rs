@@ -1,7 +1,7 @@
 //! Finds and changes the TTL in a recorded command.
 
-use crate::model::command_table::Command;
-use crate::requests::trace::ttl_option;
+use crate::trace::ttl_option;
+use cachebench_model::command_table::Command;
 
 /// The position of a TTL in a command.
 struct TtlPosition {
@@ -43,12 +43,12 @@ impl TtlPosition {
 }
 
 /// Returns the TTL in a recorded command that counts from the time of the command, such as `EX 10`, in milliseconds.
-pub(crate) fn recorded_ttl_ms(words: &[Vec<u8>]) -> Option<u64> {
+pub fn recorded_ttl_ms(words: &[Vec<u8>]) -> Option<u64> {
     TtlPosition::of(words)?.ttl_ms(words)
 }
 
 /// Replaces the TTL in a recorded command by the result of `shortened`, whose argument and result are in milliseconds.
-pub(crate) fn shorten_ttls(words: &mut [Vec<u8>], shortened: impl Fn(u64) -> u64) {
+pub fn shorten_ttls(words: &mut [Vec<u8>], shortened: impl Fn(u64) -> u64) {
     let Some(life) = TtlPosition::of(words) else {
         return;
     };

@@ -3,9 +3,9 @@
 use super::metric::AbMetric;
 use super::sample::{Latencies, Sample};
 use super::stalls;
-use crate::model::plan::metric::PhaseMeasure;
-use crate::model::stats::student_t;
-use crate::verdicts::gate::ab_decision::PAIRS_A_LAUNCH;
+use crate::gate::ab_decision::PAIRS_A_LAUNCH;
+use cachebench_model::plan::metric::PhaseMeasure;
+use cachebench_model::stats::student_t;
 
 /// Fewer pairs say too little about their own spread.
 pub(super) const PAIRS_MIN: usize = 10;

@@ -8,8 +8,11 @@ use super::estimate::{PAIRS_MIN, estimate};
 use super::metric::{AbMetric, Amount, Rules};
 use super::sample::{Sample, Samples};
 use super::stalls;
-use crate::model::plan::Better;
-use crate::verdicts::gate::ab_decision::{ALPHA, Compared, Decision, Fitness, Verdict};
+use crate::AbMetricExt as _;
+use crate::RulesExt as _;
+use crate::gate::ab_decision::{ALPHA, Compared, Decision, Fitness, Verdict};
+use cachebench_model::plan::Better;
+use cachebench_workload::AmountExt as _;
 
 /// The change of a metric from the baseline to another server. Changes are relative: 0.05 means 5 % more.
 #[derive(Debug, Clone, PartialEq, JsonSchema)]
@@ -102,11 +105,7 @@ pub fn judge(pairs: &[Samples], rules: &Rules) -> Judgement {
 
 /// Like [`judge`], with a hit ratio that was measured elsewhere. That of the pairs is the one of a cache which their own endless load
 /// has filled.
-pub(crate) fn judge_with(
-    pairs: &[Samples],
-    rules: &Rules,
-    hit_ratio: Option<Finding>,
-) -> Judgement {
+pub fn judge_with(pairs: &[Samples], rules: &Rules, hit_ratio: Option<Finding>) -> Judgement {
     let stalls = rules.judges(AbMetric::Stall);
     let stalls = stalls.then(|| judge_stalls(pairs, rules)).flatten();
     let mut candidate = compare(pairs, rules, |pair| Some(&pair.candidate));
@@ -263,17 +262,20 @@ fn judge_stalls(pairs: &[Samples], rules: &Rules) -> Option<Finding> {
 }
 
 impl Finding {
-    /// The tolerance as a share of the baseline's value.
-    pub(crate) fn floor(&self) -> f64 {
-        let [baseline, _] = self.values.unwrap_or([1.0; 2]);
-        self.tolerance.share_of(baseline)
-    }
-
     /// Whether the confidence interval is narrower than the tolerance. Only then can equal servers be shown to be equal.
     pub(crate) fn is_narrow(&self) -> bool {
         let is_narrow =
             |[low, high]: [f64; 2]| high.ln_1p() - low.ln_1p() <= 2.0 * self.floor().ln_1p();
         self.interval.is_none_or(is_narrow)
+    }
+}
+
+#[easy_ext::ext(FindingExt)]
+pub impl Finding {
+    /// The tolerance as a share of the baseline's value.
+    fn floor(&self) -> f64 {
+        let [baseline, _] = self.values.unwrap_or([1.0; 2]);
+        self.tolerance.share_of(baseline)
     }
 }
 
@@ -303,19 +305,22 @@ impl Judgement {
         }
     }
 
-    /// If the two instances of the baseline differ in throughput or a latency, all of these are unreliable.
-    pub(crate) fn is_too_noisy_for(&self, metric: AbMetric) -> bool {
-        let affects =
-            |one: &AbMetric| *one == metric || one.is_wall_time() && metric.is_wall_time();
-        self.unfit.iter().any(affects)
-    }
-
     /// Whether more measurements could lead to a verdict: no metric is worse, and at least one is inconclusive.
     #[must_use]
     pub fn wants_more(&self) -> bool {
         let has = |wanted| self.candidate.iter().any(|one| self.of(one) == wanted);
         let is_too_early = self.candidate.is_empty() && self.missing.is_empty();
         !has(Verdict::Worse) && (has(Verdict::CannotTell) || is_too_early)
+    }
+}
+
+#[easy_ext::ext(JudgementExt)]
+pub impl Judgement {
+    /// If the two instances of the baseline differ in throughput or a latency, all of these are unreliable.
+    fn is_too_noisy_for(&self, metric: AbMetric) -> bool {
+        let affects =
+            |one: &AbMetric| *one == metric || one.is_wall_time() && metric.is_wall_time();
+        self.unfit.iter().any(affects)
     }
 }
 

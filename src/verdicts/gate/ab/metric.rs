@@ -3,10 +3,11 @@
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::model::plan::metric::{Definition, PhaseMeasure, RunMeasure};
-use crate::requests::workload::tolerance::Allowance;
-pub use crate::requests::workload::tolerance::Amount;
-use crate::verdicts::gate::ab_decision::Metric;
+use crate::gate::ab_decision::Metric;
+use cachebench_model::plan::metric::{Definition, PhaseMeasure, RunMeasure};
+use cachebench_workload::AmountExt as _;
+use cachebench_workload::tolerance::Allowance;
+pub use cachebench_workload::tolerance::Amount;
 
 /// A metric that an A/B test compares.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
@@ -32,18 +33,6 @@ pub enum AbMetric {
 }
 
 impl AbMetric {
-    /// In the order in which reports show them.
-    pub(crate) const ALL: [Self; 8] = [
-        Self::HitRatio,
-        Self::Throughput,
-        Self::Mean,
-        Self::P50,
-        Self::P99,
-        Self::Stall,
-        Self::CpuPerRequest,
-        Self::Memory,
-    ];
-
     /// The row of the catalogue, the name of the gate's check, and the tolerance unless the user gives one.
     fn row(self) -> (Option<PhaseMeasure>, &'static str, Amount) {
         use Amount::{Absolute, Relative};
@@ -67,19 +56,48 @@ impl AbMetric {
         self.row().0
     }
 
-    pub(crate) fn definition(self) -> Definition {
+    /// Returns the name of the metric in reports, such as `p99 latency`.
+    #[must_use]
+    pub fn title(self) -> &'static str {
+        self.row().1
+    }
+
+    /// The same metric in the exhaustive public enum, if that has it.
+    pub(crate) fn public(self) -> Option<Metric> {
+        Metric::ALL.into_iter().find(|one| Self::from(*one) == self)
+    }
+}
+
+#[easy_ext::ext(AbMetricExt)]
+pub impl AbMetric
+where
+    Self: Sized,
+{
+    /// In the order in which reports show them.
+    const ALL: [Self; 8] = [
+        Self::HitRatio,
+        Self::Throughput,
+        Self::Mean,
+        Self::P50,
+        Self::P99,
+        Self::Stall,
+        Self::CpuPerRequest,
+        Self::Memory,
+    ];
+
+    fn definition(self) -> Definition {
         let of_server = RunMeasure::UsedMemory.definition();
         self.measure().map_or(of_server, PhaseMeasure::definition)
     }
 
     /// The name in the catalogue, such as `latency.p99`.
-    pub(crate) fn name(self) -> String {
+    fn name(self) -> String {
         let fixed = || self.definition().name.to_owned();
         self.measure().map_or_else(fixed, PhaseMeasure::name)
     }
 
     /// The name on the command line, such as `p99`.
-    pub(crate) fn short_name(self) -> String {
+    fn short_name(self) -> String {
         match self {
             Self::Stall => "stall".to_owned(),
             Self::Memory => "memory".to_owned(),
@@ -88,29 +106,18 @@ impl AbMetric {
     }
 
     /// The metric with this short name, or this name in the catalogue.
-    pub(crate) fn named(name: &str) -> Option<Self> {
+    fn named(name: &str) -> Option<Self> {
         let is_called = |one: &Self| one.short_name() == name || one.name() == name;
         Self::ALL.into_iter().find(is_called)
     }
 
-    /// Returns the name of the metric in reports, such as `p99 latency`.
-    #[must_use]
-    pub fn title(self) -> &'static str {
-        self.row().1
-    }
-
-    pub(crate) fn default_tolerance(self) -> Amount {
+    fn default_tolerance(self) -> Amount {
         self.row().2
     }
 
     /// Whether the metric includes the time in which client or server wait for a core.
-    pub(crate) fn is_wall_time(self) -> bool {
+    fn is_wall_time(self) -> bool {
         matches!(self, Self::Throughput | Self::Mean | Self::P50 | Self::P99)
-    }
-
-    /// The same metric in the exhaustive public enum, if that has it.
-    pub(crate) fn public(self) -> Option<Metric> {
-        Metric::ALL.into_iter().find(|one| Self::from(*one) == self)
     }
 }
 
@@ -142,10 +149,6 @@ pub struct Rules {
 }
 
 impl Rules {
-    pub(crate) fn judges(&self, metric: AbMetric) -> bool {
-        self.metrics.is_empty() || self.metrics.contains(&metric)
-    }
-
     /// The tolerance of `metric`, whose value for the baseline is `baseline`.
     pub(super) fn tolerance(&self, metric: AbMetric, baseline: f64) -> Amount {
         let (usual, noise) = (
@@ -158,5 +161,31 @@ impl Rules {
             None if metric == AbMetric::Memory && is_small => noise,
             None => usual,
         }
+    }
+}
+
+#[easy_ext::ext(RulesExt)]
+pub impl Rules {
+    fn judging(metrics: Vec<AbMetric>) -> Self {
+        Self {
+            metrics,
+            ..Self::default()
+        }
+    }
+
+    fn set_memory_noise(&mut self, bytes: f64) {
+        self.memory_noise_bytes = bytes;
+    }
+
+    fn allowances(&self) -> &[Allowance] {
+        &self.allowances
+    }
+
+    fn allow(&mut self, allowance: Allowance) {
+        self.allowances.push(allowance);
+    }
+
+    fn judges(&self, metric: AbMetric) -> bool {
+        self.metrics.is_empty() || self.metrics.contains(&metric)
     }
 }

@@ -12,16 +12,16 @@
 //! candidate gets no verdict on it.
 
 mod estimate;
-mod judgement;
-mod metric;
-mod sample;
+pub(crate) mod judgement;
+pub(crate) mod metric;
+pub(crate) mod sample;
 mod stalls;
 #[cfg(test)]
 mod tests;
-pub(crate) mod whole;
+pub mod whole;
 
-pub(crate) use judgement::judge_with;
+pub use judgement::judge_with;
 pub use judgement::{Finding, Judgement, judge};
 pub use metric::{AbMetric, Amount, Rules};
-pub(crate) use sample::Latencies;
+pub use sample::Latencies;
 pub use sample::{Sample, Samples};

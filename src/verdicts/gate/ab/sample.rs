@@ -5,7 +5,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::metric::AbMetric;
-use crate::verdicts::gate::ab_decision::{Figures, Pair};
+use crate::gate::ab_decision::{Figures, Pair};
 
 /// Lower hit ratios are raised to this value before two servers are compared, because a ratio to zero is undefined.
 pub(super) const HIT_RATIO_MIN: f64 = 1e-4;
@@ -38,13 +38,24 @@ pub struct Samples {
     pub candidate: Sample,
 }
 
+#[easy_ext::ext(SamplesExt)]
+pub impl Samples {
+    fn new(baseline: Sample, again: Option<Sample>, candidate: Sample) -> Self {
+        Self {
+            baseline,
+            again,
+            candidate,
+        }
+    }
+}
+
 /// Each latency in nanoseconds that occurred, in ascending order, with the number of requests that took at most that long. It
 /// needs a fraction of a histogram's memory, and gives ranks without a scan.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct Latencies(Vec<(u64, u64)>);
+pub struct Latencies(Vec<(u64, u64)>);
 
 impl Latencies {
-    pub(crate) fn of(histogram: &Histogram<u64>) -> Self {
+    pub fn of(histogram: &Histogram<u64>) -> Self {
         let mut so_far = 0;
         let steps = histogram.iter_recorded().map(|step| {
             so_far += step.count_at_value();
@@ -90,9 +101,28 @@ impl Sample {
         };
         (fraction.0.is_finite() && fraction.1.is_finite()).then_some(fraction)
     }
+}
+
+#[easy_ext::ext(SampleExt)]
+pub impl Sample {
+    fn measured(
+        figures: Figures,
+        reads: u64,
+        cpu_s: Option<f64>,
+        stall_s: f64,
+        latencies: Latencies,
+    ) -> Self {
+        Self {
+            figures,
+            reads,
+            cpu_s,
+            stall_s: Some(stall_s),
+            latencies,
+        }
+    }
 
     /// The metric of this server divided by that of `other`. `None` if either is missing or 0.
-    pub(crate) fn ratio(&self, metric: AbMetric, other: &Self) -> Option<f64> {
+    fn ratio(&self, metric: AbMetric, other: &Self) -> Option<f64> {
         let value = |one: &Self| one.fraction(metric).map(|(sum, count)| sum / count);
         let ratio = value(self)? / value(other)?;
         (ratio.is_finite() && ratio > 0.0).then_some(ratio)

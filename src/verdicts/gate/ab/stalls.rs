@@ -5,7 +5,6 @@
 //! `k` longest stalls all belong to one server, and exceed the longest of the other `r` times, with a probability of at most
 //! `(1 / 2r²)^k`. So one stall must be 22 times as long, two 4 times, three 2.2 times, and ten only longer.
 
-
 /// Stalls that the machine explains with a lower probability belong to the server.
 pub(super) const SURE: f64 = 0.001;
 /// Stalls that the machine explains with a higher probability are no reason for doubt.

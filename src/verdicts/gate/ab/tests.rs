@@ -3,8 +3,8 @@
 use hdrhistogram::Histogram;
 
 use super::{AbMetric, Amount, Finding, Judgement, Latencies, Rules, Sample, Samples, judge};
-use crate::requests::traffic::Stream;
-use crate::verdicts::gate::ab_decision::{Figures, LOOKS, Verdict};
+use crate::gate::ab_decision::{Figures, LOOKS, Verdict};
+use cachebench_traffic::Stream;
 
 /// A server that answers one client. `latencies` has times in microseconds, each with its number of requests.
 fn sample(latencies: &[(f64, u64)], cpu_us: f64) -> Sample {

@@ -2,47 +2,50 @@
 
 use super::judgement::Finding;
 use super::metric::{AbMetric, Amount, Rules};
-use crate::model::plan::Unit;
-use crate::model::plan::metric::{AnyMetric, Part, PhaseMeasure, RunMeasure};
-use crate::model::recording::metric::Selector;
-use crate::model::recording::records::{Recording, VariantRecord};
-use crate::verdicts::gate::ab_decision::Verdict;
-use crate::verdicts::gate::exact::{self, ExactGate, LEVEL, SEEDS_MIN};
-use crate::verdicts::gate::figures::{self, Figure};
-use crate::verdicts::gate::limits::{Stance, stance};
-use crate::verdicts::gate::warm_up;
+use crate::AbMetricExt as _;
+use crate::RulesExt as _;
+use crate::gate::ab_decision::Verdict;
+use crate::gate::exact::{self, ExactGate, LEVEL, SEEDS_MIN};
+use crate::gate::figures::{self, Figure};
+use crate::gate::limits::{Stance, stance};
+use crate::gate::warm_up;
+use cachebench_model::plan::Unit;
+use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure, RunMeasure};
+use cachebench_model::recording::metric::Selector;
+use cachebench_model::recording::records::{Recording, VariantRecord};
+use cachebench_workload::AmountExt as _;
 
 const SEEDS_MAX: usize = 8;
 /// Standard errors beyond which chance does not explain a difference between two counts.
 const ERRORS: f64 = 4.0;
 
 #[derive(Debug, Clone, Default)]
-pub(crate) struct WholeRuns {
+pub struct WholeRuns {
     /// The candidate's run with the workload's own seed. It may be incomplete.
-    pub(crate) candidate: Option<Recording>,
+    pub candidate: Option<Recording>,
     /// The baseline and the candidate with a repetition for each seed, once both have completed a run.
-    pub(crate) both: Option<[Recording; 2]>,
-    pub(crate) figures: Vec<WholeFigure>,
+    pub both: Option<[Recording; 2]>,
+    pub figures: Vec<WholeFigure>,
     /// The phase whose speed is measured. Its hit ratio is judged even if it is a warm-up.
-    pub(crate) timed_phase: Option<usize>,
+    pub timed_phase: Option<usize>,
 }
 
 #[derive(Debug, Clone)]
-pub(crate) struct WholeFigure {
+pub struct WholeFigure {
     variant: usize,
     metric: AnyMetric,
-    pub(crate) gate: ExactGate,
+    pub gate: ExactGate,
     /// The tolerance without the scatter between seeds.
-    pub(crate) allowed: Amount,
+    pub allowed: Amount,
     /// The confidence interval of the candidate's value minus the baseline's.
     interval: Option<(f64, f64)>,
     /// Whether chance does not explain that the figure is worse.
-    pub(crate) is_sure: bool,
+    pub is_sure: bool,
 }
 
 impl WholeRuns {
     /// Adds a complete run of the baseline and one of the candidate, with the same seed.
-    pub(crate) fn add(&mut self, runs: [Recording; 2], rules: &Rules) {
+    pub fn add(&mut self, runs: [Recording; 2], rules: &Rules) {
         let both = match self.both.take() {
             None => runs,
             Some(mut both) => {
@@ -57,7 +60,7 @@ impl WholeRuns {
         self.figures = compare(self.both.insert(both), rules, self.timed_phase);
     }
 
-    pub(crate) fn seeds(&self) -> usize {
+    pub fn seeds(&self) -> usize {
         let first = self
             .both
             .as_ref()
@@ -66,7 +69,7 @@ impl WholeRuns {
     }
 
     /// Whether further seeds can change a verdict.
-    pub(crate) fn wants_more(&self) -> bool {
+    pub fn wants_more(&self) -> bool {
         if self.seeds() < SEEDS_MIN {
             // A better figure can be luck too.
             return self
@@ -82,7 +85,7 @@ impl WholeRuns {
     }
 
     /// The requests that a phase has sent; 0 if no run has reached it.
-    pub(crate) fn requests(&self, variant: usize, phase: usize) -> f64 {
+    pub fn requests(&self, variant: usize, phase: usize) -> f64 {
         let baseline = self.both.as_ref().map(|[baseline, _]| baseline);
         let metric = AnyMetric::Phase(phase, Part::Whole, PhaseMeasure::Operations);
         let of =
@@ -94,7 +97,7 @@ impl WholeRuns {
     }
 
     /// The hit ratio of a phase, for the table of the A/B test's metrics.
-    pub(crate) fn hit_ratio(&self, variant: usize, phase: usize) -> Option<Finding> {
+    pub fn hit_ratio(&self, variant: usize, phase: usize) -> Option<Finding> {
         let metric = AnyMetric::Phase(phase, Part::Whole, PhaseMeasure::HitRatio);
         let one = self
             .figures

@@ -9,9 +9,9 @@ use std::collections::BTreeMap;
 use super::finding::{Change, upper};
 use super::pairs::Pair;
 use super::requests::{EXTRA_MAX, fall, most_risen, of_round_trips, rise, uses};
-use crate::model::stats::format;
-use crate::model::usage::{CommandUses, Usage};
-use crate::support::words::counted;
+use cachebench_model::stats::format;
+use cachebench_model::usage::{CommandUses, Usage};
+use cachebench_support::words::counted;
 
 /// It is so low because cuts come in bursts, while the estimate takes them for independent.
 const CHANCE_MAX: f64 = 1e-9;

@@ -5,7 +5,7 @@
 
 use super::finding::Metric;
 use super::pairs::Pair;
-use crate::model::usage::PatternUsage;
+use cachebench_model::usage::PatternUsage;
 
 /// The share of a pattern's change that may remain in the sum.
 const REMAINDER_MAX: f64 = 0.1;

@@ -3,10 +3,10 @@
 use super::finding::{Change, Metric, Verdict};
 use super::pairs::Pair;
 use super::requests::{fall, rise};
-use crate::model::stats::format;
-use crate::model::usage::histogram::{Histogram, Pairs};
-use crate::model::usage::{NO_KEY, Stored, Usage};
-use crate::support::words::counted;
+use cachebench_model::stats::format;
+use cachebench_model::usage::histogram::{Histogram, Pairs};
+use cachebench_model::usage::{NO_KEY, Stored, Usage};
+use cachebench_support::words::counted;
 
 const GROWTH_MAX: f64 = 0.1;
 /// A number with one more digit is no larger value.

@@ -6,7 +6,7 @@ use super::contents::chance;
 use super::finding::{Change, Metric, upper};
 use super::pairs::Pair;
 use super::requests::{EXTRA_MAX, fall, most_risen, rise};
-use crate::model::usage::{CommandUses, Usage};
+use cachebench_model::usage::{CommandUses, Usage};
 
 /// The commands that answer a question about a collection with one number.
 const COUNTS: [&str; 9] = [

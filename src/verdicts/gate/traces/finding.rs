@@ -3,15 +3,15 @@
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use crate::model::plan::Unit;
-use crate::model::stats::format;
-use crate::support::words::counted;
+use cachebench_model::plan::Unit;
+use cachebench_model::stats::format;
+use cachebench_support::words::counted;
 
 /// What a finding is about.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 #[schemars(rename = "TraceMetric")]
-pub(crate) enum Metric {
+pub enum Metric {
     /// The round trips that use keys of the pattern.
     RoundTrips,
     /// The commands that use keys of the pattern, or the calls of a command such as KEYS.
@@ -53,7 +53,7 @@ impl Metric {
         row.map_or(Unit::Count, |(.., unit)| *unit)
     }
 
-    pub(crate) fn name(self) -> &'static str {
+    pub fn name(self) -> &'static str {
         let row = Self::ALL.iter().find(|(_, metric, _)| *metric == self);
         row.map_or("", |(name, ..)| name)
     }
@@ -63,7 +63,7 @@ impl Metric {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 #[schemars(rename = "FindingVerdict")]
-pub(crate) enum Verdict {
+pub enum Verdict {
     /// The change is a regression.
     Failed,
     /// The change may be a regression, but other tests would also explain it.
@@ -76,21 +76,21 @@ pub(crate) enum Verdict {
 
 /// A difference between two traces.
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
-pub(crate) struct Finding {
+pub struct Finding {
     /// The key pattern, a command such as `KEYS`, or `trace`.
-    pub(crate) subject: String,
+    pub subject: String,
     /// What has changed.
-    pub(crate) metric: Metric,
+    pub metric: Metric,
     /// The metric in the baseline.
-    pub(crate) baseline: f64,
+    pub baseline: f64,
     /// The metric in the candidate.
-    pub(crate) candidate: f64,
+    pub candidate: f64,
     /// The cause in words.
-    pub(crate) sentence: String,
+    pub sentence: String,
     /// The figures in words.
-    pub(crate) figures: String,
+    pub figures: String,
     /// What the finding means for the gate.
-    pub(crate) verdict: Verdict,
+    pub verdict: Verdict,
     /// Whether the sentence about a symptom also says what has caused it.
     #[serde(skip)]
     pub(super) names_cause: bool,
@@ -116,7 +116,7 @@ impl Finding {
 /// What the gate does not judge of a pattern, and why.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Unjudged {
+pub enum Unjudged {
     /// The numbers of its commands and misses, and the sizes of its replies, because clients poll it.
     Polled,
     /// Its memory, its unread keys and the sizes of its replies, because it holds work in progress.

@@ -1,11 +1,12 @@
 //! The changes that the user accepts with `--tolerance` and `--accept`.
 
 use super::finding::{Change, Finding, Metric, Verdict};
-use crate::requests::workload::Problems;
-use crate::requests::workload::tolerance::{self, Allowance, Amount};
+use cachebench_workload::AmountExt as _;
+use cachebench_workload::Problems;
+use cachebench_workload::tolerance::{self, Allowance, Amount};
 
 #[derive(Debug, Default)]
-pub(crate) struct Leeway {
+pub struct Leeway {
     /// Each tolerance with its pattern, if it is not for all.
     tolerances: Vec<(Option<String>, Allowance)>,
     /// Subjects, or subjects with a metric.
@@ -14,7 +15,7 @@ pub(crate) struct Leeway {
 
 impl Leeway {
     /// Parses tolerances such as `bytes=20%` and `product:*.round_trips=5`.
-    pub(crate) fn parse(tolerances: &[String], accepted: &[String]) -> Result<Self, Problems> {
+    pub fn parse(tolerances: &[String], accepted: &[String]) -> Result<Self, Problems> {
         let known = Metric::ALL.map(|(name, _, unit)| (name, unit));
         let parse = |text: &String| {
             // A pattern may contain `.` and `=`.

@@ -3,13 +3,14 @@
 use super::finding::{Change, Finding, Metric, Verdict};
 use super::leeway::Leeway;
 use super::pairs::Pair;
-use crate::model::plan::{Comparison, Unit};
-use crate::model::stats::format;
-use crate::model::usage::histogram::Histogram;
-use crate::model::usage::{PatternUsage, Usage};
-use crate::requests::workload::tolerance::Amount;
-use crate::requests::workload::{Problems, expression};
-use crate::verdicts::gate::expectations::holds;
+use crate::gate::expectations::holds;
+use cachebench_model::plan::{Comparison, Unit};
+use cachebench_model::stats::format;
+use cachebench_model::usage::histogram::Histogram;
+use cachebench_model::usage::{PatternUsage, Usage};
+use cachebench_workload::AmountExt as _;
+use cachebench_workload::tolerance::Amount;
+use cachebench_workload::{Problems, expression};
 
 impl Metric {
     /// The value for some patterns together. A mean or a ratio of nothing has none.
@@ -130,8 +131,8 @@ fn exceeded(baseline: &Usage, pair: &Pair<'_>, metric: Metric, leeway: &Leeway) 
 
 /// A condition such as `round_trips <= 500` for a whole trace, or `product:*.hit_ratio >= 80%` for one pattern.
 #[derive(Debug)]
-pub(crate) struct Objective {
-    pub(crate) text: String,
+pub struct Objective {
+    pub text: String,
     pattern: Option<String>,
     metric: Metric,
     comparison: Comparison,
@@ -139,7 +140,7 @@ pub(crate) struct Objective {
 }
 
 impl Objective {
-    pub(crate) fn parse(text: &str) -> Result<Self, Problems> {
+    pub fn parse(text: &str) -> Result<Self, Problems> {
         // A pattern may contain dots and the signs of a comparison, and the number a decimal point.
         let start = text
             .rfind(['<', '>', '='])
@@ -158,7 +159,7 @@ impl Objective {
     }
 
     /// Returns whether `trace` meets it, and what was found. What cannot be measured is not met.
-    pub(crate) fn check(&self, trace: &Usage) -> (bool, String) {
+    pub fn check(&self, trace: &Usage) -> (bool, String) {
         let value = match &self.pattern {
             _ if self.metric == Metric::Errors && !trace.is_recorded => {
                 return (false, "a log of MONITOR does not show errors".to_owned());

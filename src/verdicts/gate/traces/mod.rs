@@ -9,8 +9,8 @@ mod chance;
 mod contents;
 mod costlier;
 mod finding;
-pub(crate) mod leeway;
-pub(crate) mod limits;
+pub mod leeway;
+pub mod limits;
 #[cfg(test)]
 mod pace_tests;
 mod pairs;
@@ -19,36 +19,32 @@ mod requests;
 mod tests;
 mod whole;
 
-pub(crate) use finding::{Finding, Unjudged, Verdict};
-pub(crate) use pairs::Pair;
+pub use finding::{Finding, Unjudged, Verdict};
+pub use pairs::Pair;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::model::usage::{NO_KEY, Usage};
+use cachebench_model::usage::{NO_KEY, Usage};
 use finding::Change;
 use leeway::Leeway;
 
 /// The result of comparing two traces.
 #[derive(Debug)]
-pub(crate) struct Comparison<'a> {
-    pub(crate) baseline: &'a Usage,
-    pub(crate) candidate: &'a Usage,
+pub struct Comparison<'a> {
+    pub baseline: &'a Usage,
+    pub candidate: &'a Usage,
     /// The patterns, those with the most commands first.
-    pub(crate) pairs: Vec<Pair<'a>>,
+    pub pairs: Vec<Pair<'a>>,
     /// The worst comes first.
-    pub(crate) findings: Vec<Finding>,
+    pub findings: Vec<Finding>,
     /// The names of the patterns that are only partly judged, by the reason.
-    pub(crate) unjudged: BTreeMap<Unjudged, BTreeSet<String>>,
+    pub unjudged: BTreeMap<Unjudged, BTreeSet<String>>,
     /// The tolerances and acceptances that name nothing in the traces.
-    pub(crate) unused: Vec<String>,
+    pub unused: Vec<String>,
 }
 
 /// Compares two traces that were read together.
-pub(crate) fn compare<'a>(
-    baseline: &'a Usage,
-    candidate: &'a Usage,
-    leeway: &Leeway,
-) -> Comparison<'a> {
+pub fn compare<'a>(baseline: &'a Usage, candidate: &'a Usage, leeway: &Leeway) -> Comparison<'a> {
     let pairs = pairs::of(baseline, candidate);
     let traces = [baseline, candidate];
     let mut changes = whole::changes(traces, &pairs);

@@ -5,11 +5,12 @@ use rand::seq::SliceRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
 
 use super::tests::objections;
-use crate::model::command_table::Command;
-use crate::model::plan::TraceFormat;
-use crate::requests::trace::recorded::write::{Block, Detail, Packer, StoredReply, Word};
-use crate::requests::trace::recorded::{Context, End};
-use crate::requests::trace::{Action, Exchange, Outcome, Trace};
+use cachebench_model::command_table::Command;
+use cachebench_model::plan::TraceFormat;
+use cachebench_traces::TraceExt as _;
+use cachebench_traces::trace::recorded::write::{Block, Detail, Packer, StoredReply, Word};
+use cachebench_traces::trace::recorded::{Context, End};
+use cachebench_traces::trace::{Action, Exchange, Outcome, Trace};
 
 fn reply<'a>(exchange: &Exchange<'a>) -> Option<StoredReply<'a>> {
     let reply = exchange.reply?;
@@ -85,7 +86,7 @@ fn stretched_and_renamed_traces_keep_their_verdicts() {
         ("node", "`list:*`: 36 keys are written and never read"),
     ] {
         for (candidate, first) in [("again", None), ("planted", Some(regression))] {
-            let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/suites");
+            let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/fixtures/suites");
             let files = ["main", candidate]
                 .map(|run| std::fs::read(format!("{folder}/{application}-{run}.trace")).unwrap());
             let expected = objections(files.clone(), &[]);

@@ -3,13 +3,13 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use crate::model::usage::{NO_KEY, PatternUsage, Usage};
+use cachebench_model::usage::{NO_KEY, PatternUsage, Usage};
 
 /// A pattern in both traces. It is unused in one of them if it is new or gone.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Pair<'a> {
-    pub(crate) before: &'a PatternUsage,
-    pub(crate) now: &'a PatternUsage,
+pub struct Pair<'a> {
+    pub before: &'a PatternUsage,
+    pub now: &'a PatternUsage,
     /// The index of `now` in its trace.
     pub(super) index: usize,
     /// Whether two single keys were taken for a renamed one, although others would have fitted as well.
@@ -17,15 +17,15 @@ pub(crate) struct Pair<'a> {
 }
 
 impl<'a> Pair<'a> {
-    pub(crate) fn name(&self) -> &'a str {
+    pub fn name(&self) -> &'a str {
         &self.now.name
     }
 
-    pub(crate) fn is_renamed(&self) -> bool {
+    pub fn is_renamed(&self) -> bool {
         self.before.name != self.now.name
     }
 
-    pub(crate) fn both<T>(&self, of: impl Fn(&'a PatternUsage) -> T) -> [T; 2] {
+    pub fn both<T>(&self, of: impl Fn(&'a PatternUsage) -> T) -> [T; 2] {
         [of(self.before), of(self.now)]
     }
 
@@ -34,7 +34,7 @@ impl<'a> Pair<'a> {
         self.now.has_random_keys || traces.iter().all(|trace| trace.flushes > 1)
     }
 
-    pub(crate) fn is_polled(&self) -> bool {
+    pub fn is_polled(&self) -> bool {
         self.before.sent.is_polled() || self.now.sent.is_polled()
     }
 }
@@ -82,8 +82,7 @@ pub(super) fn of<'a>(baseline: &'a Usage, candidate: &'a Usage) -> Vec<Pair<'a>>
         }
     }
     pairs.retain(|pair| pair.before.is_used() || pair.now.is_used());
-    pairs
-        .sort_by_key(|pair| Reverse(pair.now.sent.commands.max(pair.before.sent.commands)));
+    pairs.sort_by_key(|pair| Reverse(pair.now.sent.commands.max(pair.before.sent.commands)));
     pairs
 }
 

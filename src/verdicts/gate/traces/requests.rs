@@ -5,9 +5,9 @@ use std::sync::LazyLock;
 
 use super::finding::{Change, Metric, Verdict, upper};
 use super::pairs::Pair;
-use crate::model::usage::histogram::Histogram;
-use crate::model::usage::{CommandUses, NO_KEY, Sent, Step, Usage};
-use crate::support::words::counted;
+use cachebench_model::usage::histogram::Histogram;
+use cachebench_model::usage::{CommandUses, NO_KEY, Sent, Step, Usage};
+use cachebench_support::words::counted;
 
 /// A test that is extended by a call or two is no regression.
 pub(super) const EXTRA_MAX: f64 = 2.0;
@@ -119,7 +119,7 @@ fn cause(command: &str, [before, now]: [u64; 2]) -> String {
     let before = match before {
         0 => "were none".to_owned(),
         1 => "was one".to_owned(),
-        _ => format!("were {}", crate::model::stats::format::count(before)),
+        _ => format!("were {}", cachebench_model::stats::format::count(before)),
     };
     format!("{} where there {before}", counted(now, &upper(command)))
 }

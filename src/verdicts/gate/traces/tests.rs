@@ -4,9 +4,10 @@ use std::io::Cursor;
 
 use super::limits::Objective;
 use super::*;
-use crate::model::plan::TraceFormat;
-use crate::prediction::usage::{self, Log};
-use crate::requests::trace::Trace;
+use cachebench_model::plan::TraceFormat;
+use cachebench_traces::TraceExt as _;
+use cachebench_traces::trace::Trace;
+use cachebench_traces::usage::{self, Log};
 
 fn read(files: [Vec<u8>; 2]) -> [Usage; 2] {
     let open = files.map(|bytes| {

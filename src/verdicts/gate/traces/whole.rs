@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use super::finding::{Change, Finding, Metric, Verdict, upper};
 use super::leeway::Leeway;
 use super::pairs::Pair;
-use crate::model::stats::format;
-use crate::model::usage::Usage;
+use cachebench_model::stats::format;
+use cachebench_model::usage::Usage;
 
 /// The subject of findings about the whole trace.
 const TRACE: &str = "trace";

@@ -1,7 +1,7 @@
 //! Names the parts of the answer of `cachebench plan` in plots, on the page and in the terminal.
 
-use crate::model::stats::format;
-use crate::prediction::sizing::answer::{Answer, AssumptionKind, MemoryPartKind, Order};
+use crate::answer::{Answer, AssumptionKind, MemoryPartKind, Order};
+use cachebench_model::stats::format;
 
 /// Returns what to order: `3 masters + 3 replicas of 26 GB`.
 #[must_use]

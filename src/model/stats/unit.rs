@@ -1,7 +1,7 @@
 //! Formats the values of metrics with their units, such as `2.1 ms`.
 
-pub(crate) use crate::model::plan::Unit;
-use crate::model::stats::format;
+use crate::plan::Unit;
+use crate::stats::format;
 
 impl Unit {
     /// Formats `value` with its unit.
