@@ -7,7 +7,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-program=$(realpath "${1:-target/$(uname -m)-unknown-linux-gnu/release/cachebench}")
+program=$(realpath "${1:-target/$(uname -m)-unknown-linux-gnu/dist/cachebench}")
 image=${2:-cachebench}
 context=$(mktemp -d)
 trap 'rm -rf "$context"' EXIT

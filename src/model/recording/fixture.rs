@@ -1,6 +1,7 @@
 //! Made-up recordings for tests of reports and plots. Their structure is realistic; their numbers are not.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::sync::LazyLock;
 use std::time::Duration;
 
