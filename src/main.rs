@@ -2,11 +2,7 @@
 
 use std::process::ExitCode;
 
-use mimalloc::MiMalloc;
-
-/// glibc's allocator keeps what was freed between live values, which is most of the memory once their sizes have changed.
-#[global_allocator]
-static ALLOCATOR: MiMalloc = MiMalloc;
+use cachebench_allocator as _;
 
 fn main() -> ExitCode {
     cachebench::cli::main(std::env::args_os()).into()

@@ -77,6 +77,7 @@ impl KeyNumbers {
         prefetch(self.places.as_ptr().wrapping_add(place));
     }
 
+    #[allow(clippy::len_without_is_empty, reason = "nobody would call it")]
     pub fn len(&self) -> u32 {
         self.hashes.len() as u32
     }

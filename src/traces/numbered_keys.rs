@@ -75,6 +75,7 @@ impl Keys {
         key.map_or(0, |(_, database)| *database)
     }
 
+    #[allow(clippy::len_without_is_empty, reason = "nobody would call it")]
     pub fn len(&self) -> u32 {
         self.numbers.len()
     }

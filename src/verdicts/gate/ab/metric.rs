@@ -116,7 +116,7 @@ where
     }
 
     /// Whether the metric includes the time in which client or server wait for a core.
-    fn is_wall_time(self) -> bool {
+    fn is_wall_time(&self) -> bool {
         matches!(self, Self::Throughput | Self::Mean | Self::P50 | Self::P99)
     }
 }
