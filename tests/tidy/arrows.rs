@@ -10,43 +10,16 @@ use crate::tree::{Module, is_within, modules_of, read, root};
 /// A module and the modules that it may use.
 type Arrows = (&'static str, &'static [&'static str]);
 
-/// All modules of the root crate, each with the modules that it may use. For a module without an entry of its own, such as
-/// `load::loadgen::worker`, the entry of its parent applies. A folder uses only folders before it.
-#[rustfmt::skip]
-const ROOT: &[Arrows] = &[
-    ("support", &[]),
-    ("model", &["support"]),
-    ("model::stats", &["model::plan", "model::recording::records", "support"]),
-    ("model::plan", &["model::command_table", "support"]),
-    ("requests", &["model", "support"]),
-    ("requests::workload", &["model::command_table", "model::limits", "model::plan", "model::server_memory", "model::stats", "support"]),
-    ("requests::traffic", &["model::plan", "support"]),
-    ("requests::trace", &["model::command_table", "model::plan", "requests::workload::bytes", "requests::workload::duration", "support"]),
-    ("requests::phase", &["model", "requests::traffic", "support"]),
-    ("stored", &["model", "requests::trace", "requests::workload::expression", "support"]),
-    ("verdicts", &["model", "requests::traffic", "requests::workload", "support"]),
-    ("load", &["model", "requests", "support", "verdicts"]),
-    ("load::loadgen", &["model", "requests::key_uses", "requests::phase", "requests::reactions", "requests::trace", "requests::traffic", "support", "verdicts::survival"]),
-    ("load::targets", &["load::loadgen", "model", "requests::phase", "requests::traffic", "requests::workload::permission", "support"]),
-    ("load::origin", &["load::loadgen::StopFlag", "load::loadgen::tls", "load::targets::child_process", "model::plan", "requests::traffic", "support"]),
-    ("load::application", &["load::loadgen", "load::origin", "model", "requests::phase", "requests::traffic", "support"]),
-    ("load::read_back", &["load::loadgen", "model", "support"]),
-    ("load::parts", &["load::loadgen", "load::targets", "model", "requests::traffic", "support"]),
-    ("prediction", &["model", "requests", "support"]),
-    ("prediction::execution", &["model", "requests::key_numbers", "requests::numbered_keys", "requests::trace", "requests::traffic", "support"]),
-    ("prediction::sizing", &["model", "requests::workload::bytes", "requests::workload::duration", "requests::workload::number", "support"]),
-    ("prediction::simulate", &["model", "prediction::execution", "prediction::sizing::capture", "prediction::sizing::scaled_traffic", "prediction::sizing::touches", "requests", "support", "verdicts"]),
-    ("prediction::usage", &["model", "prediction::execution", "requests::key_pattern", "requests::reactions", "requests::trace", "support"]),
-    ("prediction::capture", &["load::loadgen", "load::targets", "model", "prediction::sizing::capture", "prediction::sizing::key_sample", "requests", "support"]),
-    ("prediction::record", &["load::loadgen", "load::targets", "model", "requests", "support"]),
-    ("prediction::workload_writer", &["model", "prediction::execution", "prediction::sizing", "requests", "support"]),
-    ("output", &["model", "prediction::sizing::answer", "prediction::sizing::contents", "prediction::sizing::details", "prediction::sizing::outlook", "prediction::usage::table", "requests::traffic",
-        "requests::workload::tolerance", "stored::own_files", "stored::write", "support", "verdicts::gate"]),
-    ("output::plot", &["model", "prediction::sizing::answer", "prediction::sizing::details", "prediction::sizing::outlook", "support", "verdicts::gate"]),
-    ("command_line", &["load", "model", "output", "prediction", "requests", "stored", "support", "verdicts"]),
-    // Its old paths lead to released ones, which are at the root of the crate.
-    ("released", &["command_line", "load", "model", "output", "prediction", "requests", "stored", "support", "verdicts"]),
-    ("main", &[]),
+/// The borders within a crate, which Cargo does not enforce: its folder, a module, and the other modules that it may use. The
+/// command line must not use `released`, so that the promise constrains no other code.
+const BORDERS: &[(&str, Arrows)] = &[
+    ("src/model", ("plan", &["command_table"])),
+    ("src/model", ("stats", &["plan", "recording::records"])),
+    ("src/traces", ("trace", &[])),
+    ("src/application", ("origin", &[])),
+    ("src/runner", ("targets", &[])),
+    ("src/runner", ("parts", &["targets"])),
+    ("src", ("command_line", &[])),
 ];
 
 /// Every module of the server crate, with the modules that it may use. A module may only use modules that come earlier
@@ -194,7 +167,7 @@ type Privilege = (
     &'static str,
 );
 
-/// Features that only some modules of the root crate may use.
+/// Features that only some modules in `src/` may use.
 const PRIVILEGES: &[Privilege] = &[
     (
         &["std::env"],
@@ -220,23 +193,16 @@ const PRIVILEGES: &[Privilege] = &[
     (
         &["embedded_server"],
         &[
-            "load::targets",
+            "runner::targets",
             "command_line",
-            "prediction::capture::rdb",
-            "prediction::record",
-            "prediction::execution",
-            "requests::reactions::uses",
-            "prediction::planning::patterns",
+            "capture::rdb",
+            "proxy",
+            "traces::execution",
+            "traces::reactions::uses",
+            "planning::patterns",
             "model::server_memory",
         ],
         "name the server crate, which is known through a socket",
-    ),
-    (&["sysinfo"], &["support::system"], "describe the machine"),
-    (&["maud"], &["output::report"], "write HTML"),
-    (
-        &["anyhow"],
-        &["command_line"],
-        "forget the type of an error",
     ),
     (
         &["rand::rng", "rand::random", "rand::thread_rng"],
@@ -247,9 +213,9 @@ const PRIVILEGES: &[Privilege] = &[
 
 /// The modules whose results depend only on their inputs.
 const PURE: &[&str] = &[
-    "requests::workload",
-    "requests::traffic",
-    "requests::trace",
+    "workload",
+    "traffic",
+    "traces::trace",
     "model::stats",
     "model::plan",
     "model::command_table",
@@ -259,8 +225,11 @@ const PURE: &[&str] = &[
     "model::recording::metric",
     "model::recording::records",
     "model::recording::provenance",
-    "prediction::sizing",
+    "sizing",
 ];
+
+/// The one exception, which reads the files that a workload names as its values.
+const VALUE_FILES: &str = "traffic::phase::value_file";
 
 /// The paths that the modules in [`PURE`] must not use, since they provide files, sockets or clocks.
 const IMPURE: &[&str] = &[
@@ -278,29 +247,42 @@ const IMPURE: &[&str] = &[
     "std::time::SystemTime",
 ];
 
-/// The source folders with the allowed dependencies of their modules.
-const CRATES: &[(&str, &[Arrows])] = &[("src", ROOT), ("embedded-server/src", SERVER)];
-
 #[test]
 fn modules_use_only_allowed_dependencies() {
-    report(CRATES.iter().flat_map(|(folder, arrows)| {
+    let modules = modules_of("embedded-server/src").into_iter();
+    report(modules.flat_map(|module| forbidden_uses(&module, SERVER)));
+}
+
+#[test]
+fn modules_keep_the_borders_within_their_crate() {
+    let mut findings = Vec::new();
+    for (folder, (room, allowed)) in BORDERS {
         let modules = modules_of(folder).into_iter();
-        modules.flat_map(|module| forbidden_uses(&module, arrows))
-    }));
+        for module in modules.filter(|module| is_within(&module.path, room)) {
+            for (line, used) in uses_of_own_crate(&module) {
+                if !allowed
+                    .iter()
+                    .chain([room])
+                    .any(|path| is_within(&used, path))
+                {
+                    findings.push(format!("{}:{line}: uses `{used}`", module.file.display()));
+                }
+            }
+        }
+    }
+    report(findings);
 }
 
 #[test]
 fn every_module_has_an_entry_with_its_dependencies() {
-    report(CRATES.iter().flat_map(|(folder, arrows)| {
-        let modules = modules_of(folder).into_iter();
-        let strays = modules
-            .filter(|module| !module.path.is_empty() && arrows_of(&module.path, arrows).is_none());
-        strays.map(|module| {
-            format!(
-                "{}: tests/tidy/arrows.rs has no arrows for it",
-                module.file.display()
-            )
-        })
+    let modules = modules_of("embedded-server/src").into_iter();
+    let strays = modules
+        .filter(|module| !module.path.is_empty() && arrows_of(&module.path, SERVER).is_none());
+    report(strays.map(|module| {
+        format!(
+            "{}: tests/tidy/arrows.rs has no arrows for it",
+            module.file.display()
+        )
     }));
 }
 
@@ -314,119 +296,26 @@ fn modules_of_the_server_depend_only_on_earlier_ones() {
 }
 
 #[test]
-fn a_forbidden_dependency_of_the_server_is_found() {
-    let in_server = |path: &str, text: &str| forbidden_uses(&sample(path, text), SERVER).len();
-    assert_eq!(in_server("command::string", "use crate::net::Socket;"), 1);
-    assert_eq!(in_server("command::string", "use crate::keyspace::Db;"), 0);
-}
-
-#[test]
 fn a_forbidden_dependency_is_found_in_any_notation() {
-    let count = |path: &str, text: &str| forbidden_uses(&sample(path, text), ROOT).len();
-    assert_eq!(
-        count("load::loadgen::worker", "use crate::output::report;"),
-        1
-    );
-    assert_eq!(
-        count(
-            "load::loadgen::worker",
-            "use crate::{model::stats::mean, output::report::{html, text as t}, output::plot::*};"
+    for (text, expected) in [
+        ("use crate::net::Socket;", 1),
+        (
+            "use crate::{keyspace::Db, net::{tcp, tls as t}, embed::*};",
+            3,
         ),
-        3
-    );
-    assert_eq!(
-        count(
-            "load::loadgen",
-            "fn f() { select! { crate::command_line::x() } }"
+        ("fn f() { select! { crate::net::x() } }", 1),
+        ("use super::super::net::Socket;", 1),
+        (
+            "use crate::text;\n// crate::net\nconst S: &str = \"crate::net\";",
+            0,
         ),
-        1,
-        "in a macro's braces"
-    );
-    assert_eq!(
-        count(
-            "load::loadgen::worker",
-            "use super::super::super::command_line::Exit;"
-        ),
-        1
-    );
-    assert_eq!(
-        count("load::loadgen", "use crate::requests::workload;"),
-        1,
-        "the nearest line counts"
-    );
-    assert_eq!(
-        count("model::stats", "use crate::model::recording::write;"),
-        1,
-        "its own folder is not itself"
-    );
-    assert_eq!(
-        count(
-            "requests::traffic",
-            "use crate::model::plan;\n// crate::command_line\nconst S: &str = \"crate::command_line\";"
-        ),
-        0
-    );
-    assert_eq!(
-        count(
-            "load::loadgen",
-            "#[cfg(test)] mod tests { use crate::command_line; }"
-        ),
-        0,
-        "tests may use anything"
-    );
-    assert_eq!(
-        count(
-            "load::loadgen",
-            "#[cfg(test)] use crate::command_line; use crate::output::plot;"
-        ),
-        1,
-        "and end where they end"
-    );
-    assert_eq!(
-        count(
-            "load::loadgen::worker",
-            "use super::schedule; pub(crate) fn f() {}"
-        ),
-        0
-    );
-}
-
-#[test]
-fn a_folder_uses_only_folders_before_it() {
-    let folder = |module: &'static str| module.split("::").next().unwrap_or(module);
-    let place = |module| ROOT.iter().position(|(one, _)| *one == folder(module));
-    for (module, used) in ROOT {
-        assert!(
-            used.iter().all(|used| place(used) <= place(module)),
-            "`{module}` uses {used:?}"
-        );
+        ("#[cfg(test)] mod tests { use crate::net; }", 0),
+        ("#[cfg(test)] use crate::net; use crate::embed;", 1),
+        ("use super::hash; pub(crate) fn f() {}", 0),
+    ] {
+        let found = forbidden_uses(&sample("command::string", text), SERVER);
+        assert_eq!(found.len(), expected, "{text}");
     }
-}
-
-/// Outside `released/`, the promise must not constrain any code.
-#[test]
-fn no_code_uses_a_released_path() {
-    let folders: Vec<_> = ROOT
-        .iter()
-        .map(|(folder, _)| *folder)
-        .filter(|folder| *folder != "released")
-        .collect();
-    let modules = modules_of("src").into_iter();
-    let inside =
-        modules.filter(|module| !module.path.is_empty() && !is_within(&module.path, "released"));
-    report(inside.flat_map(|module| {
-        let outside = uses_of_own_crate(&module)
-            .into_iter()
-            .filter(|(_, used)| !folders.iter().any(|folder| is_within(used, folder)));
-        outside
-            .map(|(line, used)| {
-                format!(
-                    "{}:{line}: uses the released `{used}`",
-                    module.file.display()
-                )
-            })
-            .collect::<Vec<_>>()
-    }));
 }
 
 fn forbidden_uses(module: &Module, arrows: &[Arrows]) -> Vec<String> {
@@ -473,6 +362,8 @@ pub(crate) fn from_root(module: &str, path: &str) -> Option<String> {
     let mut at: Vec<&str> = module.split("::").filter(|name| !name.is_empty()).collect();
     let mut names = path.split("::").peekable();
     match *names.peek()? {
+        // An extension trait only gives methods to a type that the module has got elsewhere.
+        _ if path.ends_with("Ext") => return None,
         "crate" => at.clear(),
         "self" => {}
         "super" => at.truncate(at.len().saturating_sub(path.matches("super").count())),
@@ -497,17 +388,11 @@ fn a_forbidden_feature_is_found() {
         1
     );
     assert_eq!(count("loadgen", "use embedded_server::Server;"), 1);
-    assert_eq!(
-        count("requests::traffic", "fn f() { let mut r = rand::rng(); }"),
-        1
-    );
-    assert_eq!(
-        count("requests::traffic", "fn f() { std::time::Instant::now(); }"),
-        1
-    );
+    assert_eq!(count("traffic", "fn f() { let mut r = rand::rng(); }"), 1);
+    assert_eq!(count("traffic", "fn f() { std::time::Instant::now(); }"), 1);
     assert_eq!(
         count(
-            "requests::workload::check",
+            "workload::check",
             "use std::{collections::BTreeMap, fs::File};"
         ),
         1
@@ -543,7 +428,10 @@ fn overreach(module: &Module) -> Vec<String> {
             found.push(format!("{place}:{line}: must not {what}; {holders:?} may"));
         }
     }
-    if let (true, Some(line)) = (is_one_of(PURE), IMPURE.iter().find_map(line_of)) {
+    if let (true, Some(line)) = (
+        is_one_of(PURE) && module.path != VALUE_FILES,
+        IMPURE.iter().find_map(line_of),
+    ) {
         found.push(format!("{place}:{line}: is pure and touches the world"));
     }
     found
@@ -612,7 +500,7 @@ fn depends_on(manifest: &str, name: &str) -> bool {
     let names = manifest
         .lines()
         .filter_map(|line| line.split(['=', '.']).next());
-    names.map(str::trim).any(|found| found == name)
+    names.map(str::trim).any(|found| found.starts_with(name))
 }
 
 fn sample(path: &str, text: &str) -> Module {

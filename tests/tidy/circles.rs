@@ -6,32 +6,40 @@ use std::iter::successors;
 use crate::arrows::from_root;
 use crate::report;
 use crate::source::Source;
-use crate::tree::{Module, is_within, modules_of};
+use crate::tree::{Module, inner_crates, is_within, modules_of};
 
-/// The source folders, each with the number of files in its largest circle of imports. The number must not grow; if a
-/// circle has become smaller, lower the number.
-const FILES_MAX: &[(&str, usize)] = &[("src", 16), ("embedded-server/src", 11)];
+/// The number of files in the largest circle of imports in `src/`, and in the server. The numbers must not grow; if a circle has
+/// become smaller, lower its number.
+const FILES_MAX: usize = 16;
+const SERVER_FILES_MAX: usize = 11;
 
-/// The source folders, each with the number of modules in the largest circle of top-level modules.
-const ROOMS_MAX: &[(&str, usize)] = &[("src", 0), ("embedded-server/src", 0)];
+const SERVER: &str = "embedded-server/src";
 
 /// Each module of a crate with the modules that it uses.
 type Graph = BTreeMap<String, BTreeSet<String>>;
 
 #[test]
 fn circles_of_files_do_not_grow() {
-    report(FILES_MAX.iter().filter_map(|(folder, size)| {
-        let graph = uses_of_files(&modules_of(folder));
-        other_size(folder, &largest_circle(&graph), *size)
-    }));
+    let circle = |modules: Vec<Module>| largest_circle(&uses_of_files(&modules));
+    let mut of_root = modules_of("src");
+    of_root.retain(|module| is_within(&module.path, "command_line"));
+    let inner = inner_crates().into_iter();
+    let crates = inner
+        .map(|name| modules_of(&format!("src/{name}")))
+        .chain([of_root]);
+    let largest = crates.map(circle).max_by_key(Vec::len).unwrap_or_default();
+    report(other_size("src", &largest, FILES_MAX));
+    report(other_size(
+        SERVER,
+        &circle(modules_of(SERVER)),
+        SERVER_FILES_MAX,
+    ));
 }
 
 #[test]
-fn circles_of_modules_do_not_grow() {
-    report(ROOMS_MAX.iter().filter_map(|(folder, size)| {
-        let graph = uses_of_rooms(&uses_of_files(&modules_of(folder)));
-        other_size(folder, &largest_circle(&graph), *size)
-    }));
+fn the_modules_of_the_server_form_no_circle() {
+    let graph = uses_of_rooms(&uses_of_files(&modules_of(SERVER)));
+    report(largest_circle(&graph));
 }
 
 fn other_size(folder: &str, circle: &[String], expected: usize) -> Option<String> {

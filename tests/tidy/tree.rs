@@ -114,6 +114,15 @@ pub(crate) fn rooms_of(folder: &str) -> Vec<String> {
         .collect()
 }
 
+/// Returns the names of the folders in `src/` that are crates.
+pub(crate) fn inner_crates() -> Vec<String> {
+    let folders = rooms_of("src").into_iter();
+    folders
+        .filter(|folder| root().join(format!("src/{folder}Cargo.toml")).exists())
+        .map(|folder| folder.replace('/', ""))
+        .collect()
+}
+
 /// Returns the root folder of the project.
 pub(crate) fn root() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR"))

@@ -458,10 +458,6 @@ fn flood_plan(variants: &[VariantRecord]) -> Plan {
         width: 0,
         after: String::new(),
     };
-    let group = |name: &str, keys| Group {
-        name: name.to_owned(),
-        keys,
-    };
     Plan {
         name: "lru_flood".to_owned(),
         question: "Which keys outlive a flood?".to_owned(),
@@ -487,14 +483,7 @@ fn flood_plan(variants: &[VariantRecord]) -> Plan {
         events: Vec::new(),
         read_back: false,
         phases: Vec::new(),
-        survival: Survival {
-            probe: true,
-            groups: vec![
-                group("read", 0..1000),
-                group("unread", 1000..5000),
-                group("flooded", 5000..10_000),
-            ],
-        },
+        survival: flood_survival(),
         variants: variants
             .iter()
             .map(|variant| Variant {
@@ -526,6 +515,21 @@ fn flood_plan(variants: &[VariantRecord]) -> Plan {
         ignored_settings: Vec::new(),
         warnings: Vec::new(),
         unknown_settings: Vec::new(),
+    }
+}
+
+fn flood_survival() -> Survival {
+    let group = |name: &str, keys| Group {
+        name: name.to_owned(),
+        keys,
+    };
+    Survival {
+        probe: true,
+        groups: vec![
+            group("read", 0..1000),
+            group("unread", 1000..5000),
+            group("flooded", 5000..10_000),
+        ],
     }
 }
 

@@ -2,6 +2,7 @@
 //! because it would have to stay.
 
 mod facts;
+mod joined;
 mod signature;
 
 use std::collections::BTreeSet;
@@ -11,12 +12,11 @@ use std::path::Path;
 use serde_json::Value;
 
 use crate::report;
-use crate::tree::{read, root};
+use crate::tree::{inner_crates, read, root};
 use facts::{FORMAT, Interface};
 
 /// Each folder in `tests/fixtures/` lists what is new in that release.
 const RELEASES: [&str; 5] = ["22f2b95", "5480c5a", "be9712d", "297e3729", "unreleased"];
-const CRATES: [&str; 3] = ["eviction", "embedded_server", "cachebench"];
 
 #[test]
 fn the_public_items_are_those_that_are_listed() {
@@ -25,17 +25,25 @@ fn the_public_items_are_those_that_are_listed() {
             "SKIPPED: the list of public Rust items: scripts/test.sh provides the output of rustdoc"
         );
     };
-    let mut interface = Interface::default();
-    for name in CRATES {
+    let output = |name: &str| -> Value {
         let text = read(&Path::new(&folder).join(format!("{name}.json")));
-        let json: Value = serde_json::from_str(&text).expect("JSON");
-        if json["format_version"] != FORMAT {
-            return println!(
-                "SKIPPED: the list of public Rust items: it needs format {FORMAT} of rustdoc, as in Rust 1.95"
-            );
-        }
-        interface.add(&json);
+        serde_json::from_str(&text).expect("JSON")
+    };
+    let eviction = output("eviction");
+    if eviction["format_version"] != FORMAT {
+        return println!(
+            "SKIPPED: the list of public Rust items: it needs format {FORMAT} of rustdoc, as in Rust 1.95"
+        );
     }
+    let mut interface = Interface::default();
+    interface.add(&eviction);
+    interface.add(&output("embedded_server"));
+    // The library does not use the allocator.
+    let inner = inner_crates()
+        .into_iter()
+        .filter(|name| name != "allocator");
+    let inner = inner.map(|name| output(&format!("cachebench_{name}")));
+    interface.add(&joined::join(inner.chain([output("cachebench")]).collect()));
     let lists = RELEASES
         .map(|release| read(&root().join(format!("tests/fixtures/{release}/rust_items.txt"))));
     report(findings(&interface, &lists.concat()));
