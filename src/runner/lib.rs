@@ -15,7 +15,6 @@ mod key_memory;
 mod key_names;
 mod last_second;
 mod maxmemory;
-mod moved_keys;
 pub mod needs;
 mod node_figures;
 mod observer;
@@ -38,7 +37,6 @@ mod unclear_reads;
 mod unplanned_failovers;
 mod warm_up;
 mod warnings;
-mod written_keys;
 
 pub use ab_test::TimingExt;
 pub use parts::MeetingExt;

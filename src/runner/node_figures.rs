@@ -1,7 +1,7 @@
 //! Measures during a phase what only several servers have: moved keys and the lag of replicas.
 
-use super::moved_keys::Placement;
 use crate::targets::{ReplicaLag, RunningTarget};
+use cachebench_loadgen::moved_keys::Placement;
 use cachebench_model::plan::{KeySpace, Phase, Plan};
 use cachebench_model::recording::counts::{Lag, Portion};
 use cachebench_model::recording::records::Repetition;

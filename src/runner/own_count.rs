@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use super::written_keys::{is_regenerated, written_keys};
 use crate::targets::KeyNumbers;
+use cachebench_loadgen::written_keys::{is_regenerated, written_keys};
 use cachebench_model::OperationExt as _;
 use cachebench_model::command_table::Command;
 use cachebench_model::plan::{Argument, Effect, Load, Operation, Plan, Ttl};

@@ -2,33 +2,27 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
-use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::runtime::{Builder, Runtime};
-use tokio::time::timeout;
 
 use super::error::TargetError;
 use super::error::{CLOSED, WRONG_TYPE};
 use super::{held_leases, hidden_figures};
+use cachebench_loadgen::Access;
 use cachebench_loadgen::AccessExt as _;
 use cachebench_loadgen::MapExt as _;
 use cachebench_loadgen::PeerExt as _;
+use cachebench_loadgen::blocking::{Connection, info_fields};
 use cachebench_loadgen::cluster::Map;
-use cachebench_loadgen::resp::scan::{Scanner, Step};
 use cachebench_loadgen::resp::value::{FromReply, Value};
 use cachebench_loadgen::server_address::{LoginCommand, Peer};
-use cachebench_loadgen::transport::Stream;
-use cachebench_loadgen::{Access, open_unguarded};
 use cachebench_traffic::phase::encode::append_command;
 
 /// Time limit for the reply to an administrative command.
 const TIMEOUT: Duration = Duration::from_secs(10);
-/// Maximum length in bytes of the reply to an administrative command.
-const REPLY_MAX: usize = 256 << 20;
 /// How often a command is sent if the server closes the connection.
 const ATTEMPTS: u32 = 3;
 
@@ -48,16 +42,6 @@ pub struct Control {
     rejects_sections: bool,
     reply_limit: Duration,
     transferred_bytes: Arc<AtomicU64>,
-}
-
-struct Connection {
-    stream: Stream,
-    /// The address that the host name of the server had when the connection was opened.
-    address: Option<SocketAddr>,
-    /// Received bytes that no reply has used yet.
-    received: Vec<u8>,
-    /// The bytes of the replies that are not counted yet.
-    reply_bytes: usize,
 }
 
 impl Control {
@@ -126,12 +110,7 @@ impl Control {
     }
 
     fn connect(&self) -> Result<Connection, TargetError> {
-        Ok(Connection {
-            stream: self.runtime.block_on(open_unguarded(&self.access))?,
-            address: self.access.peer.last_address(),
-            received: Vec::new(),
-            reply_bytes: 0,
-        })
+        Ok(Connection::open(&self.runtime, &self.access)?)
     }
 
     /// Lets the next command open a new connection if this one leads to a replica. After a failover, that reaches the new master.
@@ -247,12 +226,7 @@ impl Control {
             Some(connection) => connection,
             None => self.connect()?,
         };
-        let replies = self.runtime.block_on(async {
-            let replies = timeout(self.reply_limit, connection.exchange(requests, count));
-            replies
-                .await
-                .unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
-        });
+        let replies = connection.exchange(&self.runtime, self.reply_limit, requests, count);
         let replies = replies.map_err(|source| TargetError::Gone {
             command: name.to_owned(),
             source,
@@ -369,41 +343,6 @@ pub impl Control {
     }
 }
 
-impl Connection {
-    async fn exchange(&mut self, requests: &[u8], count: usize) -> io::Result<Vec<Value>> {
-        self.stream.write_all(requests).await?;
-        self.stream.flush().await?;
-        let mut replies = Vec::new();
-        for _ in 0..count {
-            replies.push(self.next_reply().await?);
-        }
-        Ok(replies)
-    }
-
-    async fn next_reply(&mut self) -> io::Result<Value> {
-        let invalid = |error| io::Error::new(io::ErrorKind::InvalidData, error);
-        let (mut scanner, mut scanned) = (Scanner::default(), 0);
-        loop {
-            let rest = self.received.get(scanned..).unwrap_or_default();
-            match scanner.next(rest).map_err(invalid)? {
-                Step::Reply(used, _) => {
-                    let reply: Vec<_> = self.received.drain(..scanned + used).collect();
-                    self.reply_bytes += reply.len();
-                    return Value::parse(&reply).map_err(invalid);
-                }
-                Step::More(used) => scanned += used,
-            }
-            if self.received.len() > REPLY_MAX {
-                let why = format!("it is longer than {} MiB", REPLY_MAX >> 20);
-                return Err(io::Error::new(io::ErrorKind::FileTooLarge, why));
-            }
-            if self.stream.read_buf(&mut self.received).await? == 0 {
-                return Err(io::ErrorKind::UnexpectedEof.into());
-            }
-        }
-    }
-}
-
 fn ping() -> LoginCommand {
     LoginCommand::required(&["PING"])
 }
@@ -442,10 +381,7 @@ impl Info {
     /// Parses an INFO reply, which has lines of the form `name:value`. Figures that hosted services fake are left out.
     #[must_use]
     pub fn parse(text: &str) -> Self {
-        let fields = text.lines().filter_map(|line| line.split_once(':'));
-        let mut fields = fields
-            .map(|(name, value)| (name.to_owned(), value.trim().to_owned()))
-            .collect();
+        let mut fields = info_fields(text);
         hidden_figures::correct(&mut fields);
         Self(fields)
     }

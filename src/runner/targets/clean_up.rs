@@ -278,10 +278,9 @@ impl RunningTarget {
             Way::Matching => {
                 let scanned =
                     delete_keys::remove(&self.access, &mut self.control, clearing, interrupt);
-                let is_empty = |keys: &KeyNumbers| keys.iter().next().is_none();
                 return match (scanned, &clearing.names) {
                     (Err(TargetError::Command { .. }), _)
-                        if self.written.as_ref().is_some_and(is_empty) =>
+                        if self.written.as_ref().is_some_and(KeyNumbers::is_empty) =>
                     {
                         Ok(())
                     }

@@ -25,6 +25,7 @@ mod recognize;
 pub mod recorded;
 pub mod replayed;
 mod rows;
+pub mod shown;
 mod spelled;
 pub mod survey;
 mod text;

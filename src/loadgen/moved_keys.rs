@@ -3,9 +3,9 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use cachebench_loadgen::Access;
-use cachebench_loadgen::MapExt as _;
-use cachebench_loadgen::cluster::{Map, Router};
+use crate::Access;
+use crate::MapExt as _;
+use crate::cluster::{Map, Router};
 use cachebench_model::plan::{ClusterAction, Event, KeySpace, Plan};
 use cachebench_traffic::KeyNames;
 
@@ -13,7 +13,7 @@ use cachebench_traffic::KeyNames;
 const KEYS_MAX: u64 = 200_000;
 
 /// Which server had which key at one time.
-pub(super) struct Placement {
+pub struct Placement {
     map: Arc<Map>,
     router: Router,
     owners: Vec<u16>,
@@ -21,7 +21,7 @@ pub(super) struct Placement {
 
 impl Placement {
     /// Returns the placement at the start of the `phases` with these indices, if one of their events moves keys.
-    pub(super) fn before(plan: &Plan, phases: Range<usize>, access: &Access) -> Option<Self> {
+    pub fn before(plan: &Plan, phases: Range<usize>, access: &Access) -> Option<Self> {
         let moves = |event: &Event| {
             phases.contains(&event.phase)
                 && matches!(
@@ -51,7 +51,7 @@ impl Placement {
     }
 
     /// Returns how many of `keys` belong to another server now, and how many were looked at.
-    pub(super) fn moved_since(&self, keys: &KeySpace) -> (u64, u64) {
+    pub fn moved_since(&self, keys: &KeySpace) -> (u64, u64) {
         let (now, names, mut name) = (Self::of(&self.map), KeyNames::new(keys), Vec::new());
         let count = keys.count.min(KEYS_MAX);
         let has_moved = |place: &u64| {

@@ -1,6 +1,6 @@
 //! Finds the keys that a repetition may have written by generating its requests again, so that only these must be deleted.
 
-use crate::targets::KeyNumbers;
+use crate::key_numbers::KeyNumbers;
 use cachebench_model::OperationExt as _;
 use cachebench_model::plan::{KeyChoice, KeyDistribution, Load, Operation};
 use cachebench_traffic::RegeneratedRequestsExt as _;
@@ -12,7 +12,7 @@ const REQUESTS_PER_KEY_MAX: u64 = 4;
 
 /// Returns the keys that `phases` may have written. Each comes with the number of requests of each of its workers. The result is
 /// `None` if the requests cannot be generated again, or if that would take longer than deleting all keys.
-pub(super) fn written_keys<'a>(
+pub fn written_keys<'a>(
     phases: impl Iterator<Item = (PhaseTraffic<'a>, &'a [u64])>,
 ) -> Option<KeyNumbers> {
     let mut written = KeyNumbers::default();
@@ -39,7 +39,7 @@ pub(super) fn written_keys<'a>(
 }
 
 /// Whether the requests of a phase can be generated again, in less time than it takes to delete all keys.
-pub(super) fn is_regenerated(traffic: &PhaseTraffic<'_>, taken: &[u64]) -> bool {
+pub fn is_regenerated(traffic: &PhaseTraffic<'_>, taken: &[u64]) -> bool {
     let requests: u64 = taken.iter().sum();
     repeats_exactly(traffic.load) && requests / REQUESTS_PER_KEY_MAX <= traffic.keys.count
 }
