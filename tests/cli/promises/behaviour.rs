@@ -84,6 +84,21 @@ fn released_lines_keep_their_exit_codes_and_json_fields() {
     assert!(broken.is_empty(), "{}", broken.join("\n"));
 }
 
+/// 297e3729 refuses some of these lines, so its pinned endings do not cover them.
+#[test]
+fn the_examples_accept_the_listed_settings() {
+    let lines = text_of_release("behaviour", "lines.txt");
+    let lines = lines.lines();
+    let checks: Vec<_> = lines
+        .filter(|line| line.starts_with("check ") && line.contains(" --set "))
+        .collect();
+    assert!(checks.contains(&"check intact --set phases.mix.rate=5k/s"));
+    for line in checks {
+        let ending = run(line, Path::new(""));
+        assert_eq!(ending.code, Some(0), "{line}: {}", ending.stderr);
+    }
+}
+
 #[test]
 fn a_tolerance_without_a_baseline_leaves_the_verdict_to_the_objectives_as_in_95d91fe() {
     let folder = tempfile::tempdir().unwrap();
