@@ -41,8 +41,9 @@ arm() {
 
     step "ARM Linux: tests"
     # Only macOS uses the watchdog, and its test does not pass under qemu-user. The other test asks `uname`, which is not emulated.
-    cargo test --locked --workspace --target $ARM --lib -- traffic:: system:: stats:: keyspace::entry keyspace::slab scripting:: \
+    cargo test --locked --workspace --target $ARM --lib -- system:: stats:: keyspace::entry keyspace::slab scripting:: \
         --skip watchdog --skip the_system_and_its_memory
+    cargo test --locked --package cachebench-traffic --target $ARM --lib
 
     step "ARM Linux: the main example"
     cargo build --locked --workspace --target $ARM --bins --profile test

@@ -1,61 +1,38 @@
 #!/usr/bin/env bash
-# Runs all checks: installs the servers and clients for the tests if they are missing, checks format and lints, and runs all tests. At
-# the end, it lists the checks that were skipped on this machine, with the reason.
+# Installs the programs for the tests if they are missing, and runs the checks. At the end, it lists the checks that were skipped on
+# this machine, with the reason.
 #
-#   scripts/test.sh [--quick]
+#   scripts/test.sh                  format, lints, and the tests that need at most Redis, Valkey and memcached
+#   scripts/test.sh --integrations   all other tests: with Docker, a browser, proxies, PostgreSQL, client libraries and frameworks
+#   scripts/test.sh --quick          between edits: format, lints, and the short tests that need no server; installs nothing
 #
-# --quick is for the time between edits: format, lints, and the tests that are short and need no server. It installs nothing.
+# All three share one build. tests/groups.txt divides the tests among them.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
+# `selection` matches lines of scripts/list-tests.sh.
 case "$*" in
-    "") is_quick=false ;;
-    --quick) is_quick=true ;;
-    *) echo "usage: scripts/test.sh [--quick]" >&2; exit 2 ;;
+    "") suite=core selection='^core ' ;;
+    --integrations) suite=integrations selection='^integrations ' ;;
+    --quick) suite=quick selection='^core untimed quick ' ;;
+    *) echo "usage: scripts/test.sh [--integrations | --quick]" >&2; exit 2 ;;
 esac
 
-log=target/test.log
-skipped=target/skipped.log
-mkdir -p target
+out=target/tests/$suite
+log=$out/test.log
+skipped=$out/skipped.log
+rm -rf "$out"
+mkdir -p "$out"
 : >"$skipped"
 
-step() { printf '\n== %s\n' "$*"; }
+step() { printf '\n== %s (at %d s)\n' "$*" "$SECONDS"; }
 skip() { echo "SKIPPED: $*" | tee -a "$skipped"; }
 # `SKIPPED:` can follow other output on the same line. Several tests can have the same reason, which is listed once.
 note_skipped() { grep -oE 'SKIPPED: .*' "$1" | sort -u >>"$skipped" || true; }
 
 command -v cargo >/dev/null || { echo "cargo is missing: install Rust 1.90 or later (https://rustup.rs)" >&2; exit 1; }
 
-if ! $is_quick; then
-    step "peers"
-    scripts/peers.sh | tee target/peers.log
-    note_skipped target/peers.log
-fi
 export PATH="$PWD/target/peers/bin:$PATH"
-if [ -x target/peers/bin/valkey-server ]; then export CACHEBENCH_VALKEY=$PWD/target/peers/bin/valkey-server; fi
-
-step "format"
-if cargo fmt --version >/dev/null 2>&1; then
-    cargo fmt --all --check
-else
-    skip "cargo fmt: the component is missing; rustup component add rustfmt"
-fi
-
-if command -v python-tools >/dev/null; then
-    python-tools -m ruff check --quiet --no-cache examples scripts tests
-    python-tools -m ruff format --quiet --no-cache --check examples
-    python-tools -m mypy --strict --no-error-summary --cache-dir target/mypy examples/shop/shop.py scripts/contents.py scripts/highest_rate.py scripts/pin_release.py
-else
-    skip "ruff and mypy: scripts/peers.sh installs them"
-fi
-
-if cargo deny --version >/dev/null 2>&1; then
-    cargo deny --offline check licenses bans sources
-else
-    skip "cargo deny (checks licences and banned crates of the dependencies): cargo install cargo-deny"
-fi
-
-step "build"
 export RUSTC_WORKSPACE_WRAPPER=$PWD/scripts/test-compiler.sh
 if command -v clippy-driver >/dev/null && clippy-driver --version >/dev/null 2>&1; then
     export CACHEBENCH_LINTS=1
@@ -71,78 +48,122 @@ cargo_test+=(--config profile.dev.incremental=false)
 cargo_test+=(--config profile.dev.debug-assertions=false)
 for crate in embedded-server eviction; do cargo_test+=(--config "profile.dev.package.$crate.debug-assertions=true"); done
 export CACHEBENCH_ASSERTIONS=1
-
-if $is_quick; then programs=(--lib --test pure --test tidy); else programs=(--all-targets); fi
-"${cargo_test[@]}" --quiet "${programs[@]}" --no-run 2>&1 | tee target/build.log
-if [ -s target/build.log ]; then
-    echo "FAILED: the compiler has warnings"
-    exit 1
-fi
-
-step "public interface"
 export CACHEBENCH_INTERFACE=$PWD/target/interface
-RUSTDOC=$PWD/scripts/rustdoc-json.sh "${cargo_test[@]}" --quiet --doc
 
-step "tests (complete output: $log)"
+install_peers() {
+    case $suite in
+        core) scripts/peers.sh --core ;;
+        integrations) scripts/peers.sh ;;
+    esac | tee "$out/peers.log"
+    note_skipped "$out/peers.log"
+}
+
+lint() {
+    if [ $suite = integrations ]; then return; fi
+    if cargo fmt --version >/dev/null 2>&1; then
+        cargo fmt --all --check
+    else
+        skip "cargo fmt: the component is missing; rustup component add rustfmt"
+    fi
+
+    if command -v python-tools >/dev/null; then
+        # By default, ruff would take the crate in src/traffic for the Python module of that name.
+        python-tools -m ruff check --quiet --no-cache --config 'src = ["."]' examples scripts tests
+        python-tools -m ruff format --quiet --no-cache --check examples
+        python-tools -m mypy --strict --no-error-summary --cache-dir target/mypy examples/shop/shop.py scripts/contents.py scripts/highest_rate.py scripts/pin_release.py
+    else
+        skip "ruff and mypy: scripts/peers.sh installs them"
+    fi
+
+    if command -v shellcheck >/dev/null; then
+        shellcheck .ci/run scripts/*test*.sh scripts/peers.sh scripts/platforms.sh
+    else
+        skip "shellcheck: scripts/peers.sh installs it"
+    fi
+
+    if cargo deny --version >/dev/null 2>&1; then
+        cargo deny --offline check licenses bans sources
+    else
+        skip "cargo deny (checks licences and banned crates of the dependencies): cargo install cargo-deny"
+    fi
+}
+
+# Builds the test programs, and notes the name, the package's folder and the file of each.
+build() {
+    local targets=(--all-targets) tab=$'\t'
+    if [ $suite = quick ]; then targets=(--lib --test pure --test tidy); fi
+    { "${cargo_test[@]}" --quiet "${targets[@]}" --no-run --message-format json-render-diagnostics >"$out/build.json"; } 2>&1 </dev/null |
+        tee "$out/build.log"
+    if [ -s "$out/build.log" ]; then
+        echo "FAILED: the compiler has warnings"
+        return 1
+    fi
+    grep -E '"kind":\["(lib|test)"\].*"executable":"' "$out/build.json" |
+        sed -E 's|.*"manifest_path":"([^"]*)/Cargo.toml".*"name":"([^"]*)".*"executable":"([^"]*)".*|'"\2$tab\1$tab\3|" >target/tests/programs.tsv
+}
+
+# Runs the tests of this suite that meet a condition of awk, in a number of processes.
+run_tests() { awk "{ stage = \$2; program = \$4 } $1" "$out/list" | scripts/run-tests.sh "$2"; }
+
+# These checks use one processor or mostly wait, so they run beside the other tests.
+serial_checks() {
+    if [ $suite = integrations ]; then
+        scripts/docker.sh
+        return
+    fi
+    local status=0
+    # `tidy` reads the public interface that rustdoc writes.
+    RUSTDOC=$PWD/scripts/rustdoc-json.sh "${cargo_test[@]}" --quiet --doc || status=1
+    run_tests 'stage == "untimed" && program == "tidy"' 1 || status=1
+    if [ $suite = core ]; then "${cargo_test[@]}" --no-fail-fast --doc || status=1; fi
+    return $status
+}
+
+step "peers, lints and build"
+# Both sides run at the same time. Nothing goes through the pipe; it only makes Ctrl-C end both.
+{ install_peers >&2; lint >&2; } | build
+if [ -x target/peers/bin/valkey-server ]; then export CACHEBENCH_VALKEY=$PWD/target/peers/bin/valkey-server; fi
+
+status=0
+# Only a whole build on Linux has every test that tests/groups.txt names.
+if [ $suite != quick ] && [ "$(uname)" = Linux ]; then check=--check; else check=; fi
+scripts/list-tests.sh $check | grep "$selection" >"$out/list" || status=1
+
+step "tests (complete output, with times: $log)"
 # Each commit has its own random test cases, so that a failure in CI can be repeated on other machines.
 if commit=$(git rev-parse --short=12 HEAD 2>/dev/null); then
     export PROPTEST_RNG_SEED=$((16#$commit))
     echo "PROPTEST_RNG_SEED=$PROPTEST_RNG_SEED"
 fi
-threads=$((2 * $(getconf _NPROCESSORS_ONLN)))
-options=(--show-output --test-threads "$threads")
-if $is_quick; then
-    for slow in fuzz_smoke:: traces:: _panics damaged_recordings:: traffic::distribution:: origin::postgres:: sizing::; do options+=(--skip "$slow"); done
+{ serial_checks >"$out/serial.log" 2>&1 </dev/null || { cat "$out/serial.log" >&2; false; }; } |
+    run_tests 'stage == "untimed" && program != "tidy"' 3 >"$log" || status=1
+cat "$out/serial.log" >>"$log"
+
+if [ $suite = core ]; then
+    step "raw pointers"
+    scripts/miri.sh 2>&1 | tee "$out/miri.log" || status=1
+    note_skipped "$out/miri.log"
 fi
-# The tests limit their own waits. This ends a test program in which the tested code itself never returns; its output names the test.
-if command -v timeout >/dev/null; then cargo_test+=(--config 'target."cfg(unix)".runner=["timeout", "--foreground", "90m"]'); fi
-run_tests() { "${cargo_test[@]}" --no-fail-fast "$@" -- "${options[@]}" 2>&1 </dev/null; }
 
-first_group() {
-    if $is_quick; then run_tests --test pure --test tidy; else run_tests --test cli; fi
-}
+if [ $suite != quick ]; then
+    step "tests that depend on the clock"
+    # They mostly wait, so five at a time leave even two processors partly idle.
+    run_tests 'stage == "clock"' 5 >>"$log" || status=1
+fi
 
-second_group() {
-    local status=0
-    run_tests --lib || status=$?
-    if $is_quick; then return $status; fi
-    run_tests --test pure --test tidy --test node --test cluster --test policies || status=$?
-    run_tests --doc || status=$?
-    scripts/docker.sh >target/docker.log 2>&1 || status=$?
-    return $status
-}
-
-third_group() {
-    if ! $is_quick; then run_tests --test drive; fi
-}
-
-status=0
-# Tests often wait for servers. So three groups run at the same time, with more threads than there are processors. Nothing goes through the
-# pipes; they only make Ctrl-C end all.
-{ third_group >target/third.log; } | { second_group >target/second.log; } | first_group >"$log" || status=$?
-cat target/second.log target/third.log >>"$log"
-grep -E '^ +(Running|Doc-tests) |^test result: |^test .* \.\.\. FAILED$|^error' "$log" || true
 if [ "$status" != 0 ]; then
     step "failures"
     awk '/^failures:$/ { shown = 1 } /^test result: / { shown = 0 } shown' "$log"
+    grep -E '^test .* \.\.\. FAILED|^error|^FAILED' "$log" || true
 fi
 note_skipped "$log"
 
-if ! $is_quick; then
-    step "containers"
-    cat target/docker.log
-    note_skipped target/docker.log
-
-    step "raw pointers"
-    scripts/miri.sh 2>&1 | tee target/miri.log || status=1
-    note_skipped target/miri.log
-fi
-
 step "skipped"
 if [ -s "$skipped" ]; then cat "$skipped"; else echo "none"; fi
+echo
 
 # Adds up the results of all test programs and the skipped checks.
 awk -v skipped="$(wc -l <"$skipped")" '
     /^test result: / { for (i = 2; i <= NF; i++) { if ($i == "passed;") passed += $(i - 1); if ($i == "failed;") failed += $(i - 1); if ($i == "ignored;") skipped += $(i - 1) } }
-    END { printf "\n%d passed, %d failed, %d skipped\n", passed, failed, skipped }' "$log"
+    END { printf "%d passed, %d failed, %d skipped\n", passed, failed, skipped }' "$log" | tee "$out/summary"
 exit "$status"

@@ -18,7 +18,9 @@ jobs:
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v6
+      - run: scripts/test.sh --integrations
       - run: scripts/test.sh
+        if: ${{ !cancelled() }}
 
   # scripts/test.sh installs the peers with apt-get, and tests the container image, which needs a program for Linux.
   macos:

@@ -183,7 +183,7 @@ fn midway(mut act: impl FnMut()) -> impl FnMut(Event<'_>) {
 #[test]
 fn results_before_the_death_of_the_server_are_kept() {
     let Some(mut server) = redis(&[]) else { return };
-    let mut plan = plan_for(&server, OPEN, Allow::Nothing);
+    let mut plan = plan_for(&server, &OPEN.replace("3s", "1d"), Allow::Nothing);
     plan.timeouts.unreachable = Duration::from_millis(300);
     let recording = run(&plan, midway(|| server.kill())).expect("a recording");
     let Outcome::Failed(why) = &recording.outcome else {

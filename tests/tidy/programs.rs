@@ -1,8 +1,8 @@
-//! Checks that there are few test programs, because each links all dependencies again, and that `scripts/test.sh` runs them all.
+//! Checks that there are few test programs, because each links all dependencies again.
 
 use std::fs;
 
-use crate::tree::{read, root};
+use crate::tree::root;
 
 /// Maximum number of programs in the `tests` folders of the root crate and the server.
 const PROGRAMS_MAX: usize = 6;
@@ -20,18 +20,10 @@ fn programs_of(folder: &str) -> Vec<String> {
 }
 
 #[test]
-fn the_test_programs_are_few_and_all_run() {
-    let mut programs = [programs_of("."), programs_of("embedded-server")].concat();
+fn the_test_programs_are_few() {
+    let programs = [programs_of("."), programs_of("embedded-server")].concat();
     assert!(
         programs.len() <= PROGRAMS_MAX,
         "add a module to an existing program instead: {programs:?}"
     );
-    programs.extend(programs_of("embedded-server/eviction"));
-    let script = read(&root().join("scripts/test.sh"));
-    for program in programs {
-        assert!(
-            script.contains(&format!("--test {program}")),
-            "scripts/test.sh does not run {program}"
-        );
-    }
 }

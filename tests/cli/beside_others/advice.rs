@@ -89,7 +89,7 @@ fn advice_on_a_cluster_costs_no_key() {
         return;
     };
     let migration = "target: { endpoint: { url: 'redis://a.invalid', cluster: true } }\n\
-        keys: 10\nphases: [ read: { for: 1s, rate: 100/s } ]\n\
+        keys: 10\nphases: [ read: { count: 100, rate: 100/s } ]\n\
         events: [ { phase: read, at: 0s, migrate-slots: { from: master 1, slots: 0..20, to: master 2 } } ]";
     let script = sending("EVAL redis.call([[INCR]],KEYS[1]) 1 {key}");
     for (workload, expected) in [(script.as_str(), "scripts"), (migration, "cluster")] {
@@ -164,7 +164,7 @@ fn flush_is_announced_and_empties_only_its_database() {
     };
     shared.nodes[0].ask::<()>("COPY app:1 app:1 DB 1");
     let place = Place::with(
-        "keys: 10\napplication: { servers: 1 }\nphases: [ read: { for: 1s, rate: 20/s } ]\n\
+        "keys: 10\napplication: { servers: 1 }\nphases: [ read: { count: 20, rate: 20/s } ]\n\
          events: [ { phase: read, at: 0s, flush: cache } ]",
     );
     let target = format!("{} --allow flush", shared.url());

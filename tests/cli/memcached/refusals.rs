@@ -49,46 +49,50 @@ fn check_refuses_what_memcached_lacks() {
     }
 }
 
+fn refused_at(target: &str, words: &[&str]) {
+    let line = format!("run workload.yaml --out out --target {target}");
+    refused(1, SMALL, &line, words);
+}
+
 #[test]
 fn the_wrong_protocol_is_named_in_both_directions() {
     let (Some(redis), Some(memcached)) = (Server::start(Kind::Redis, &[]), Memcached::start(""))
     else {
         return;
     };
-    let run = |target: String, words: &[&str]| {
-        refused(
-            1,
-            SMALL,
-            &format!("run workload.yaml --out out --target {target}"),
-            words,
-        )
-    };
     for query in ["", "?protocol=text", "?protocol=binary"] {
-        run(
-            format!("memcached://127.0.0.1:{}{query}", redis.port),
+        refused_at(
+            &format!("memcached://127.0.0.1:{}{query}", redis.port),
             &["the Redis protocol", "`redis://`"],
         );
     }
-    run(
-        format!("redis://127.0.0.1:{}", memcached.port),
+    refused_at(
+        &format!("redis://127.0.0.1:{}", memcached.port),
         &["protocol of memcached", "`memcached://`"],
     );
     let binary = Memcached::start("-B binary").unwrap();
-    run(binary.url(), &["`?protocol=binary`"]);
+    refused_at(&binary.url(), &["`?protocol=binary`"]);
+}
+
+#[test]
+fn twemproxy_is_refused_in_other_protocols_than_text() {
+    let Some(memcached) = Memcached::start("") else {
+        return;
+    };
     let servers = [memcached];
     let Some(proxy) = Memcached::proxy(&servers) else {
         return;
     };
-    run(
-        format!("redis://127.0.0.1:{}", proxy.port),
+    refused_at(
+        &format!("redis://127.0.0.1:{}", proxy.port),
         &["`memcached://`"],
     );
-    run(
-        format!("{}?protocol=meta", proxy.url()),
+    refused_at(
+        &format!("{}?protocol=meta", proxy.url()),
         &["remove `protocol=meta`"],
     );
-    run(
-        format!("{}?protocol=binary", proxy.url()),
+    refused_at(
+        &format!("{}?protocol=binary", proxy.url()),
         &["remove `protocol=binary`"],
     );
 }

@@ -217,10 +217,10 @@ read_back: false
 survival: { groups: { all: all } }
 phases:
   - save: {}
-  - read: { name: adding, for: 300ms, rate: 100/s }
+  - read: { name: adding, count: 30, rate: 100/s }
   - read: { name: three }
   - save: { name: again }
-  - read: { name: removing, for: 300ms, rate: 100/s }
+  - read: { name: removing, count: 30, rate: 100/s }
 events:
   - { phase: adding, at: 0s, add: server 3 }
   - { phase: removing, at: 0s, remove: server 1 }",
@@ -318,7 +318,7 @@ fn a_dead_server_does_not_hold_up_the_requests_for_the_others() {
 keys: { count: 900 }
 read_back: false
 phases:
-  - read: { name: killing, for: 300ms, rate: 20/s }
+  - read: { name: killing, count: 6, rate: 20/s }
   - read: { name: dead, clients: 1 }
 events:
   - { phase: killing, at: 0s, kill: server 2 }",
