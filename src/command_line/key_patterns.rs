@@ -17,7 +17,7 @@ use cachebench_support::input;
 use cachebench_support::input::BadInput;
 use cachebench_traces::TraceExt as _;
 use cachebench_traces::key_pattern::with_short_ids;
-use cachebench_traces::reactions::Reactions;
+use cachebench_traces::reactions::{Reactions, SampledSizes};
 use cachebench_traces::trace::recognize;
 use cachebench_traces::traces;
 use cachebench_traces::usage::table::KeyTable;
@@ -92,8 +92,11 @@ fn log(files: &[PathBuf]) -> RecordedTrace {
 }
 
 /// The table of whole logs, which are merged by time.
-pub(super) fn table(files: &[PathBuf]) -> Result<KeyTable, BadInput> {
-    let reactions = analyse(files, false)?;
+pub(super) fn table(
+    files: &[PathBuf],
+    sample: Option<&SampledSizes>,
+) -> Result<KeyTable, BadInput> {
+    let reactions = analyse(files, false)?.with_sizes(sample);
     let [usage] = count([files], [Some(&reactions)], false)?;
     Ok(KeyTable::of(&usage, reactions.learned().to_vec()))
 }
@@ -163,15 +166,21 @@ pub(super) fn without_keys(file: &str) -> BadInput {
 }
 
 /// The tables of the first commands of the logs in `plan`, for an answer that does not replay them.
-pub(super) fn tables_of(plan: Option<&Plan>, names: NameArgs) -> Vec<KeyTable> {
-    let mut all = plan.map(|plan| tables(plan, false)).unwrap_or_default();
+pub(super) fn tables_of(
+    plan: Option<&Plan>,
+    sample: Option<&SampledSizes>,
+    names: NameArgs,
+) -> Vec<KeyTable> {
+    let mut all = plan
+        .map(|plan| tables(plan, sample, false))
+        .unwrap_or_default();
     all.iter_mut().for_each(|table| names.apply(table));
     all
 }
 
 /// A log that `is_replayed` with reactions shares the analysis of its replay. No result depends on the tables, so a failure is only a
 /// warning.
-fn tables(plan: &Plan, is_replayed: bool) -> Vec<KeyTable> {
+fn tables(plan: &Plan, sample: Option<&SampledSizes>, is_replayed: bool) -> Vec<KeyTable> {
     let mut logs: Vec<(&RecordedTrace, &Load)> = Vec::new();
     for load in plan.loads() {
         if let Some(log) = load.recorded.as_deref().filter(|one| one.is_log())
@@ -189,7 +198,7 @@ fn tables(plan: &Plan, is_replayed: bool) -> Vec<KeyTable> {
             .min(COMMANDS_IN_RUN_MAX);
         let reactions = match is_replayed && load.reacts() {
             true => traces::reactions(load)?,
-            false => Reactions::learn(open()?, limit).into(),
+            false => Reactions::learn(open()?, limit).with_sizes(sample).into(),
         };
         let learned = match is_replayed && !load.reacts() {
             true => Vec::new(),
@@ -221,7 +230,7 @@ fn warn(error: &str) {
 pub(super) fn save(recording: &Recording, folder: &Path, names: NameArgs) -> Vec<KeyTable> {
     let mut all = Tables {
         started_at: recording.started_at.clone(),
-        tables: tables(&recording.plan, true),
+        tables: tables(&recording.plan, None, true),
         has_short_names: !names.show_names,
     };
     all.tables.iter_mut().for_each(|table| names.apply(table));
@@ -262,7 +271,7 @@ pub(super) fn stored(recording: &Recording, folder: &Path, names: NameArgs) -> V
     if !stored.has_short_names {
         (stored.tables.iter_mut()).for_each(|table| names.apply(table));
     } else if names.show_names {
-        let whole = tables(&recording.plan, true);
+        let whole = tables(&recording.plan, None, true);
         if whole.len() == stored.tables.len() {
             return whole;
         }

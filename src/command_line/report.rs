@@ -95,10 +95,10 @@ fn report_of_cache(arguments: &Arguments) -> anyhow::Result<Exit> {
         );
         return Err(BadInput(message).into());
     }
+    let (mut contents, sizes) = contents::read(&mut files)?;
     let mut table = (!files.logs.is_empty())
-        .then(|| key_patterns::table(&files.logs))
+        .then(|| key_patterns::table(&files.logs, sizes.as_ref()))
         .transpose()?;
-    let mut contents = contents::read(&mut files, table.as_mut())?;
     arguments.names.apply_to_keys(&mut contents.largest_keys);
     table
         .iter_mut()

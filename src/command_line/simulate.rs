@@ -188,6 +188,7 @@ fn of_capture(arguments: &Arguments, sources: &SourceArgs) -> anyhow::Result<Exi
             .requests
             .as_ref()
             .filter(|_| !arguments.format.is_text()),
+        loaded.sampled_sizes.as_ref(),
         arguments.names,
     );
     let prediction = Prediction::new(&outlook, sizes, goals.iter().copied().reduce(f64::max));

@@ -1,23 +1,23 @@
 //! Turns samples, dumps and outputs of INFO into the contents of a cache.
 
+use std::collections::HashMap;
+
 use super::files::Files;
 use cachebench_capture::info::{Master, Saved};
+use cachebench_model::server_memory::ServerVersion;
 use cachebench_model::stats::format;
-use cachebench_sizing::capture::{HotKey, unreached_replicas};
-use cachebench_sizing::contents::{Contents, Counters};
+use cachebench_sizing::capture::{Capture, HotKey, WeightedKey, unreached_replicas};
+use cachebench_sizing::contents::{Contents, Counters, equally_weighted};
 use cachebench_sizing::policy::Policy;
 use cachebench_support::input::BadInput;
-use cachebench_traces::usage::table::{KeyTable, PatternRow};
+use cachebench_traces::reactions::SampledSizes;
 
-/// `files` must come from [`Files::for_contents`]. The table of the `log` must still have whole names.
-pub fn read(files: &mut Files, log: Option<&mut KeyTable>) -> Result<Contents, BadInput> {
+/// `files` must come from [`Files::for_contents`]. Also returns the sizes for the analysis of logs.
+pub fn read(files: &mut Files) -> Result<(Contents, Option<SampledSizes>), BadInput> {
     let mut contents = files.info()?.map(of_info).unwrap_or_default();
     let sampled = files.sampled()?;
     if let Some(capture) = &sampled.capture {
         contents.add_sample(capture);
-        for row in log.into_iter().flat_map(|log| &mut log.patterns) {
-            add_hot_key(row, &capture.hot_keys);
-        }
         let notes = &mut contents.notes;
         notes.extend(unreached_replicas(&capture.unreached_replicas));
         notes.extend(capture.slot_share.map(|share| {
@@ -29,21 +29,30 @@ pub fn read(files: &mut Files, log: Option<&mut KeyTable>) -> Result<Contents, B
         notes.extend_from_slice(&capture.sample.remarks);
     }
     contents.notes.extend(sampled.notes);
-    Ok(contents)
+    Ok((contents, sampled.capture.as_ref().map(sampled_sizes)))
 }
 
-/// Counts the reads of a pattern's hottest key with the size that the capture has asked for, if the log does not show it.
-fn add_hot_key(row: &mut PatternRow, measured: &[HotKey]) {
-    if let Some(hottest) = &row.hottest_key
-        && hottest.value <= row.unsized_reads
-        && let Some(key) = measured
-            .iter()
-            .find(|key| key.checksum == HotKey::checksum(hottest.name.as_bytes()))
-    {
-        row.unsized_reads -= hottest.value;
-        row.read_bytes = row
-            .read_bytes
-            .saturating_add(hottest.value.saturating_mul(key.memory_bytes));
+pub(crate) fn sampled_sizes(capture: &Capture) -> SampledSizes {
+    let plain = capture
+        .weighted
+        .is_empty()
+        .then(|| equally_weighted(capture));
+    let mut sums = HashMap::<&str, (f64, f64)>::new();
+    for WeightedKey { key, weight, .. } in plain.as_ref().unwrap_or(&capture.weighted) {
+        let (bytes, keys) = sums.entry(&key.pattern).or_default();
+        *bytes += weight * key.memory_bytes as f64;
+        *keys += weight;
+    }
+    SampledSizes {
+        server: capture.server().unwrap_or(ServerVersion::USUAL).memory(),
+        of_patterns: (sums.into_iter())
+            .map(|(pattern, (bytes, keys))| (pattern.to_owned(), (bytes / keys).round() as u64))
+            .collect(),
+        // Of two keys with one checksum, the hotter one is listed first and must win.
+        of_hot_keys: (capture.hot_keys.iter().rev())
+            .map(|key| (key.checksum, key.memory_bytes))
+            .collect(),
+        checksum: HotKey::checksum,
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::files::Sampled;
 use super::patterns::{Groups, PatternRules};
-use super::{log, sizes};
+use super::{contents, log, sizes};
 use crate::workload_writer::collections;
 use cachebench_model::plan::modes::Mode;
 use cachebench_model::plan::{Operation, Plan};
@@ -14,6 +14,7 @@ use cachebench_sizing::growth;
 use cachebench_sizing::key_growth::KeyGrowth;
 use cachebench_sizing::log::Log;
 use cachebench_support::input::BadInput;
+use cachebench_traces::reactions::SampledSizes;
 use cachebench_workload::{POLICY, directive};
 
 /// The note that hashes, lists and other collections can need more memory than the plan assumes.
@@ -43,6 +44,8 @@ pub struct Loaded {
     rules: PatternRules,
     /// The requests of a workload or a trace.
     pub requests: Option<Plan>,
+    /// For the table by key pattern.
+    pub sampled_sizes: Option<SampledSizes>,
 }
 
 impl Loaded {
@@ -59,7 +62,7 @@ impl Loaded {
             mut given,
         } = stated;
         let sized = sampled.capture.as_ref().or(sizes.as_ref());
-        let has_sample = sized.is_some();
+        let (has_sample, sampled_sizes) = (sized.is_some(), sized.map(contents::sampled_sizes));
         let server = named
             .or(sized.and_then(Capture::server))
             .unwrap_or(ServerVersion::USUAL);
@@ -109,6 +112,7 @@ impl Loaded {
             sizes: sizes.map(|sample| sizes::grouped(sample, &groups, &names)),
             server,
             rules,
+            sampled_sizes,
             requests: requests.map(|(plan, _)| plan),
         };
         Ok((loaded, warnings))

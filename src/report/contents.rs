@@ -385,11 +385,7 @@ fn misses(contents: &Contents, log: Option<&KeyTable>) -> Section {
     let counted = contents
         .counters
         .map(|counters| hit_ratio(contents, &counters));
-    let sentences = Vec::from_iter(
-        counted
-            .into_iter()
-            .chain(log.and_then(|log| log_shares(contents, log))),
-    );
+    let sentences = Vec::from_iter(counted.into_iter().chain(log.and_then(log_shares)));
     let section = with_sentences(Section::new("Why lookups miss"), &sentences);
     let section = match contents.counters.and_then(|counters| counters.causes()) {
         Some(_) => section.detail(Block::Sentence(
@@ -400,7 +396,7 @@ fn misses(contents: &Contents, log: Option<&KeyTable>) -> Section {
     };
     let Some(log) = log else { return section };
     let misses = total(log, &known_misses);
-    let moved = total(log, &|row| moved_bytes(contents, row));
+    let moved = total(log, &PatternRow::bandwidth_bytes);
     let mut rows = Vec::from_iter(&log.patterns);
     rows.sort_by_key(|row| Reverse(known_misses(row)));
     section.detail(
@@ -410,9 +406,7 @@ fn misses(contents: &Contents, log: Option<&KeyTable>) -> Section {
                 Cell::or_missing(row.hit_ratio.map(|_| share(row.misses, misses)))
             })
             .column("share of bandwidth", |row| {
-                Cell::or_missing(
-                    (!lacks_sizes(contents, row)).then(|| share(moved_bytes(contents, row), moved)),
-                )
+                Cell::or_missing((!lacks_sizes(row)).then(|| share(row.bandwidth_bytes(), moved)))
             }),
     )
 }
@@ -466,37 +460,17 @@ fn known_misses(row: &PatternRow) -> u64 {
     row.hit_ratio.map_or(0, |_| row.misses)
 }
 
-/// The size that is assumed for values from before the log: the mean of the sampled keys, or else of the log's other reads.
-fn mean_bytes(contents: &Contents, row: &PatternRow) -> Option<u64> {
-    let sampled = contents
-        .patterns
-        .iter()
-        .find(|sampled| sampled.pattern == row.pattern);
-    let sampled = sampled.and_then(|sampled| sampled.memory_bytes.checked_div(sampled.keys));
-    sampled.or(row.read_bytes.checked_div(row.hits - row.unsized_reads))
-}
-
-fn lacks_sizes(contents: &Contents, row: &PatternRow) -> bool {
-    match row.unsized_reads {
-        // Such as reads of single fields.
-        0 => row.hits > 0 && row.read_bytes == 0,
-        _ => mean_bytes(contents, row).is_none(),
-    }
-}
-
-fn moved_bytes(contents: &Contents, row: &PatternRow) -> u64 {
-    let assumed = row
-        .unsized_reads
-        .saturating_mul(mean_bytes(contents, row).unwrap_or(0));
-    assumed.saturating_add(row.read_bytes + row.written_bytes)
+/// Reads of single fields from before the log have no size, and are not among the `unsized_reads`.
+fn lacks_sizes(row: &PatternRow) -> bool {
+    row.unsized_reads > 0 || row.hits > 0 && row.read_bytes == 0
 }
 
 fn total(log: &KeyTable, figure: &dyn Fn(&PatternRow) -> u64) -> u64 {
     log.patterns.iter().map(figure).fold(0, u64::saturating_add)
 }
 
-fn log_shares(contents: &Contents, log: &KeyTable) -> Option<String> {
-    let unknown = log.patterns.iter().filter(|row| lacks_sizes(contents, row));
+fn log_shares(log: &KeyTable) -> Option<String> {
+    let unknown = log.patterns.iter().filter(|row| lacks_sizes(row));
     let bandwidth = match &Vec::from_iter(unknown.map(|row| format!("`{}`", row.pattern)))[..] {
         [] => "bandwidth".to_owned(),
         names => format!(
@@ -518,7 +492,7 @@ fn log_shares(contents: &Contents, log: &KeyTable) -> Option<String> {
     let parts = Vec::from_iter(
         most(&known_misses, "visible misses")
             .into_iter()
-            .chain(most(&|row| moved_bytes(contents, row), &bandwidth)),
+            .chain(most(&PatternRow::bandwidth_bytes, &bandwidth)),
     );
     (!parts.is_empty()).then(|| format!("In the log, {}.", parts.join(", and ")))
 }

@@ -186,7 +186,7 @@ fn patterns(table: &KeyTable, section: Section) -> Section {
         true => "Hits are those of the recorded replies.",
         false => {
             "The log has no replies, so misses are inferred from their refills. On a warm server, an id that does not exist looks \
-             like a hit, and values from before the log have no size."
+             like a hit, and values from before the log have no size unless a sample gives an estimate."
         }
     };
     let caption = format!(

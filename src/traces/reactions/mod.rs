@@ -11,7 +11,7 @@
 //!    It begins with the keys that [`initial`] finds to have existed before the log. A simulation gets the commands
 //!    [from memory](from_memory), so the file is parsed only once.
 //! 6. For a plan, [`touches`] divides the log into the traffic that is the same for any cache, and what follows from it.
-//!    A [`Sample`] of the server settles the lookups that the log leaves open.
+//!    A [`Sample`] of the server settles the lookups that the log leaves open, and [`sizes`] the bytes that they read.
 
 mod choice;
 mod classes;
@@ -28,6 +28,7 @@ mod sample;
 mod script;
 mod second_reads;
 mod shares;
+mod sizes;
 mod states;
 mod summary;
 mod table;
@@ -40,6 +41,7 @@ pub use outcomes::{Cue, Look, Outcomes, Verdict};
 pub(crate) use recorded::Recorded;
 pub use sample::Sample;
 pub use script::{Interned, Script, Sink};
+pub use sizes::SampledSizes;
 pub use touches::{Role, Touches};
 
 use std::sync::OnceLock;
@@ -67,6 +69,8 @@ pub struct Reactions {
     examples: OnceLock<Examples>,
     learned: OnceLock<Vec<Learned>>,
     initial: Initial,
+    /// For each key, see [`Self::sampled_bytes`]; none without a sample.
+    sampled_bytes: Option<Vec<u64>>,
 }
 
 impl Reactions {
@@ -96,6 +100,7 @@ impl Reactions {
             learned: OnceLock::new(),
             inferred,
             recorded: OnceLock::new(),
+            sampled_bytes: None,
             log,
         }
     }

@@ -268,6 +268,7 @@ impl Counter<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::reactions::SampledSizes;
     use crate::reactions::test_log::TestLog;
     use cachebench_model::plan::TraceFormat;
 
@@ -278,13 +279,43 @@ mod tests {
 "#;
 
     fn first_row(log: &TestLog) -> table::PatternRow {
+        rows(log, None).remove(0)
+    }
+
+    fn rows(log: &TestLog, sample: Option<&SampledSizes>) -> Vec<table::PatternRow> {
         let logs = [Log {
             file: "log".to_owned(),
             open: &|| Ok(log.trace()),
-            reactions: Some(&log.analysed()),
+            reactions: Some(&log.analysed().with_sizes(sample)),
         }];
         let [usage] = read(&logs, u64::MAX).unwrap();
-        table::KeyTable::of(&usage, Vec::new()).patterns.remove(0)
+        table::KeyTable::of(&usage, Vec::new()).patterns
+    }
+
+    #[test]
+    fn a_sample_gives_the_sizes_of_values_from_before_the_log() {
+        let mut log = TestLog::default();
+        log.send("MSET page:9 12345 user:1 1234567");
+        // `page:17` has the checksum of the hot key, but fewer reads.
+        for key in "page:7 page:7 page:17 page:2 page:9 user:1 user:2 menu:1".split(' ') {
+            log.send(&format!("GET {key}"));
+        }
+        let server = ServerMemory::Redis82;
+        let overhead = server.key_without_value_bytes(6, false);
+        let sample = SampledSizes {
+            server,
+            of_patterns: [("page:*".to_owned(), overhead + 100)].into(),
+            of_hot_keys: [(b'7'.into(), overhead + 4000)].into(),
+            checksum: |name| name[name.len() - 1].into(),
+        };
+        let read = |sample| -> Vec<_> {
+            rows(&log, sample)
+                .iter()
+                .map(|row| (row.read_bytes, row.unsized_reads))
+                .collect()
+        };
+        assert_eq!(read(None), [(5, 4), (7, 1), (0, 1)]);
+        assert_eq!(read(Some(&sample)), [(8205, 0), (14, 0), (0, 1)]);
     }
 
     #[test]

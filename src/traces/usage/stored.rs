@@ -216,7 +216,8 @@ impl<'a> StoredCounter<'a> {
             stored.read_bytes.add(bytes);
             note_size(stored, name, bytes);
         } else if !is_in_keyspace && command.command.returns_whole_value(command.words) {
-            stored.unsized_reads += 1;
+            let sampled = |all: &Reactions| all.sampled_bytes(command.database, name);
+            add_older_read(stored, self.reactions.and_then(sampled));
         }
     }
 
@@ -301,6 +302,9 @@ impl<'a> StoredCounter<'a> {
 
     pub(super) fn finish(&mut self) {
         (0..self.keys.len()).for_each(|number| self.end(number, false));
+        if self.reactions.is_some_and(Reactions::has_sample) {
+            self.stored.iter_mut().for_each(estimate_unsized_reads);
+        }
         let began_empty = self.reactions.is_none() || self.has_missed && !self.has_older_keys;
         for key in &self.keys {
             let (name, stored) = (
@@ -339,6 +343,24 @@ impl Key {
             stored.late_ttls += u64::from(life.rewrites > 0 || pops > since);
         }
         life
+    }
+}
+
+fn add_older_read(stored: &mut Stored, sampled_bytes: Option<u64>) {
+    match sampled_bytes {
+        Some(bytes) => stored.read_bytes.add(bytes),
+        None => stored.unsized_reads += 1,
+    }
+}
+
+/// Where the sample lacks a pattern, its other reads stand in for those without a size.
+fn estimate_unsized_reads(stored: &mut Stored) {
+    if let Some(mean) = stored
+        .read_bytes
+        .sum()
+        .checked_div(stored.read_bytes.count())
+    {
+        (0..std::mem::take(&mut stored.unsized_reads)).for_each(|_| stored.read_bytes.add(mean));
     }
 }
 

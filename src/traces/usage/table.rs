@@ -56,7 +56,7 @@ pub struct PatternRow {
     pub assumed_lookups: u64,
     /// Absent without lookups, and if most of them are assumed.
     pub hit_ratio: Option<f64>,
-    /// The bytes of the values that were read.
+    /// The bytes of the values that were read. With a sample, those from before the log are estimated.
     pub read_bytes: u64,
     /// The bytes of the values that were written.
     pub written_bytes: u64,
@@ -153,6 +153,10 @@ impl PatternRow {
             hottest_key: named(&sent.hottest),
             largest_key: named(&stored.largest),
         }
+    }
+
+    pub fn bandwidth_bytes(&self) -> u64 {
+        self.read_bytes.saturating_add(self.written_bytes)
     }
 
     /// The row without names of keys, which can be secrets such as the ids of sessions.
