@@ -11,10 +11,11 @@ use super::workload_args::WorkloadArgs;
 use super::{Exit, exit_code, resources, run, terminal};
 use cachebench_model::plan::Plan;
 use cachebench_runner::needs::Needs;
-use cachebench_runner::trace_summary::{TraceSummary, summaries};
 use cachebench_stored::plan::frozen;
 use cachebench_support::input::BadInput;
+use cachebench_traces::Traces;
 use cachebench_traces::check_traces::look;
+use cachebench_traces::trace_summary::{TraceSummary, summaries};
 use cachebench_workload::permission::flush;
 use cachebench_workload::{Problems, describe, warnings};
 
@@ -64,7 +65,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     for (index, file) in arguments.files.iter().enumerate() {
         let plan = arguments.changes.load_any(file);
         let is_trace = matches!(plan, Ok((_, true)));
-        let loaded = plan.and_then(|(plan, _)| with_traces(plan));
+        let loaded = plan.and_then(|(plan, _)| with_traces(plan, arguments.changes.traces()));
         if !arguments.format.is_json() {
             print_result(index, &loaded, is_trace)?;
         }
@@ -85,10 +86,10 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
 /// The plan of a valid workload, suggestions for improving the workload, and how its traces are read.
 type Checked = (Plan, Vec<String>, Vec<TraceSummary>);
 
-fn with_traces(mut plan: Plan) -> anyhow::Result<Checked> {
+fn with_traces(mut plan: Plan, traces: &Traces) -> anyhow::Result<Checked> {
     plan.try_change_all(cachebench_runner::own_data::describe_value_files)
         .map_err(BadInput)?;
-    let look = look(&plan).map_err(BadInput)?;
+    let look = look(&plan, traces).map_err(BadInput)?;
     let too_large = resources::warnings(&plan, &Needs::of(&plan), Path::new(run::REPORTS_FOLDER));
     let flushes: BTreeSet<_> = plan
         .own_plans()
@@ -102,7 +103,7 @@ fn with_traces(mut plan: Plan) -> anyhow::Result<Checked> {
         .chain(look.remarks)
         .chain(too_large)
         .collect();
-    let traces = summaries(&plan).map_err(BadInput)?;
+    let traces = summaries(&plan, traces).map_err(BadInput)?;
     Ok((plan, advice, traces))
 }
 

@@ -16,10 +16,10 @@ use cachebench_sizing::contents::LargeKey;
 use cachebench_support::input;
 use cachebench_support::input::BadInput;
 use cachebench_traces::TraceExt as _;
+use cachebench_traces::Traces;
 use cachebench_traces::key_pattern::with_short_ids;
 use cachebench_traces::reactions::{Reactions, SampledSizes};
 use cachebench_traces::trace::recognize;
-use cachebench_traces::traces;
 use cachebench_traces::usage::table::KeyTable;
 use cachebench_traces::usage::{self, Log};
 
@@ -96,50 +96,62 @@ pub(super) fn table(
     files: &[PathBuf],
     sample: Option<&SampledSizes>,
 ) -> Result<KeyTable, BadInput> {
-    let reactions = analyse(files, false)?.with_sizes(sample);
-    let [usage] = count([files], [Some(&reactions)], false)?;
+    let traces = &Traces::default();
+    let reactions = analyse(files, traces, sample, false)?;
+    let [usage] = count([files], traces, [Some(&reactions)], false)?;
     Ok(KeyTable::of(&usage, reactions.learned().to_vec()))
 }
 
-fn analyse(files: &[PathBuf], is_quiet: bool) -> Result<Reactions, BadInput> {
+fn analyse(
+    files: &[PathBuf],
+    traces: &Traces,
+    sample: Option<&SampledSizes>,
+    is_quiet: bool,
+) -> Result<Reactions, BadInput> {
     let _step = LongStep::begin("learning the reactions", is_quiet);
-    let trace = traces::open(&log(files)).map_err(BadInput)?;
-    Ok(Reactions::learn(trace, u64::MAX))
+    traces
+        .analyse(&log(files), u64::MAX, sample)
+        .map_err(BadInput)
 }
 
 /// Reads the baseline and the candidate of a gate. The baseline decides whether both began on a warm server. Otherwise a candidate
 /// that no longer fills its cache would seem to hit.
 pub(super) fn read(files: [&Path; 2], is_quiet: bool) -> Result<[Usage; 2], BadInput> {
-    let paths = files.map(Path::to_owned);
+    let (paths, traces) = (files.map(Path::to_owned), &Traces::default());
     let files = paths.each_ref().map(std::slice::from_ref);
-    let has_replies =
-        |file: &&[PathBuf]| traces::open(&log(file)).is_ok_and(|trace| trace.is_recorded());
+    let has_replies = |file: &&[PathBuf]| {
+        traces
+            .open(&log(file))
+            .is_ok_and(|trace| trace.is_recorded())
+    };
     if !files.iter().all(has_replies)
-        && let baseline = analyse(files[0], is_quiet)?
+        && let baseline = analyse(files[0], traces, None, is_quiet)?
         && baseline.shows_warm_server()
     {
-        let candidate = analyse(files[1], is_quiet)?;
-        return count(files, [Some(&baseline), Some(&candidate)], is_quiet);
+        let candidate = analyse(files[1], traces, None, is_quiet)?;
+        return count(files, traces, [Some(&baseline), Some(&candidate)], is_quiet);
     }
-    count(files, [None; 2], is_quiet)
+    count(files, traces, [None; 2], is_quiet)
 }
 
 /// Reads the only trace of a gate.
 pub(super) fn read_one(file: &Path, is_quiet: bool) -> Result<Usage, BadInput> {
-    let files = [file.to_owned()];
-    let reactions = Some(analyse(&files, is_quiet)?).filter(Reactions::shows_warm_server);
-    count([&files[..]], [reactions.as_ref()], is_quiet).map(|[usage]| usage)
+    let (files, traces) = ([file.to_owned()], &Traces::default());
+    let reactions =
+        Some(analyse(&files, traces, None, is_quiet)?).filter(Reactions::shows_warm_server);
+    count([&files[..]], traces, [reactions.as_ref()], is_quiet).map(|[usage]| usage)
 }
 
 /// Reads whole logs. A log without a command for a key is an error.
 fn count<const N: usize>(
     files: [&[PathBuf]; N],
+    traces: &Traces,
     reactions: [Option<&Reactions>; N],
     is_quiet: bool,
 ) -> Result<[Usage; N], BadInput> {
     let open = files.map(|file| {
         let recorded = log(file);
-        move || traces::open(&recorded)
+        move || traces.open(&recorded)
     });
     let logs = std::array::from_fn(|index| Log {
         file: log(files[index]).name(),
@@ -168,11 +180,12 @@ pub(super) fn without_keys(file: &str) -> BadInput {
 /// The tables of the first commands of the logs in `plan`, for an answer that does not replay them.
 pub(super) fn tables_of(
     plan: Option<&Plan>,
+    traces: &Traces,
     sample: Option<&SampledSizes>,
     names: NameArgs,
 ) -> Vec<KeyTable> {
     let mut all = plan
-        .map(|plan| tables(plan, sample, false))
+        .map(|plan| tables(plan, traces, sample, false))
         .unwrap_or_default();
     all.iter_mut().for_each(|table| names.apply(table));
     all
@@ -180,7 +193,12 @@ pub(super) fn tables_of(
 
 /// A log that `is_replayed` with reactions shares the analysis of its replay. No result depends on the tables, so a failure is only a
 /// warning.
-fn tables(plan: &Plan, sample: Option<&SampledSizes>, is_replayed: bool) -> Vec<KeyTable> {
+fn tables(
+    plan: &Plan,
+    traces: &Traces,
+    sample: Option<&SampledSizes>,
+    is_replayed: bool,
+) -> Vec<KeyTable> {
     let mut logs: Vec<(&RecordedTrace, &Load)> = Vec::new();
     for load in plan.loads() {
         if let Some(log) = load.recorded.as_deref().filter(|one| one.is_log())
@@ -190,15 +208,15 @@ fn tables(plan: &Plan, sample: Option<&SampledSizes>, is_replayed: bool) -> Vec<
         }
     }
     let table = |(recorded, load): (&RecordedTrace, &Load)| {
-        let (file, open) = (recorded.name(), || traces::open(recorded));
+        let (file, open) = (recorded.name(), || traces.open(recorded));
         let limit = load
             .until
             .count()
             .unwrap_or(u64::MAX)
             .min(COMMANDS_IN_RUN_MAX);
         let reactions = match is_replayed && load.reacts() {
-            true => traces::reactions(load)?,
-            false => Reactions::learn(open()?, limit).with_sizes(sample).into(),
+            true => traces.reactions(load)?,
+            false => traces.analyse(recorded, limit, sample)?.into(),
         };
         let learned = match is_replayed && !load.reacts() {
             true => Vec::new(),
@@ -215,7 +233,7 @@ fn tables(plan: &Plan, sample: Option<&SampledSizes>, is_replayed: bool) -> Vec<
         .map(|[usage]| KeyTable::of(&usage, learned))
     };
     // `cachebench merge` may run on a machine without the traces.
-    logs.retain(|(log, _)| traces::open(log).is_ok());
+    logs.retain(|(log, _)| traces.open(log).is_ok());
     let tables = logs
         .into_iter()
         .filter_map(|log| table(log).inspect_err(|error| warn(error)).ok());
@@ -227,10 +245,15 @@ fn warn(error: &str) {
 }
 
 /// Stores the tables of the logs that a run or a simulation has replayed in `folder`.
-pub(super) fn save(recording: &Recording, folder: &Path, names: NameArgs) -> Vec<KeyTable> {
+pub(super) fn save(
+    recording: &Recording,
+    traces: &Traces,
+    folder: &Path,
+    names: NameArgs,
+) -> Vec<KeyTable> {
     let mut all = Tables {
         started_at: recording.started_at.clone(),
-        tables: tables(&recording.plan, None, true),
+        tables: tables(&recording.plan, traces, None, true),
         has_short_names: !names.show_names,
     };
     all.tables.iter_mut().for_each(|table| names.apply(table));
@@ -271,7 +294,7 @@ pub(super) fn stored(recording: &Recording, folder: &Path, names: NameArgs) -> V
     if !stored.has_short_names {
         (stored.tables.iter_mut()).for_each(|table| names.apply(table));
     } else if names.show_names {
-        let whole = tables(&recording.plan, None, true);
+        let whole = tables(&recording.plan, &Traces::default(), None, true);
         if whole.len() == stored.tables.len() {
             return whole;
         }

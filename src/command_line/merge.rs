@@ -11,6 +11,7 @@ use cachebench_model::recording::records::{MergedRecord, PartRecord, Recording};
 use cachebench_model::stats::format::seconds;
 use cachebench_stored::read;
 use cachebench_support::input::BadInput;
+use cachebench_traces::Traces;
 use cachebench_verdicts::gate::comparable::{Aspect, plan_differences};
 use cachebench_verdicts::gate::expectations;
 
@@ -73,6 +74,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     let common = provenances.into_iter().reduce(|all, one| all.common(&one));
     run::save_and_report(
         &whole,
+        &Traces::default(),
         &common.unwrap_or_default(),
         &folder,
         &arguments.output,

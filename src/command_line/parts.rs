@@ -14,6 +14,7 @@ use cachebench_runner::parts::{
 use cachebench_runner::{StopFlag, threads};
 use cachebench_support::input::BadInput;
 use cachebench_traces::LookExt as _;
+use cachebench_traces::Traces;
 use cachebench_traces::check_traces::look;
 use cachebench_workload as workload;
 
@@ -45,6 +46,7 @@ impl PartArgs {
     pub(super) fn join(
         &self,
         plan: &Plan,
+        traces: &Traces,
         is_quiet: bool,
         interrupt: &StopFlag,
     ) -> anyhow::Result<Option<Meeting>> {
@@ -55,7 +57,7 @@ impl PartArgs {
         let place = self.place(&variable).map_err(BadInput)?;
         Mode::Parts.check(plan).map_err(BadInput)?;
         // The parts compare the contents of their traces, because the paths may differ.
-        let (look, mut plan) = (look(plan).map_err(BadInput)?, plan.clone());
+        let (look, mut plan) = (look(plan, traces).map_err(BadInput)?, plan.clone());
         // The parts compare files by their contents, because their paths may differ between machines.
         plan.try_change_all(cachebench_runner::own_data::describe_value_files)
             .map_err(BadInput)?;

@@ -215,7 +215,9 @@ fn planned(arguments: &Arguments) -> anyhow::Result<Result<Planned, Mismatch>> {
     let note = loaded
         .requests
         .filter(|_| planned.details.today_check.keys.is_none())
-        .and_then(|requests| plan_policy::note(&requests, &planned.answer));
+        .and_then(|requests| {
+            plan_policy::note(&requests, arguments.sources.trace.traces(), &planned.answer)
+        });
     planned.answer.notes.extend(note);
     Ok(Ok(planned))
 }

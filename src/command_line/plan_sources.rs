@@ -47,7 +47,7 @@ pub(super) struct SourceArgs {
     #[arg(long)]
     pub(super) pattern_names: bool,
     #[command(flatten)]
-    trace: TraceArgs,
+    pub(super) trace: TraceArgs,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, clap::Args)]
@@ -110,7 +110,7 @@ impl SourceArgs {
                 ..Given::default()
             },
         };
-        let (loaded, warnings) = Loaded::read(sampled, requests, stated)?;
+        let (loaded, warnings) = Loaded::read(sampled, self.trace.traces(), requests, stated)?;
         warnings
             .iter()
             .for_each(|warning| terminal::warning(warning));

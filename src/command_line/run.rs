@@ -25,6 +25,7 @@ use cachebench_runner::needs::Needs;
 use cachebench_runner::{Event, Observer, RunError, StopFlag};
 use cachebench_stored::read;
 use cachebench_support::input::BadInput;
+use cachebench_traces::Traces;
 use cachebench_traces::usage::table::KeyTable;
 use cachebench_workload::outline;
 
@@ -73,8 +74,9 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
             terminal::warning(&warning);
         }
     }
-    let interrupt = signals::on_signals();
-    let mut meeting = match arguments.parts.join(&plan, arguments.quiet, &interrupt) {
+    let (interrupt, traces) = (signals::on_signals(), arguments.changes.traces());
+    let joined = (arguments.parts).join(&plan, traces, arguments.quiet, &interrupt);
+    let mut meeting = match joined {
         Err(error) if parts::is_interrupt(&error) => return Ok(Exit::Interrupted),
         meeting => meeting?,
     };
@@ -86,7 +88,14 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         is_verbose,
     )?;
     let together = meeting.as_mut();
-    let outcome = runner::run_part(&plan, own_command(), &mut watchers, &interrupt, together);
+    let outcome = runner::run_part(
+        &plan,
+        traces,
+        own_command(),
+        &mut watchers,
+        &interrupt,
+        together,
+    );
     drop(watchers);
     match outcome {
         Ok(_) if parts::has_handed_in(meeting.as_ref(), arguments.quiet) => Ok(Exit::Done),
@@ -98,6 +107,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
             let folder = parts::folder(meeting.as_ref(), folder);
             let exit = save_and_report(
                 &recording,
+                traces,
                 &provenance,
                 &folder,
                 &arguments.output,
@@ -170,15 +180,17 @@ impl Observer for Observers {
 /// See [`runner::run`].
 pub(super) fn drive(
     plan: &Plan,
+    traces: &Traces,
     observer: &mut dyn Observer,
     interrupt: &StopFlag,
 ) -> Result<Recording, RunError> {
-    runner::run(plan, own_command(), observer, interrupt)
+    runner::run(plan, traces, own_command(), observer, interrupt)
 }
 
 /// Saves the recording, reads it back and writes the report. Reading it back proves that the file is valid.
 pub(super) fn save_and_report(
     recording: &Recording,
+    traces: &Traces,
     provenance: &Provenance,
     folder: &Path,
     output: &Output,
@@ -189,7 +201,7 @@ pub(super) fn save_and_report(
         recording,
         provenance,
         folder,
-        names,
+        &|stored, folder| super::key_patterns::save(stored, traces, folder, names),
         output.png.wanted(),
         is_quiet,
         &|recording, tables, folder, files| output.print(recording, tables, folder, files),
@@ -204,7 +216,7 @@ pub(super) fn save_and_print(
     recording: &Recording,
     provenance: &Provenance,
     folder: &Path,
-    names: NameArgs,
+    save_tables: &dyn Fn(&Recording, &Path) -> Vec<KeyTable>,
     pngs: Pngs,
     is_quiet: bool,
     print: Print<'_>,
@@ -229,7 +241,7 @@ pub(super) fn save_and_print(
     };
     let recording = stored.as_ref().unwrap_or(recording);
     drop(saving);
-    let tables = super::key_patterns::save(recording, folder, names);
+    let tables = save_tables(recording, folder);
     let drawn = write_report(recording, &tables, folder, pngs, is_quiet);
     let files: Vec<PathBuf> = [saved.path.clone()]
         .into_iter()

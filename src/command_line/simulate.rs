@@ -141,6 +141,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         let step = LongStep::begin("simulating", false);
         let mut recording = simulate::with_progress(
             &plan,
+            arguments.trace.traces(),
             &settings,
             arguments.sample,
             run::own_command(),
@@ -188,6 +189,7 @@ fn of_capture(arguments: &Arguments, sources: &SourceArgs) -> anyhow::Result<Exi
             .requests
             .as_ref()
             .filter(|_| !arguments.format.is_text()),
+        arguments.trace.traces(),
         loaded.sampled_sizes.as_ref(),
         arguments.names,
     );
@@ -233,7 +235,8 @@ fn save_and_print(recording: &Recording, arguments: &Arguments) -> anyhow::Resul
         .as_deref()
         .and_then(|path| path.parent())
         .unwrap_or(&folder);
-    let key_patterns = super::key_patterns::save(recording, folder, arguments.names);
+    let key_patterns =
+        super::key_patterns::save(recording, arguments.trace.traces(), folder, arguments.names);
     let drawn = saved.map_err(anyhow::Error::from).and_then(|_| {
         Ok(super::report::write_report(
             recording,
@@ -370,8 +373,14 @@ impl Arguments {
         if self.objective.is_empty() {
             return Ok((with(plan, &sizes)?, None));
         }
-        let (settings, findings) =
-            size_objective::search(&self.objective, &sizes, plan, &with, self.sample)?;
+        let (settings, findings) = size_objective::search(
+            &self.objective,
+            &sizes,
+            plan,
+            self.trace.traces(),
+            &with,
+            self.sample,
+        )?;
         Ok((settings, Some(findings)))
     }
 
@@ -391,7 +400,14 @@ impl Arguments {
         });
         let policies = self.policies()?;
         let sizes = Vec::from_iter(sizes.iter().map(|size| variants::size(*size, server)));
-        let settings = variants::choose(plan, server, &policies, &sizes, self.sample);
+        let settings = variants::choose(
+            plan,
+            self.trace.traces(),
+            server,
+            &policies,
+            &sizes,
+            self.sample,
+        );
         Ok(settings.map_err(BadInput::from)?)
     }
 }

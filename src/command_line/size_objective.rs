@@ -8,6 +8,7 @@ use cachebench_model::recording::warning::Warning;
 use cachebench_simulator::smallest::{self, Search};
 use cachebench_simulator::{CacheSetting, CacheSize, SimulateError};
 use cachebench_support::input::BadInput;
+use cachebench_traces::Traces;
 use cachebench_workload::nominal_rate;
 use cachebench_workload::objectives::{add_objectives, objective};
 
@@ -50,6 +51,7 @@ pub(super) fn search(
     texts: &[String],
     given: &[Capacity],
     plan: &mut Plan,
+    traces: &Traces,
     caches: Caches<'_>,
     share: f64,
 ) -> anyhow::Result<(Vec<CacheSetting>, Findings)> {
@@ -62,7 +64,7 @@ pub(super) fn search(
     loop {
         let (mut trial, any) = (plan.clone(), [unit(1)]);
         let settings = caches(&mut trial, if given.is_empty() { &any } else { given })?;
-        let mut search = Search::new(&trial, &settings, share, &begin);
+        let mut search = Search::new(&trial, traces, &settings, share, &begin);
         let least = match given.is_empty() {
             true => search.sizes(),
             false => search.warm_given().map(|()| Vec::new()),

@@ -8,9 +8,8 @@ use cachebench_model::plan::{Plan, RecordedTrace, Speed, TimeNotation, TraceForm
 use cachebench_support::input::BadInput;
 use cachebench_support::input::{self, is_stdin};
 use cachebench_traces::TraceExt as _;
-use cachebench_traces::reactions::Reactions;
+use cachebench_traces::Traces;
 use cachebench_traces::trace::recognize;
-use cachebench_traces::traces;
 use cachebench_workload as workload;
 
 #[derive(Debug, Default, clap::Args)]
@@ -35,6 +34,9 @@ pub(super) struct ReadingArgs {
     /// misses, otherwise set]
     #[arg(long, value_enum, value_name = "ACTION")]
     on_miss: Option<OnMiss>,
+    /// Finding out how a trace is read already surveys it, so the command goes on with these.
+    #[arg(skip)]
+    pub(super) traces: Traces,
 }
 
 #[derive(Debug, Clone, Copy, clap::ValueEnum)]
@@ -123,6 +125,10 @@ impl TraceArgs {
         Ok(source.replayed_by(plan))
     }
 
+    pub(super) fn traces(&self) -> &Traces {
+        &self.reading.traces
+    }
+
     pub(super) fn more(&self) -> &[PathBuf] {
         &self.more
     }
@@ -178,14 +184,16 @@ impl ReadingArgs {
         if let (Some(OnMiss::Learn), Some(why)) = (self.on_miss, recorded.why_unlearnable()) {
             return Err(BadInput(format!("--on-miss: {why}")));
         }
-        warn_of_unused_columns(&recorded)?;
+        warn_of_unused_columns(&recorded, &self.traces)?;
         let file_name = trace.file_name().unwrap_or_default().to_string_lossy();
         Ok(TraceSource {
             name: match is_stdin(trace) {
                 true => "stdin".to_owned(),
                 false => file_name.split('.').next().unwrap_or_default().to_owned(),
             },
-            on_miss: self.on_miss.unwrap_or_else(|| usual_on_miss(&recorded)),
+            on_miss: self
+                .on_miss
+                .unwrap_or_else(|| usual_on_miss(&recorded, &self.traces)),
             files: recorded.files,
             format: recorded.format,
         })
@@ -245,12 +253,15 @@ impl ReadingArgs {
     }
 }
 
-fn usual_on_miss(recorded: &RecordedTrace) -> OnMiss {
+fn usual_on_miss(recorded: &RecordedTrace, traces: &Traces) -> OnMiss {
     /// The number of rows that are searched for writes after misses.
     const ROWS: u64 = 1 << 16;
     // An error is reported when the trace is replayed.
-    let has_refills =
-        || traces::open(recorded).is_ok_and(|table| Reactions::learn(table, ROWS).has_refills());
+    let has_refills = || {
+        traces
+            .analyse(recorded, ROWS, None)
+            .is_ok_and(|table| table.has_refills())
+    };
     let is_table =
         matches!(recorded.format, TraceFormat::Csv(_)) && recorded.why_unlearnable().is_none();
     match recorded.format == TraceFormat::Monitor || is_table && has_refills() {
@@ -267,11 +278,11 @@ fn no_table(source: &Path) -> BadInput {
 }
 
 /// Names the columns of a table that are not used, because one of them may be needed under another heading.
-fn warn_of_unused_columns(recorded: &RecordedTrace) -> Result<(), BadInput> {
+fn warn_of_unused_columns(recorded: &RecordedTrace, traces: &Traces) -> Result<(), BadInput> {
     let TraceFormat::Csv(_) = recorded.format else {
         return Ok(());
     };
-    let unused = traces::open(recorded).map_err(BadInput)?.unused_columns();
+    let unused = traces.open(recorded).map_err(BadInput)?.unused_columns();
     if !unused.is_empty() {
         terminal::warning(&format!(
             "{}: these columns are not used: `{}`; if one is needed, give it the heading key, time, size, op or ttl",

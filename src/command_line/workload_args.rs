@@ -13,6 +13,7 @@ use cachebench_model::plan::{Plan, Target};
 use cachebench_runner::targets;
 use cachebench_support::input::BadInput;
 use cachebench_support::input::read_text;
+use cachebench_traces::Traces;
 use cachebench_workload as workload;
 use cachebench_workload::ProblemsExt as _;
 use cachebench_workload::examples::BuiltIn;
@@ -72,6 +73,10 @@ fn count_up_to(most: u64, text: &str) -> Result<u32, String> {
 }
 
 impl WorkloadArgs {
+    pub(super) fn traces(&self) -> &Traces {
+        &self.replay.reading.traces
+    }
+
     /// Reads the workload in `file`, or makes one if `file` is a trace, applies the overrides and validates it.
     ///
     /// # Errors

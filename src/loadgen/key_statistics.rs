@@ -8,7 +8,7 @@ use cachebench_model::OperationExt as _;
 use cachebench_model::plan::{Effect, Load, Operation, RecordedTrace};
 use cachebench_model::recording::records::{Census, Drawn};
 use cachebench_model::stats::format;
-use cachebench_traces::traces;
+use cachebench_traces::Traces;
 use cachebench_traffic as traffic;
 use cachebench_traffic::RegeneratedRequestsExt as _;
 use cachebench_traffic::key_frequency::key_frequencies;
@@ -60,11 +60,11 @@ impl RequestAnalysis {
     }
 
     /// Analyses the requests of the phase in `traffic`. `taken` is the number of requests that each worker has sent.
-    pub fn phase(&mut self, traffic: &PhaseTraffic<'_>, taken: &[u64]) -> Drawn {
+    pub fn phase(&mut self, traces: &Traces, traffic: &PhaseTraffic<'_>, taken: &[u64]) -> Drawn {
         let requests = taken.iter().sum();
         self.hottest = None;
         let counts = match &traffic.load.recorded {
-            Some(recorded) => self.retraced(recorded, requests),
+            Some(recorded) => self.retraced(traces, recorded, requests),
             None => self.regenerated(traffic, taken),
         };
         let mut drawn = Drawn {
@@ -87,14 +87,20 @@ impl RequestAnalysis {
     }
 
     /// Returns for each key how many requests a replay has sent, or why that is unknown.
-    fn retraced(&mut self, recorded: &RecordedTrace, requests: u64) -> Result<Vec<u64>, String> {
+    fn retraced(
+        &mut self,
+        traces: &Traces,
+        recorded: &RecordedTrace,
+        requests: u64,
+    ) -> Result<Vec<u64>, String> {
         if requests > RETRACED_MAX {
             return Err(format!(
                 "the phase replayed more than {} requests (`limit: 4M` avoids this)",
                 format::count(RETRACED_MAX)
             ));
         }
-        let uses = traces::uses(recorded, requests, &mut self.numbers)
+        let uses = traces
+            .uses(recorded, requests, &mut self.numbers)
             .ok_or("the trace could not be read again after the phase")?;
         let mut counts = vec![0; self.numbers.len()];
         for (key, used) in uses {

@@ -14,6 +14,7 @@ use cachebench_sizing::growth;
 use cachebench_sizing::key_growth::KeyGrowth;
 use cachebench_sizing::log::Log;
 use cachebench_support::input::BadInput;
+use cachebench_traces::Traces;
 use cachebench_traces::reactions::SampledSizes;
 use cachebench_workload::{POLICY, directive};
 
@@ -52,6 +53,7 @@ impl Loaded {
     /// Reads the `requests`, with whether they are steady, and sorts all keys into patterns. Also returns warnings for the user.
     pub fn read(
         mut sampled: Sampled,
+        traces: &Traces,
         requests: Option<(Plan, bool)>,
         stated: Stated,
     ) -> Result<(Self, Vec<String>), BadInput> {
@@ -66,11 +68,10 @@ impl Loaded {
         let server = named
             .or(sized.and_then(Capture::server))
             .unwrap_or(ServerVersion::USUAL);
+        let is_live = sampled.capture.is_some() && !sampled.is_dump;
         let source = requests
             .as_ref()
-            .map(|(plan, _)| {
-                log::Source::open(plan, server, sampled.capture.is_some() && !sampled.is_dump)
-            })
+            .map(|(plan, _)| log::Source::open(plan, traces, server, is_live))
             .transpose()?;
         let names = source.as_ref().map_or(Vec::new(), |one| one.names.clone());
         let groups = Groups::new(&rules, sampled.capture.as_mut(), &names);

@@ -12,8 +12,8 @@ use cachebench_sizing::capture::Capture;
 use cachebench_sizing::log::Log;
 use cachebench_sizing::touches::{KeyUse, TouchCollector};
 use cachebench_support::input::BadInput;
+use cachebench_traces::Traces;
 use cachebench_traces::reactions::{Reactions, Sample};
-use cachebench_traces::traces;
 
 /// The patterns are found in at most so many names.
 const NAMES_MAX: usize = 20_000;
@@ -34,6 +34,7 @@ fn commands(plan: &Plan) -> Option<(&RecordedTrace, u64)> {
 /// The requests of a plan, before their keys are sorted into patterns.
 pub(crate) struct Source<'a> {
     plan: &'a Plan,
+    traces: &'a Traces,
     server: ServerVersion,
     /// Present for a log of commands.
     reactions: Option<Reactions>,
@@ -44,6 +45,7 @@ pub(crate) struct Source<'a> {
 impl<'a> Source<'a> {
     pub(crate) fn open(
         plan: &'a Plan,
+        traces: &'a Traces,
         server: ServerVersion,
         has_sample: bool,
     ) -> Result<Self, BadInput> {
@@ -54,7 +56,7 @@ impl<'a> Source<'a> {
         };
         let reactions = match commands(plan) {
             Some((recorded, limit)) => Some(Reactions::learn_within(
-                traces::open(recorded).map_err(BadInput)?,
+                traces.open(recorded).map_err(BadInput)?,
                 limit,
                 bytes_max,
             )),
@@ -66,10 +68,11 @@ impl<'a> Source<'a> {
                 .take(NAMES_MAX)
                 .map(<[u8]>::to_vec)
                 .collect(),
-            None => first_names(plan, server)?,
+            None => first_names(plan, traces, server)?,
         };
         Ok(Self {
             plan,
+            traces,
             server,
             reactions,
             names: names.into_iter().collect(),
@@ -77,7 +80,11 @@ impl<'a> Source<'a> {
     }
 }
 
-fn first_names(plan: &Plan, server: ServerVersion) -> Result<BTreeSet<Vec<u8>>, BadInput> {
+fn first_names(
+    plan: &Plan,
+    traces: &Traces,
+    server: ServerVersion,
+) -> Result<BTreeSet<Vec<u8>>, BadInput> {
     let names = RefCell::new(BTreeSet::new());
     let add = |name: &[u8]| {
         let mut names = names.borrow_mut();
@@ -93,7 +100,7 @@ fn first_names(plan: &Plan, server: ServerVersion) -> Result<BTreeSet<Vec<u8>>, 
             load.until = PhaseEnd::Count(load.until.count().map_or(each, |count| count.min(each)));
         }
     }
-    for_each_use(&beginnings, server.memory(), &add, &mut |_| ())
+    for_each_use(&beginnings, traces, server.memory(), &add, &mut |_| ())
         .map_err(|error| BadInput(error.to_string()))?;
     Ok(names.take())
 }
@@ -120,6 +127,7 @@ pub(crate) fn read(
 ) -> Result<(Log, Vec<String>), BadInput> {
     let Source {
         plan,
+        traces,
         server,
         reactions,
         names,
@@ -139,11 +147,12 @@ pub(crate) fn read(
     let mut collector = TouchCollector::new(reactions.is_some());
     let mut accept = |one: KeyUse| collector.add(one);
     let findings = match commands(plan).zip(reactions) {
-        Some((log, reactions)) => {
+        Some(((log, limit), reactions)) => {
             let touches = reactions.touches().with_sample(sample.as_ref());
-            for_each_command_use(log, touches, server, &group_of, &mut accept)
+            let trace = traces.open(log).map_err(BadInput)?;
+            for_each_command_use(trace, limit, touches, server, &group_of, &mut accept)
         }
-        None => for_each_use(plan, server.memory(), &group_of, &mut accept)
+        None => for_each_use(plan, traces, server.memory(), &group_of, &mut accept)
             .map(|()| LogFindings::default())
             .map_err(|error| error.to_string()),
     };
@@ -152,7 +161,7 @@ pub(crate) fn read(
     let is_timed = |load: &Load| {
         load.recorded
             .as_deref()
-            .map_or(load.is_open_loop(), traces::has_times)
+            .map_or(load.is_open_loop(), |trace| traces.has_times(trace))
     };
     log.has_times &= plan.loads().any(is_timed);
     log.coverage = coverage;

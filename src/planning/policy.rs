@@ -4,6 +4,7 @@ use cachebench_model::plan::{Action, PhaseEnd, Plan};
 use cachebench_model::stats::format;
 use cachebench_simulator::{CacheSize, Policy, simulate, variants};
 use cachebench_sizing::answer::Answer;
+use cachebench_traces::Traces;
 
 /// Larger caches are simulated with a sample of about this number of keys.
 const SAMPLED_KEYS: f64 = 100_000.0;
@@ -15,7 +16,7 @@ const DIFFERENCE_MIN: f64 = 0.05;
 /// Returns a note if an LFU policy has clearly more or fewer misses than LRU with today's requests, which `plan` describes. The
 /// simulated caches have the size at which LRU reaches the hit ratio of the ordered cache today. There is no note if all keys fit into
 /// the ordered cache, because the policy does not matter then.
-pub fn note(plan: &Plan, answer: &Answer) -> Option<String> {
+pub fn note(plan: &Plan, traces: &Traces, answer: &Answer) -> Option<String> {
     // Other policies keep keys that these two would delete, or are a part of the answer already.
     let policy = answer.question.policy.as_str();
     if policy != "allkeys-lru" {
@@ -24,7 +25,7 @@ pub fn note(plan: &Plan, answer: &Answer) -> Option<String> {
     let ordered = answer.order.hit_ratio.value;
     let mut points = answer.today.points.iter();
     let size = points.find(|point| point.hit_ratio.value >= ordered)?.keys;
-    let [lru, lfu] = miss_ratios(plan, size, answer.basis.keys)?;
+    let [lru, lfu] = miss_ratios(plan, traces, size, answer.basis.keys)?;
     let change = lfu / lru - 1.0;
     if !change.is_finite() || change.abs() < DIFFERENCE_MIN {
         return None;
@@ -46,7 +47,7 @@ pub fn note(plan: &Plan, answer: &Answer) -> Option<String> {
 }
 
 /// Returns the miss ratios of Redis's LRU and LFU policies in caches for `size` of the `keys` keys of `plan`.
-fn miss_ratios(plan: &Plan, size: f64, keys: u64) -> Option<[f64; 2]> {
+fn miss_ratios(plan: &Plan, traces: &Traces, size: f64, keys: u64) -> Option<[f64; 2]> {
     let share = (SAMPLED_KEYS / keys as f64).min(1.0);
     let policies = ["allkeys-lru", "allkeys-lfu"].map(Policy::named);
     let policies: Vec<Policy> = policies.into_iter().collect::<Result<_, _>>().ok()?;
@@ -63,8 +64,8 @@ fn miss_ratios(plan: &Plan, size: f64, keys: u64) -> Option<[f64; 2]> {
         }
     }
     let sizes = [CacheSize::Keys(size.ceil() as u64)];
-    let settings = variants::choose(&mut plan, None, &policies, &sizes, share).ok()?;
-    let recording = simulate(&plan, &settings, share, Vec::new()).ok()?;
+    let settings = variants::choose(&mut plan, traces, None, &policies, &sizes, share).ok()?;
+    let recording = simulate(&plan, traces, &settings, share, Vec::new()).ok()?;
     let ratio = |place: usize| {
         let reads = recording.variants.get(place)?.reads();
         Some(reads.misses as f64 / (reads.hits + reads.misses).max(1) as f64)
@@ -95,7 +96,7 @@ mod tests {
                 high: 1.0,
             },
         }];
-        note(&plan, &answer)
+        note(&plan, &Traces::default(), &answer)
     }
 
     #[test]

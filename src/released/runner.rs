@@ -3,6 +3,7 @@
 use crate::parts::Meeting;
 use crate::recording::model::Recording;
 use crate::workload::plan::Plan;
+use cachebench_traces::Traces;
 
 mod events;
 
@@ -20,7 +21,7 @@ pub use cachebench_traces::check_traces::Look;
 ///
 /// A message about the first trace that cannot be replayed.
 pub fn look(plan: &Plan) -> Result<Look, String> {
-    cachebench_traces::check_traces::look(&plan.into())
+    cachebench_traces::check_traces::look(&plan.into(), &Traces::default())
 }
 
 /// Runs `plan` and returns the recording.
@@ -55,6 +56,7 @@ pub fn run_part(
 ) -> Result<Recording, RunError> {
     let recording = cachebench_runner::run_part(
         &plan.into(),
+        &Traces::default(),
         command,
         &mut events::Forward(observer),
         interrupt,
@@ -125,6 +127,7 @@ pub mod ab_test {
             then(&cachebench_runner::ab_test::AbTest {
                 baseline: &baseline.into(),
                 candidate: &candidate.into(),
+                traces: &Default::default(),
                 variant,
                 phase,
                 timing,
@@ -150,10 +153,10 @@ pub mod traces {
     }
 
     pub fn has_times(recorded: &RecordedTrace) -> bool {
-        cachebench_traces::traces::has_times(&recorded.into())
+        super::Traces::default().has_times(&recorded.into())
     }
 
     pub fn open(recorded: &RecordedTrace) -> Result<Trace, String> {
-        cachebench_traces::traces::open(&recorded.into())
+        super::Traces::default().open(&recorded.into())
     }
 }

@@ -4,6 +4,7 @@ use crate::recording::model::Recording;
 use crate::sizing::server_memory::ServerMemory;
 use crate::workload::plan::Plan;
 use cachebench_simulator::request::{Kind, Request};
+use cachebench_traces::Traces;
 
 #[doc(hidden)]
 pub use crate::released::old_paths::in_simulate::*;
@@ -39,9 +40,15 @@ pub fn for_each_event(
     classes: Option<Classify<'_>>,
     accept: &mut impl FnMut(KeyEvent),
 ) -> Result<(), SimulateError> {
-    cachebench_simulator::for_each_chunk(&plan.into(), server, classes, &mut |chunk| {
-        chunk.iter().filter_map(event).for_each(&mut *accept);
-    })
+    cachebench_simulator::for_each_chunk(
+        &plan.into(),
+        &Traces::default(),
+        server,
+        classes,
+        &mut |chunk| {
+            chunk.iter().filter_map(event).for_each(&mut *accept);
+        },
+    )
 }
 
 fn event(request: &Request) -> Option<KeyEvent> {
@@ -66,7 +73,14 @@ pub fn simulate(
     share: f64,
     command: Vec<String>,
 ) -> Result<Recording, SimulateError> {
-    Ok((&cachebench_simulator::simulate(&plan.into(), settings, share, command)?).into())
+    Ok((&cachebench_simulator::simulate(
+        &plan.into(),
+        &Traces::default(),
+        settings,
+        share,
+        command,
+    )?)
+        .into())
 }
 
 pub mod variants {
@@ -86,7 +100,14 @@ pub mod variants {
         share: f64,
     ) -> Result<Vec<CacheSetting>, SimulateError> {
         changed(plan, |own| {
-            cachebench_simulator::variants::choose(own, server, policies, sizes, share)
+            cachebench_simulator::variants::choose(
+                own,
+                &Default::default(),
+                server,
+                policies,
+                sizes,
+                share,
+            )
         })
     }
 

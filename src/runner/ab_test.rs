@@ -32,6 +32,7 @@ use cachebench_model::plan::modes::Mode;
 use cachebench_model::plan::{Capacity, Directive, Load, Phase, PhaseEnd, Plan, Rate, Speed};
 use cachebench_model::recording::records::{Outcome, Server};
 use cachebench_model::stats::percentile_s;
+use cachebench_traces::Traces;
 use cachebench_traces::check_traces::look;
 use cachebench_traffic::Stream;
 use cachebench_traffic::phase::own_data::OwnData;
@@ -66,6 +67,8 @@ pub struct AbTest<'a> {
     pub baseline: &'a Plan,
     /// The same workload with the candidate's target.
     pub candidate: &'a Plan,
+    /// What is known of the traces that both replay.
+    pub traces: &'a Traces,
     /// Index of the variant whose directives both servers get.
     pub variant: usize,
     /// Index of the measured phase. The phases before it run once on each server.
@@ -162,8 +165,9 @@ pub fn measure(
     observer: &mut Observer<'_>,
     interrupt: &StopFlag,
 ) -> Result<AbResult, RunError> {
-    let runner =
-        &mut |plan: &Plan, stop: &StopFlag| super::run(plan, Vec::new(), &mut NoObserver, stop);
+    let runner = &mut |plan: &Plan, stop: &StopFlag| {
+        super::run(plan, contest.traces, Vec::new(), &mut NoObserver, stop)
+    };
     measure_with(
         contest,
         (rules, time_limit),
@@ -197,7 +201,11 @@ pub fn measure_with(
     let limited = &interrupt.for_one_run().with_time_limit(time_limit);
     let [baseline, candidate] = plans.each_ref().map(|plan| {
         let plan = plan.of_variant(contest.variant);
-        super::resolve(plan, &look(plan).map_err(RunError::Trace)?, interrupt)
+        super::resolve(
+            plan,
+            &look(plan, contest.traces).map_err(RunError::Trace)?,
+            interrupt,
+        )
     });
     let contest = &AbTest {
         baseline: &baseline?,
@@ -252,7 +260,7 @@ fn check(contest: &AbTest<'_>, interrupt: &StopFlag) -> Result<Load, RunError> {
         targets::permit(plan).map_err(failed)?;
         refuse_shared_files(plan, contest.variant)?;
         let plan = super::detect_cluster::resolve(plan, interrupt)?;
-        free_memory::check(&plan, interrupt).map_err(failed)?;
+        free_memory::check(&plan, contest.traces, interrupt).map_err(failed)?;
     }
     Ok(measured.clone())
 }
@@ -330,8 +338,13 @@ impl<'a> AbRun<'a> {
             together,
             runs,
             sides: [
-                Side::calibrated(contest.baseline, contest.variant, interrupt)?,
-                Side::calibrated(contest.candidate, contest.variant, interrupt)?,
+                Side::calibrated(contest.baseline, contest.traces, contest.variant, interrupt)?,
+                Side::calibrated(
+                    contest.candidate,
+                    contest.traces,
+                    contest.variant,
+                    interrupt,
+                )?,
             ],
             slice: contest.timing.slice,
             slice_requests: 0.0,
@@ -494,6 +507,7 @@ impl<'a> AbRun<'a> {
         for (server, (one, phases)) in sides.0.iter().zip(&phases).enumerate() {
             initial_keys::load(
                 one.side.plan,
+                self.contest.traces,
                 &one.state,
                 self.together.clone(),
                 self.interrupt,
@@ -510,7 +524,7 @@ impl<'a> AbRun<'a> {
                     virtual_time,
                     ..job
                 };
-                let trace = replaying(&job).map_err(fault)?;
+                let trace = replaying(&job, self.contest.traces).map_err(fault)?;
                 if phase == self.contest.phase {
                     measured.push(job);
                     traces.extend(trace);

@@ -22,6 +22,7 @@ use cachebench_model::plan::{
     Capacity, Endpoint, KeyDistribution, Load, Operation, PhaseEnd, Plan, ValueOptions,
 };
 use cachebench_model::stats::format;
+use cachebench_traces::Traces;
 use cachebench_traffic::{KeyNames, ValueGenerator};
 use cachebench_workload::permission::{generates_writes, may_store};
 
@@ -43,19 +44,21 @@ fn protected(plan: &Plan) -> Option<&Endpoint> {
     plan.target.endpoint().filter(|_| !plan.allows_evict)
 }
 
-fn stores(plan: &Plan) -> bool {
-    let reads_only_traces = || for_each_replayed_write(plan, &mut |_, _| ControlFlow::Break(()));
+fn stores(plan: &Plan, traces: &Traces) -> bool {
+    let reads_only_traces =
+        || for_each_replayed_write(plan, traces, &mut |_, _| ControlFlow::Break(()));
     generates_writes(plan) || !reads_only_traces()
 }
 
 /// Returns an error if `plan` must not run beside other applications' keys. Call this before anything is changed on the server.
-pub(super) fn check(plan: &Plan, interrupt: &StopFlag) -> Result<(), TargetError> {
-    check_variant(plan, 1, &mut WrittenClasses::default(), interrupt)
+pub(super) fn check(plan: &Plan, traces: &Traces, interrupt: &StopFlag) -> Result<(), TargetError> {
+    check_variant(plan, traces, 1, &mut WrittenClasses::default(), interrupt)
 }
 
 /// Like [`check`], for a run in so many `parts` whose earlier variants write to these slab `classes`.
 pub(super) fn check_variant(
     plan: &Plan,
+    traces: &Traces,
     parts: u64,
     classes: &mut WrittenClasses,
     interrupt: &StopFlag,
@@ -68,11 +71,11 @@ pub(super) fn check_variant(
     if sharing.shared.is_empty() {
         return Ok(());
     }
-    let (stores, mut shortage) = (stores(plan), None);
+    let (stores, mut shortage) = (stores(plan, traces), None);
     let may_be_leftovers = plan.clean_up == CleanUp::Always && sharing.may_be_leftovers(plan);
     if stores {
         if !may_be_leftovers {
-            check_watchable(plan, endpoint, &sharing.shared)?;
+            check_watchable(plan, traces, endpoint, &sharing.shared)?;
         }
         shortage = certain_shortage(plan, &sharing).or_else(|| classes.add(plan, &sharing));
     }
@@ -125,6 +128,7 @@ fn clients_on_node(plan: &Plan, sharing: &Sharing) -> u64 {
 /// Lets the load of `plan` spend allowances on `server`, if that is needed. So many `sharers` may do so on the same server.
 pub(super) fn guard(
     plan: &Plan,
+    traces: &Traces,
     server: &mut RunningTarget,
     sharers: u64,
     interrupt: &StopFlag,
@@ -134,9 +138,9 @@ pub(super) fn guard(
     };
     let sharing = Sharing::of(plan, endpoint, server).inspect_err(|_| server.refuse())?;
     let shared = &sharing.shared;
-    let stores = !shared.is_empty() && stores(plan);
+    let stores = !shared.is_empty() && stores(plan, traces);
     if stores {
-        check_watchable(plan, endpoint, shared).inspect_err(|_| server.refuse())?;
+        check_watchable(plan, traces, endpoint, shared).inspect_err(|_| server.refuse())?;
     }
     if shared.iter().any(|node| node.memory.is_some()) {
         let has_kept_keys =
@@ -177,7 +181,12 @@ pub(super) fn guard(
 }
 
 /// Returns an error if watching cannot protect the keys on the `shared` nodes from a run that stores something.
-fn check_watchable(plan: &Plan, endpoint: &Endpoint, shared: &[Shared]) -> Result<(), TargetError> {
+fn check_watchable(
+    plan: &Plan,
+    traces: &Traces,
+    endpoint: &Endpoint,
+    shared: &[Shared],
+) -> Result<(), TargetError> {
     let others: Option<u64> = shared.iter().map(|node| node.others).sum();
     if !shared.is_empty() && plan.scaling.is_some() {
         return Err(TargetError::NotAllowed(format!(
@@ -185,7 +194,8 @@ fn check_watchable(plan: &Plan, endpoint: &Endpoint, shared: &[Shared]) -> Resul
             contains(others)
         )));
     }
-    let is_negligible = || others.is_none() && key_memory::is_at_most(plan, NEGLIGIBLE_BYTES);
+    let is_negligible =
+        || others.is_none() && key_memory::is_at_most(plan, traces, NEGLIGIBLE_BYTES);
     if shared.iter().all(|node| node.memory.is_some()) || is_negligible() {
         return Ok(());
     }

@@ -7,6 +7,7 @@ use super::key_names::for_each_replayed_write;
 use cachebench_model::OperationExt as _;
 use cachebench_model::command_table::Growth;
 use cachebench_model::plan::Plan;
+use cachebench_traces::Traces;
 use cachebench_traffic::{KeyNames, ValueGenerator};
 
 /// Number of keys from which the mean size of names and values is estimated.
@@ -55,12 +56,12 @@ pub(super) fn of_generated(plan: &Plan) -> Option<u64> {
 }
 
 /// Whether `plan` with its traces stores at most `most` bytes.
-pub(super) fn is_at_most(plan: &Plan, most: u64) -> bool {
+pub(super) fn is_at_most(plan: &Plan, traces: &Traces, most: u64) -> bool {
     let Some(mut total) = of_generated(plan) else {
         return false;
     };
     let mut largest = HashMap::<Vec<u8>, u64>::new();
-    let is_whole = for_each_replayed_write(plan, &mut |name, stored| {
+    let is_whole = for_each_replayed_write(plan, traces, &mut |name, stored| {
         let bytes = stored
             .bytes
             .saturating_add(name.len() as u64 + OVERHEAD_BYTES);

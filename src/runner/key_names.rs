@@ -6,7 +6,7 @@ use crate::targets::KeyList;
 use cachebench_loadgen::replay::Databases;
 use cachebench_loadgen::replay::writes::{Tell, for_each_write};
 use cachebench_model::plan::{Load, Operation, Plan};
-use cachebench_traces::traces;
+use cachebench_traces::Traces;
 use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
 use cachebench_traffic::phase::regenerated_commands::RegeneratedCommands;
 use cachebench_workload::permission::{has_listable_keys, keys_to_replay};
@@ -15,21 +15,21 @@ use cachebench_workload::permission::{has_listable_keys, keys_to_replay};
 const KEYS_MAX: u64 = 10_000_000;
 
 /// Returns the list for `plan`, or none if its names are random or too many.
-pub(super) fn of(plan: &Plan) -> Option<KeyList> {
+pub(super) fn of(plan: &Plan, traces: &Traces) -> Option<KeyList> {
     let operations = || generated(plan).flat_map(|load| &load.operations);
     let writes = || operations().filter(|operation| !operation.only_reads());
     let is_small = plan.keys.count <= KEYS_MAX || writes().next().is_none();
     if !is_small || !writes().all(has_listable_keys) || !plan.target.is_external() {
         return None;
     }
-    let plan = plan.clone();
+    let (plan, traces) = (plan.clone(), traces.clone());
     Some(KeyList::new(move |tell| {
         if generated(&plan)
             .try_for_each(|load| of_templates(&plan, load, tell))
             .is_continue()
         {
             // A damaged trace was replayed only up to the damage, and the run has reported that.
-            let _ = for_each_replayed_write(&plan, &mut |name, _| tell(name));
+            let _ = for_each_replayed_write(&plan, &traces, &mut |name, _| tell(name));
         }
     }))
 }
@@ -65,16 +65,14 @@ fn of_templates(
 }
 
 /// Calls `tell` for every write in the traces of `plan`. Returns whether all traces were read to their end.
-pub(super) fn for_each_replayed_write(plan: &Plan, tell: &mut Tell<'_>) -> bool {
+pub(super) fn for_each_replayed_write(plan: &Plan, traces: &Traces, tell: &mut Tell<'_>) -> bool {
     let mut databases = Databases::default();
     let mut replays = plan
         .loads()
         .filter_map(|load| Some((load, load.recorded.as_deref()?)));
     replays.all(|(load, recorded)| {
         let traffic = PhaseTraffic::of(plan, load, 0, 0, 1);
-        let trace = traces::open(recorded)
-            .ok()
-            .zip(traces::reactions(load).ok());
+        let trace = traces.open(recorded).ok().zip(traces.reactions(load).ok());
         let read =
             trace.and_then(|trace| for_each_write(trace, &traffic, &mut databases, tell).ok());
         read.is_some_and(|flow| flow.is_continue())

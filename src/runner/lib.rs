@@ -32,7 +32,6 @@ mod stranded_pages;
 pub mod targets;
 mod threads;
 mod to_recording;
-pub mod trace_summary;
 mod unclear_reads;
 mod unplanned_failovers;
 mod warm_up;
@@ -66,6 +65,7 @@ use cachebench_model::recording::records::{
 };
 use cachebench_model::recording::warning::{self, Warning};
 use cachebench_traces::LookExt as _;
+use cachebench_traces::Traces;
 use cachebench_verdicts::gate::expectations;
 use cachebench_workload as workload;
 use observer::Audience;
@@ -102,11 +102,12 @@ pub enum RunError {
 /// `Outcome::Failed` or `Outcome::Interrupted`.
 pub fn run(
     plan: &Plan,
+    traces: &Traces,
     command: Vec<String>,
     observer: &mut dyn Observer,
     interrupt: &StopFlag,
 ) -> Result<Recording, RunError> {
-    run_part(plan, command, observer, interrupt, None)
+    run_part(plan, traces, command, observer, interrupt, None)
 }
 
 /// Like [`run`], but together with the other `parts`, if there are any. Part 1 returns the results of all parts, and every
@@ -117,13 +118,14 @@ pub fn run(
 /// See [`run`].
 pub fn run_part(
     plan: &Plan,
+    traces: &Traces,
     command: Vec<String>,
     observer: &mut dyn Observer,
     interrupt: &StopFlag,
     mut parts: Option<&mut Meeting>,
 ) -> Result<Recording, RunError> {
     let interrupt = &interrupt.for_one_run();
-    let look = look(plan).map_err(RunError::Trace)?;
+    let look = look(plan, traces).map_err(RunError::Trace)?;
     let plan = &resolve(plan, &look, interrupt).inspect_err(|error| {
         if let Some(parts) = parts.as_mut() {
             parts.fail(&format!("{}: {error}", parts.own_name()));
@@ -133,9 +135,9 @@ pub fn run_part(
         Mode::Parts.check(plan).map_err(RunError::NotAllowed)?;
     }
     let flushes = announce_flushes(plan, parts.as_deref(), observer, interrupt);
-    let (plan, scaled) = &scale::to_server(plan.clone(), observer, interrupt)?;
+    let (plan, scaled) = &scale::to_server(plan.clone(), traces, observer, interrupt)?;
     let started_at = jiff::Timestamp::now().to_string();
-    let mut run = Run::new(plan, observer, interrupt);
+    let mut run = Run::new(plan, traces, observer, interrupt);
     run.own_plans = OwnPlans::new(plan.matrix().clone(), plan.own_plans());
     run.parts = parts;
     run.warnings = flushes;
@@ -243,6 +245,7 @@ struct Run<'a> {
     /// The plan of the current variant.
     plan: &'a Plan,
     own_plans: OwnPlans<'a>,
+    traces: &'a Traces,
     observer: Audience<'a>,
     interrupt: &'a StopFlag,
     began: Instant,
@@ -268,7 +271,12 @@ struct Run<'a> {
 }
 
 impl<'a> Run<'a> {
-    fn new(plan: &'a Plan, observer: &'a mut dyn Observer, interrupt: &'a StopFlag) -> Self {
+    fn new(
+        plan: &'a Plan,
+        traces: &'a Traces,
+        observer: &'a mut dyn Observer,
+        interrupt: &'a StopFlag,
+    ) -> Self {
         let variants = plan.variants.iter().map(|variant| VariantRecord {
             label: variant.label.clone(),
             directives: variant.directives.clone(),
@@ -277,6 +285,7 @@ impl<'a> Run<'a> {
         Self {
             plan,
             own_plans: OwnPlans::default(),
+            traces,
             observer: Audience {
                 observer,
                 is_muted: false,
@@ -354,8 +363,14 @@ impl<'a> Run<'a> {
         self.with_each_plan(|run| {
             needs::check_caps(run.plan, threads(run.plan))
                 .map_err(|why| RunEnd::Failed(RunError::NotAllowed(why)))?;
-            free_memory::check_variant(run.plan, run.sharers(), &mut classes, run.interrupt)
-                .map_err(|error| run.stop(error))
+            free_memory::check_variant(
+                run.plan,
+                run.traces,
+                run.sharers(),
+                &mut classes,
+                run.interrupt,
+            )
+            .map_err(|error| run.stop(error))
         })?;
         self.note_pages_before()?;
         let reservation = targets::reserve(&self.all_plans(), self.interrupt);

@@ -1,21 +1,14 @@
 //! Finds the `maxmemory` setting with which a given number of keys fits.
 
-use std::collections::HashSet;
-use std::ops::ControlFlow;
-
 use super::{Event, Run, RunEnd, repetition, warnings};
 use crate::targets::TargetError;
 use crate::targets::calibrate_maxmemory;
 use crate::targets::calibrate_maxmemory::{Calibration, TraceKeys};
+use cachebench_loadgen::Job;
 use cachebench_loadgen::StopFlag;
-use cachebench_model::plan::{Action, Capacity, Load, Plan, Servers, Variant};
-use cachebench_traces::TraceReplayedExt as _;
-use cachebench_traces::key_uses::key_uses;
-use cachebench_traces::traces;
-use cachebench_traffic::belady::Use;
-
-/// Maximum number of requests that are read from a trace to find its keys. This takes up to 150 MiB of memory.
-const SCANNED_MAX: u64 = 1 << 23;
+use cachebench_model::plan::{Action, Capacity, Plan, Servers, Variant};
+use cachebench_traces::Traces;
+use cachebench_traces::stored_keys::stored_keys;
 
 impl Run<'_> {
     /// Finds the limit of each variant, because policies and other directives change the memory that a key needs.
@@ -70,13 +63,12 @@ impl Run<'_> {
             None => text,
         };
         self.observer.on(Event::Calibrating { keys });
-        let found =
-            calibrate(plan, (variant, shared), keys, self.interrupt).map_err(
-                |error| match error {
-                    TargetError::Capacity(why) => self.stop(TargetError::Capacity(labelled(why))),
-                    other => self.stop(other),
-                },
-            )?;
+        let found = calibrate(plan, self.traces, (variant, shared), keys, self.interrupt).map_err(
+            |error| match error {
+                TargetError::Capacity(why) => self.stop(TargetError::Capacity(labelled(why))),
+                other => self.stop(other),
+            },
+        )?;
         self.observer.on(Event::Calibrated {
             label,
             maxmemory_bytes: found.maxmemory_bytes,
@@ -95,6 +87,7 @@ impl Run<'_> {
 /// When a server cannot be started, or when the best limit differs from `wanted` by more than the plan allows.
 fn calibrate(
     plan: &Plan,
+    traces: &Traces,
     (variant, shared): (Option<&Variant>, Option<u64>),
     wanted: u64,
     interrupt: &StopFlag,
@@ -103,13 +96,14 @@ fn calibrate(
         Action::Load(load) => Some(load),
         Action::Pause(_) => None,
     });
+    let open = |job: &Job<'_>| repetition::jobs::replaying(job, traces);
     let trace = loads.find_map(|load| {
-        let stored = stored_keys(load, wanted)?;
+        let stored = stored_keys(load, traces, wanted)?;
         Some(TraceKeys {
             load,
             count: stored.keys,
             requests: (stored.requests_for_wanted, stored.requests),
-            open: &repetition::jobs::replaying,
+            open: &open,
         })
     });
     let found = calibrate_maxmemory::calibrate(plan, (variant, shared), wanted, trace, interrupt)?;
@@ -149,45 +143,6 @@ fn allowed(
 /// Returns the relative difference between the wanted number of keys and the number that fits.
 pub(super) fn missed(wanted: u64, found: Calibration) -> f64 {
     found.off(wanted) as f64 / wanted.max(1) as f64
-}
-
-/// How many keys the start of a trace writes, and with how many requests.
-struct Stored {
-    keys: u64,
-    requests: u64,
-    /// Number of requests until the wanted number of keys is stored, or all requests if there are fewer keys.
-    requests_for_wanted: u64,
-}
-
-/// Reads the trace until it has written twice the wanted number of keys. Returns `None` if the phase replays no trace,
-/// or if the trace writes no keys.
-fn stored_keys(load: &Load, wanted: u64) -> Option<Stored> {
-    let recorded = load.recorded.as_deref()?;
-    let fills = load.operations.first()?.follow.is_some();
-    let most = load.until.count().unwrap_or(u64::MAX).min(SCANNED_MAX);
-    let mut trace = traces::open(recorded).ok()?;
-    let (mut keys, mut requests, mut enough) = (HashSet::new(), 0, None);
-    // If the trace is damaged, the run says so.
-    let _ = trace.for_each_replayed(|request| {
-        if requests >= most || keys.len() as u64 >= wanted.saturating_mul(2) {
-            return ControlFlow::Break(());
-        }
-        key_uses(request, &mut |one| {
-            if one.used == Some(Use::Write) || one.used == Some(Use::Read) && fills {
-                keys.insert(one.id);
-            }
-        });
-        requests += 1;
-        if keys.len() as u64 >= wanted {
-            enough.get_or_insert(requests);
-        }
-        ControlFlow::Continue(())
-    });
-    (!keys.is_empty()).then(|| Stored {
-        keys: keys.len() as u64,
-        requests,
-        requests_for_wanted: enough.unwrap_or(requests),
-    })
 }
 
 #[cfg(test)]

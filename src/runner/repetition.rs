@@ -158,7 +158,7 @@ impl Run<'_> {
         let mut server =
             RunningTarget::launch(self.plan, &target, &directives, seed, self.interrupt)
                 .map_err(|error| self.stop(error))?;
-        (server.list_keys(key_names::of(self.plan), self.interrupt))
+        (server.list_keys(key_names::of(self.plan, self.traces), self.interrupt))
             .and_then(|()| self.guard(&mut server))
             .map_err(|error| self.stop(error))?;
         let maxmemory_bytes = server.maxmemory().map_err(|error| self.stop(error))?;

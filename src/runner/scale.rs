@@ -8,6 +8,7 @@ use cachebench_loadgen::StopFlag;
 use cachebench_model::limits;
 use cachebench_model::plan::{Operation, Plan, Scaling, Ttl};
 use cachebench_model::stats::format;
+use cachebench_traces::Traces;
 use cachebench_traffic::phase::encode::Encoder;
 use cachebench_traffic::{KeyNames, ValueGenerator};
 
@@ -19,6 +20,7 @@ const LIMITS_WRITTEN: u64 = 2;
 /// Returns `plan` for the size of its servers, and remarks that say what was changed.
 pub(super) fn to_server(
     mut plan: Plan,
+    traces: &Traces,
     observer: &mut dyn Observer,
     interrupt: &StopFlag,
 ) -> Result<(Plan, Vec<String>), RunError> {
@@ -28,7 +30,9 @@ pub(super) fn to_server(
     }
     observer.on_step("writing keys until the server is full");
     let changed = plan.try_change_all(|own| {
-        let remark = own.scaling.map(|scaling| scale(own, scaling, interrupt));
+        let remark = own
+            .scaling
+            .map(|scaling| scale(own, traces, scaling, interrupt));
         remarks.extend(remark.transpose()?);
         Ok::<(), TargetError>(())
     });
@@ -44,13 +48,18 @@ fn is_wanted(plan: &Plan) -> bool {
     plan.own_plans().iter().any(|own| own.scaling.is_some())
 }
 
-fn scale(plan: &mut Plan, scaling: Scaling, interrupt: &StopFlag) -> Result<String, TargetError> {
+fn scale(
+    plan: &mut Plan,
+    traces: &Traces,
+    scaling: Scaling,
+    interrupt: &StopFlag,
+) -> Result<String, TargetError> {
     targets::permit(plan)?;
-    free_memory::check(plan, interrupt)?;
+    free_memory::check(plan, traces, interrupt)?;
     let _reservation = targets::reserve(&[&*plan], interrupt)?;
     let mut server =
         RunningTarget::launch(plan, &plan.target, &plan.directives, plan.seed, interrupt)?;
-    free_memory::guard(plan, &mut server, 1, interrupt)?;
+    free_memory::guard(plan, traces, &mut server, 1, interrupt)?;
     server
         .check_same_policy()
         .inspect_err(|_| server.refuse())?;

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use super::{NoObserver, Run, RunEnd};
 use cachebench_loadgen::StopFlag;
 use cachebench_model::plan::{Plan, Survival};
+use cachebench_traces::Traces;
 
 /// Maximum duration of the warm-up.
 const LENGTH: Duration = Duration::from_millis(500);
@@ -49,7 +50,13 @@ impl Run<'_> {
                 }
                 enough.pull();
             });
-            drive(&plan, self.maxmemory_bytes.get(&0).copied(), enough, done)
+            drive(
+                &plan,
+                self.traces,
+                self.maxmemory_bytes.get(&0).copied(),
+                enough,
+                done,
+            )
         });
         match stopped {
             _ if self.interrupt.is_stopped() => Err(RunEnd::Interrupted),
@@ -63,12 +70,13 @@ impl Run<'_> {
 /// end tells the caller's timer thread to stop.
 fn drive(
     plan: &Plan,
+    traces: &Traces,
     maxmemory_bytes: Option<u64>,
     enough: &StopFlag,
     _done: Sender<()>,
 ) -> Option<RunEnd> {
     let mut silent = NoObserver;
-    let mut run = Run::new(plan, &mut silent, enough);
+    let mut run = Run::new(plan, traces, &mut silent, enough);
     run.maxmemory_bytes
         .extend(maxmemory_bytes.map(|bytes| (0, bytes)));
     run.repetition(0, 0).stop

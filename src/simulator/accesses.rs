@@ -12,6 +12,7 @@ use super::value_sizes::ValueSizes;
 use cachebench_model::plan::Plan;
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_sizing::touches::{Action, KeyUse};
+use cachebench_traces::Traces;
 
 /// A function that returns the class of a key from its name. The caller chooses the classes, for example by how keys grow with
 /// traffic.
@@ -21,11 +22,12 @@ pub type Classify<'a> = &'a dyn Fn(&[u8]) -> u8;
 /// caller can compute them for other traffic.
 pub fn for_each_use(
     plan: &Plan,
+    traces: &Traces,
     server: ServerMemory,
     patterns: Classify<'_>,
     accept: &mut dyn FnMut(KeyUse),
 ) -> Result<(), SimulateError> {
-    for_each_chunk(plan, server, Some(patterns), &mut |chunk| {
+    for_each_chunk(plan, traces, server, Some(patterns), &mut |chunk| {
         chunk.iter().filter_map(key_use).for_each(&mut *accept);
     })
 }
@@ -54,6 +56,7 @@ fn key_use(request: &Request) -> Option<KeyUse> {
 
 pub fn for_each_chunk(
     plan: &Plan,
+    traces: &Traces,
     server: ServerMemory,
     classes: Option<Classify<'_>>,
     accept: &mut dyn FnMut(&[Request]),
@@ -62,9 +65,9 @@ pub fn for_each_chunk(
     sizes.keeps_unknown = true;
     // Only the command itself tells the name of a key with a random number.
     if has_log(plan) || plan.key_traffic.is_none() && KeyForms::of(plan).are_random() {
-        return execute_all(plan, sizes, classes, accept);
+        return execute_all(plan, traces, sizes, classes, accept);
     }
-    let mut requests = PlanRequests::new(plan, sizes);
+    let mut requests = PlanRequests::new(plan, traces, sizes);
     requests.classify(classes);
     read_all(&mut requests, accept)
 }
@@ -72,13 +75,17 @@ pub fn for_each_chunk(
 /// Executes `plan` without a memory limit, and calls `accept` with chunks of what that does to whole keys.
 fn execute_all(
     plan: &Plan,
+    traces: &Traces,
     sizes: ValueSizes,
     classes: Option<Classify<'_>>,
     accept: &mut dyn FnMut(&[Request]),
 ) -> Result<(), SimulateError> {
     let mut executor = Executor::new(sizes.server, &plan.directives);
-    let mut steps = PlanSteps::chunk(plan, KeySampling::new(1.0))?;
-    let (mut reader, mut cache) = (PlanSteps::new(plan, sizes), Unlimited::new(!has_log(plan)));
+    let mut steps = PlanSteps::chunk(plan, traces, KeySampling::new(1.0))?;
+    let (mut reader, mut cache) = (
+        PlanSteps::new(plan, traces, sizes),
+        Unlimited::new(!has_log(plan)),
+    );
     // They are no traffic.
     reader.has_initial_keys = false;
     while reader.next_turn()?.is_some() {
@@ -118,8 +125,12 @@ fn read_all(
 
 /// Returns the number of different keys in the sample that `plan` requests. This reads its traces once. All keys that the plan can
 /// generate count, even if they are not in the sample.
-pub(super) fn count_sampled_keys(plan: &Plan, sampling: KeySampling) -> Result<u64, SimulateError> {
-    let mut requests = PlanRequests::new(plan, ValueSizes::new(plan, None, false));
+pub(super) fn count_sampled_keys(
+    plan: &Plan,
+    traces: &Traces,
+    sampling: KeySampling,
+) -> Result<u64, SimulateError> {
+    let mut requests = PlanRequests::new(plan, traces, ValueSizes::new(plan, None, false));
     requests.sampling = sampling;
     read_all(&mut requests, &mut |_| ())?;
     Ok(requests.keys())
@@ -142,9 +153,15 @@ mod tests {
             format!(r#"{{ values: {{ template: "{{i}}" }}, phases: [ replay: {{ {replay} }} ] }}"#);
         let plan = cachebench_workload::parse(&yaml).unwrap();
         let mut has_size = Vec::new();
-        for_each_use(&plan, ServerMemory::Redis82, &|_| 0, &mut |used| {
-            has_size.push(used.bytes > 0);
-        })
+        for_each_use(
+            &plan,
+            &Traces::default(),
+            ServerMemory::Redis82,
+            &|_| 0,
+            &mut |used| {
+                has_size.push(used.bytes > 0);
+            },
+        )
         .unwrap();
         assert_eq!(has_size, [true, false, false]);
     }

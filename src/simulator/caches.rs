@@ -18,6 +18,7 @@ use super::value_sizes::ValueSizes;
 use super::variants::expire_cycle;
 use super::{CacheSetting, CacheSize, Counts, OnProgress, Policy, Processed, SimulateError, Turn};
 use cachebench_model::plan::{Plan, Space};
+use cachebench_traces::Traces;
 use cachebench_traces::trace::TraceError;
 
 /// Minimum number of LRU caches for which it is faster to compute the misses of all sizes together than to simulate
@@ -124,12 +125,13 @@ fn of_variant(
 /// computed together, because each of them needs deadlines of its own.
 pub(super) fn run(
     plan: &Plan,
+    traces: &Traces,
     (caches, settings): (&mut [Simulated], usize),
     sizes: ValueSizes,
     sampling: KeySampling,
     progress: OnProgress<'_>,
 ) -> Result<Option<Processed>, SimulateError> {
-    let mut requests = PlanRequests::new(plan, sizes);
+    let mut requests = PlanRequests::new(plan, traces, sizes);
     requests.sampling = sampling;
     if !caches
         .iter()

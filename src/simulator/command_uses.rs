@@ -5,7 +5,6 @@ use std::collections::HashMap;
 use super::contents::Follower;
 use cachebench_model::command_table::Miss;
 use cachebench_model::key_contents::Contents;
-use cachebench_model::plan::RecordedTrace;
 use cachebench_model::server_memory::{ServerMemory, ServerVersion};
 use cachebench_model::stats::format;
 use cachebench_sizing::capture::HotKey;
@@ -16,8 +15,7 @@ use cachebench_traces::key_uses::key_uses;
 use cachebench_traces::reactions::{Role, Touches};
 
 use cachebench_traces::TraceExt as _;
-use cachebench_traces::trace::{Key, Outcome};
-use cachebench_traces::traces;
+use cachebench_traces::trace::{Key, Outcome, Trace};
 use cachebench_traffic::belady::Use;
 
 const NIL: &str = "$-1\r\n";
@@ -36,13 +34,13 @@ pub struct LogFindings {
 
 /// Calls `accept` for each key of the commands in the first `records` of a log. `patterns` is called once for each key.
 pub fn for_each_command_use(
-    (recorded, records): (&RecordedTrace, u64),
+    mut trace: Trace,
+    records: u64,
     touches: Touches<'_>,
     server: ServerVersion,
     patterns: &dyn Fn(&[u8]) -> u8,
     accept: &mut dyn FnMut(KeyUse),
 ) -> Result<LogFindings, String> {
-    let mut trace = traces::open(recorded)?;
     let mut execution = Execution::like(server);
     let mut reader = Reader {
         server: server.memory(),

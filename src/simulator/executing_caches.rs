@@ -17,6 +17,7 @@ use cachebench_model::host;
 use cachebench_model::plan::Plan;
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_support::words;
+use cachebench_traces::Traces;
 
 const UNKNOWN_KEYS: &str = "scripts wrote keys that their calls do not name, and no cache counted or evicted these keys; pass every key to \
     its script as one of KEYS";
@@ -42,15 +43,16 @@ struct Done {
 /// Runs all phases of `plan`. There are `settings` settings of caches.
 pub(super) fn run(
     plan: &Plan,
+    traces: &Traces,
     (caches, settings): (&mut [Simulated], usize),
     sizes: ValueSizes,
     sampling: KeySampling,
     progress: OnProgress<'_>,
 ) -> Result<Processed, SimulateError> {
-    let steps = RwLock::new(PlanSteps::chunk(plan, sampling)?);
+    let steps = RwLock::new(PlanSteps::chunk(plan, traces, sampling)?);
     let write = || steps.write().unwrap_or_else(PoisonError::into_inner);
     let server = sizes.server;
-    let mut reader = PlanSteps::new(plan, sizes);
+    let mut reader = PlanSteps::new(plan, traces, sizes);
     let threads = available_parallelism().map_or(1, usize::from);
     let each = caches.len().div_ceil(threads).max(1);
     let (mut turns, mut warnings) = (Vec::new(), BTreeSet::new());

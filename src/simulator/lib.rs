@@ -64,6 +64,7 @@ use cachebench_model::recording::counts::Portion;
 use cachebench_model::recording::records::Recording;
 use cachebench_model::recording::warning::Kind;
 use cachebench_model::server_memory::ServerMemory;
+use cachebench_traces::Traces;
 use cachebench_traces::check_traces;
 use cachebench_traces::trace::replayed::Coverage;
 use counts::Counts;
@@ -108,23 +109,25 @@ struct Turn {
 /// When a trace of the plan is missing or invalid.
 pub fn simulate(
     plan: &Plan,
+    traces: &Traces,
     settings: &[CacheSetting],
     share: f64,
     command: Vec<String>,
 ) -> Result<Recording, SimulateError> {
-    with_progress(plan, settings, share, command, &|_| ())
+    with_progress(plan, traces, settings, share, command, &|_| ())
 }
 
 /// Like [`simulate`]. `progress` is called only if the number of requests is known in advance.
 pub fn with_progress(
     plan: &Plan,
+    traces: &Traces,
     settings: &[CacheSetting],
     share: f64,
     command: Vec<String>,
     progress: OnProgress<'_>,
 ) -> Result<Recording, SimulateError> {
     check(plan, settings)?;
-    let look = check_traces::look(plan).map_err(SimulateError::Trace)?;
+    let look = check_traces::look(plan, traces).map_err(SimulateError::Trace)?;
     let sampling = KeySampling::new(share);
     let miniature = |(index, setting): (usize, &CacheSetting)| {
         sampling.miniature(room_for_keys(plan, plan.variants.get(index), *setting))
@@ -139,6 +142,7 @@ pub fn with_progress(
     };
     let passes = Passes {
         plan,
+        traces,
         settings: &miniatures,
         rates: &passes::closed_loop_rates(plan, settings),
         spaces,
@@ -153,7 +157,8 @@ pub fn with_progress(
         return Err(SimulateError::NoSizes);
     }
     let mut recording =
-        to_recording::recording(plan, settings, share, &phases, &caches, look, command);
+        to_recording::recording(plan, traces, settings, share, &phases, &caches, look);
+    recording.command = command;
     recording.warn(processed.sizes.warning());
     recording.warn(processed.warnings);
     recording.warn(unmodelled::warnings(plan, settings, &phases, &caches));

@@ -11,10 +11,12 @@ use super::{CacheSetting, CacheSize, Counts, OnProgress, Processed, SimulateErro
 use super::{by_phase, bytes_of, executing_caches, reading};
 use cachebench_model::plan::{Plan, Space};
 use cachebench_model::server_memory::ServerMemory;
+use cachebench_traces::Traces;
 use cachebench_workload::nominal_rate;
 
 pub(super) struct Passes<'a> {
     pub(super) plan: &'a Plan,
+    pub(super) traces: &'a Traces,
     pub(super) settings: &'a [CacheSetting],
     /// For each cache, the requests per second of a closed loop.
     pub(super) rates: &'a [f64],
@@ -130,12 +132,13 @@ impl Passes<'_> {
             let processed = match executes {
                 true => Some(executing_caches::run(
                     plan,
+                    self.traces,
                     all,
                     sizes,
                     self.sampling,
                     progress,
                 )?),
-                false => caches::run(plan, all, sizes, self.sampling, progress)?,
+                false => caches::run(plan, self.traces, all, sizes, self.sampling, progress)?,
             };
             if let Some(mut processed) = processed {
                 caches::wait_for_end(&mut caches, &mut processed);

@@ -17,6 +17,7 @@ use cachebench_model::plan::{
     Effect, FollowUpCondition, KeyTraffic, Load, Plan, RecordedTrace, Ttl,
 };
 use cachebench_traces::KeyUseExt as _;
+use cachebench_traces::Traces;
 use cachebench_traces::key_uses;
 use cachebench_traces::key_uses::KeyUse;
 use cachebench_traces::trace::{self, Action as Recorded, Key, Trace, TraceError};
@@ -32,6 +33,7 @@ const CHUNK: usize = 1 << 16;
 /// The requests of a plan in virtual time.
 pub(super) struct PlanRequests<'a> {
     plan: &'a Plan,
+    traces: &'a Traces,
     /// The numbers of the keys in traces.
     numbers: TraceKeys,
     /// Whether the plan both generates keys and replays traces, which can contain the same keys.
@@ -87,11 +89,12 @@ struct GeneratedSource<'a> {
 }
 
 impl<'a> PlanRequests<'a> {
-    pub(super) fn new(plan: &'a Plan, sizes: ValueSizes) -> Self {
+    pub(super) fn new(plan: &'a Plan, traces: &'a Traces, sizes: ValueSizes) -> Self {
         let mut replays = plan.loads().map(|load| load.recorded.is_some());
         let first = replays.next();
         let mut requests = Self {
             plan,
+            traces,
             numbers: TraceKeys::new(),
             is_mixed: replays.any(|replays| Some(replays) != first),
             sampling: KeySampling::new(1.0),
@@ -181,9 +184,9 @@ impl<'a> PlanRequests<'a> {
         began_ms: u64,
     ) -> Result<Source<'a>, String> {
         Ok(Source::Trace(Box::new(TraceSource {
-            trace: read_ahead::open(recorded)?,
+            trace: read_ahead::open(recorded, self.traces)?,
             replay: Replay {
-                clock: ReplayClock::new(self.plan, load, recorded, began_ms),
+                clock: ReplayClock::new(self.plan, self.traces, load, recorded, began_ms),
                 fills: fills(load),
             },
         })))
@@ -518,7 +521,8 @@ mod tests {
             let plan =
                 cachebench_workload::parse(&format!("phases: [ replay: {{ {replay} }} ]")).unwrap();
             let sizes = ValueSizes::new(&plan, None, false);
-            let mut source = PlanRequests::new(&plan, sizes);
+            let traces = Traces::default();
+            let mut source = PlanRequests::new(&plan, &traces, sizes);
             source.next_turn().unwrap();
             let (mut all, mut chunk) = (Vec::new(), Vec::new());
             while source.read(&mut chunk).is_ok() && !chunk.is_empty() {

@@ -15,15 +15,16 @@ use super::timing::{GeneratedClock, Progress, ReplayClock, closed_loop_rate};
 use super::turns::{self, Turns};
 use super::value_sizes::ValueSizes;
 use cachebench_model::plan::{PhaseEnd, Plan};
+use cachebench_traces::Traces;
 use cachebench_traces::reactions::Script;
 use cachebench_traces::trace::replayed::{Commands, Coverage};
-use cachebench_traces::traces;
 use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
 use cachebench_traffic::{KeyNames, ValueGenerator};
 
 /// The steps of a plan in virtual time.
 pub(super) struct PlanSteps<'a> {
     plan: &'a Plan,
+    traces: &'a Traces,
     pub(super) defaults: Defaults,
     /// Whether a replay begins by writing the keys that existed before its log.
     pub(super) has_initial_keys: bool,
@@ -55,9 +56,10 @@ impl<'a> PlanSteps<'a> {
         self.turns.share_done()
     }
 
-    pub(super) fn new(plan: &'a Plan, sizes: ValueSizes) -> Self {
+    pub(super) fn new(plan: &'a Plan, traces: &'a Traces, sizes: ValueSizes) -> Self {
         Self {
             plan,
+            traces,
             defaults: Defaults {
                 names: KeyNames::new(&plan.keys),
                 values: ValueGenerator::of(&plan.keys, &plan.values, plan.seed),
@@ -70,10 +72,14 @@ impl<'a> PlanSteps<'a> {
     }
 
     /// Returns an empty chunk for the steps of `plan`. If only some keys are sampled, this reads the whole plan once.
-    pub(super) fn chunk(plan: &Plan, sampling: KeySampling) -> Result<Steps, SimulateError> {
+    pub(super) fn chunk(
+        plan: &Plan,
+        traces: &Traces,
+        sampling: KeySampling,
+    ) -> Result<Steps, SimulateError> {
         let mut shared = HashSet::new();
         if !sampling.is_exact()
-            && let SharedKeys::Collecting(all) = Self::after_all(plan, sampling)?.shared
+            && let SharedKeys::Collecting(all) = Self::after_all(plan, traces, sampling)?.shared
         {
             shared = all;
         }
@@ -91,9 +97,13 @@ impl<'a> PlanSteps<'a> {
     }
 
     /// Reads all steps of `plan` without executing them, and returns the empty chunk that follows them. It knows all keys.
-    pub(super) fn after_all(plan: &Plan, sampling: KeySampling) -> Result<Steps, SimulateError> {
+    pub(super) fn after_all(
+        plan: &Plan,
+        traces: &Traces,
+        sampling: KeySampling,
+    ) -> Result<Steps, SimulateError> {
         let mut steps = Steps::new(sampling, SharedKeys::Collecting(HashSet::new()));
-        let mut reader = PlanSteps::new(plan, ValueSizes::new(plan, None, false));
+        let mut reader = PlanSteps::new(plan, traces, ValueSizes::new(plan, None, false));
         while reader.next_turn()?.is_some() {
             while reader.read(&mut steps)? {}
         }
@@ -102,7 +112,7 @@ impl<'a> PlanSteps<'a> {
 
     /// Begins the next turn of a phase, and returns the index of the phase, or `None` at the end of the plan.
     pub(super) fn next_turn(&mut self) -> Result<Option<usize>, SimulateError> {
-        let plan = self.plan;
+        let (plan, traces) = (self.plan, self.traces);
         let phase = self.turns.next(|index, load, began_ms| {
             let Some(recorded) = &load.recorded else {
                 let traffic = PhaseTraffic::of(plan, load, index, 0, 1);
@@ -112,13 +122,13 @@ impl<'a> PlanSteps<'a> {
                     &traffic, clock,
                 ))));
             };
-            let reactions = traces::reactions(load).map_err(SimulateError::Trace)?;
+            let reactions = traces.reactions(load).map_err(SimulateError::Trace)?;
             // A phase that ends early must count the records up to its end.
             let needs_file =
                 reactions.coverage_in_memory().is_none() || load.until != PhaseEnd::Count(u64::MAX);
             Ok(Source::Recorded(Box::new(RecordedSteps {
                 trace: needs_file
-                    .then(|| read_ahead::open(recorded))
+                    .then(|| read_ahead::open(recorded, traces))
                     .transpose()
                     .map_err(SimulateError::Trace)?,
                 translation: Translation::new(Arc::clone(&reactions)),
@@ -126,7 +136,7 @@ impl<'a> PlanSteps<'a> {
                 script: Script::new(reactions, load, self.defaults.values.clone()),
                 is_loading: self.has_initial_keys && plan.starts_empty(index),
                 phase: index,
-                clock: ReplayClock::new(plan, load, recorded, began_ms),
+                clock: ReplayClock::new(plan, traces, load, recorded, began_ms),
                 fills: fills(load),
             })))
         });

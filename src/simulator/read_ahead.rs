@@ -6,6 +6,7 @@ use std::thread;
 
 use cachebench_model::plan::RecordedTrace;
 use cachebench_traces::TraceExt as _;
+use cachebench_traces::Traces;
 use cachebench_traces::trace::{Trace, decompressed, is_compressed};
 use cachebench_traces::traces;
 
@@ -16,9 +17,9 @@ const BLOCKS_MAX: usize = 4;
 type Unwanted = SendError<io::Result<Vec<u8>>>;
 
 /// Opens the trace that a phase replays. If the file is compressed, a thread decompresses it.
-pub(super) fn open(recorded: &RecordedTrace) -> Result<Trace, String> {
-    if !traces::is_one_file(recorded) {
-        return traces::open(recorded);
+pub(super) fn open(recorded: &RecordedTrace, traces: &Traces) -> Result<Trace, String> {
+    if !traces.is_one_file(recorded) {
+        return traces.open(recorded);
     }
     let mut file = traces::file(recorded)?;
     let name = recorded.name();

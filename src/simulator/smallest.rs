@@ -8,6 +8,7 @@ use cachebench_model::plan::{Load, Phase, Plan};
 use cachebench_model::recording::records::{Recording, VariantRecord};
 use cachebench_model::recording::size_search::{AS_WRITTEN, COLD, STEADY, UNSTEADY};
 use cachebench_model::stats::format;
+use cachebench_traces::Traces;
 
 /// A pass over a trace divides the remaining sizes into this many parts, because reading it takes longer than running a cache.
 const PARTS_FOR_TRACES: usize = 4;
@@ -39,6 +40,7 @@ type Probe = (usize, CacheSetting);
 /// A search for caches that meet the expectations of a plan.
 pub struct Search<'a> {
     written: &'a Plan,
+    traces: &'a Traces,
     /// One for each variant.
     settings: &'a [CacheSetting],
     share: f64,
@@ -59,12 +61,14 @@ struct Trial {
 impl<'a> Search<'a> {
     pub fn new(
         written: &'a Plan,
+        traces: &'a Traces,
         settings: &'a [CacheSetting],
         share: f64,
         begin: BeginStep<'a>,
     ) -> Self {
         Self {
             written,
+            traces,
             settings,
             share,
             begin,
@@ -134,7 +138,10 @@ impl<'a> Search<'a> {
             .iter()
             .any(|setting| matches!(setting.size, CacheSize::Keys(_)))
         {
-            let (mut sizes, keys) = (round_numbers(1000), count_keys(self.written, self.share)?);
+            let (mut sizes, keys) = (
+                round_numbers(1000),
+                count_keys(self.written, self.traces, self.share)?,
+            );
             sizes.truncate(sizes.partition_point(|size| *size < 2 * keys) + 1);
             return Ok(sizes);
         }
@@ -155,7 +162,7 @@ impl<'a> Search<'a> {
                 "warming up with {} requests",
                 format::short(warm_up.requests() as f64)
             ));
-            try_caches(&warm_up.plan, probes, self.share, &*step)
+            try_caches(&warm_up.plan, self.traces, probes, self.share, &*step)
         };
         let (mut trials, mut has_grown) = (run(&warm_up)?, false);
         // A cache that has settled is not asked again, or chance would keep one of many unsteady.
@@ -215,7 +222,7 @@ impl<'a> Search<'a> {
                     .map(|(variant, place)| self.probe(*variant, sizes[*place])),
             );
             let progress = |share: f64| step((f64::from(pass) + share) / f64::from(passes));
-            let trials = try_caches(self.plan(), &probes, self.share, &progress)?;
+            let trials = try_caches(self.plan(), self.traces, &probes, self.share, &progress)?;
             progress(1.0);
             for ((variant, place), trial) in tried.into_iter().zip(trials) {
                 match &mut open[variant] {
@@ -246,6 +253,7 @@ impl<'a> Search<'a> {
 
 fn try_caches(
     plan: &Plan,
+    traces: &Traces,
     probes: &[Probe],
     share: f64,
     progress: OnProgress<'_>,
@@ -272,7 +280,8 @@ fn try_caches(
         &mut trial,
         &Vec::from_iter(settings.iter().map(|setting| setting.size)),
     );
-    let mut recording = match with_progress(&trial, &settings, share, Vec::new(), progress) {
+    let mut recording = match with_progress(&trial, traces, &settings, share, Vec::new(), progress)
+    {
         Err(SimulateError::SampleTooSmall) => {
             return Ok(probes.iter().map(|_| Trial::default()).collect());
         }

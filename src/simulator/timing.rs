@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use cachebench_model::plan::{Load, PhaseEnd, Plan, Rate, RecordedTrace, Speed, Ttl};
-use cachebench_traces::traces;
+use cachebench_traces::Traces;
 use cachebench_traffic::{Arrivals, Stream};
 use cachebench_workload::nominal_rate;
 
@@ -127,7 +127,13 @@ pub(super) struct ReplayClock {
 }
 
 impl ReplayClock {
-    pub(super) fn new(plan: &Plan, load: &Load, recorded: &RecordedTrace, began_ms: u64) -> Self {
+    pub(super) fn new(
+        plan: &Plan,
+        traces: &Traces,
+        load: &Load,
+        recorded: &RecordedTrace,
+        began_ms: u64,
+    ) -> Self {
         let speed = match recorded.speed {
             Speed::Times(speed) => speed,
             Speed::Unpaced => 1.0,
@@ -146,7 +152,7 @@ impl ReplayClock {
                 true => 1.0,
                 false => speed,
             },
-            interval_ms: (!traces::has_times(recorded)).then(|| 1e3 / closed_loop_rate(plan)),
+            interval_ms: (!traces.has_times(recorded)).then(|| 1e3 / closed_loop_rate(plan)),
             ttl_ms: match load.ttl {
                 Ttl::After(time) => milliseconds(time).max(1),
                 _ => 0,

@@ -20,8 +20,8 @@ use cachebench_model::recording::records::{
     SurvivalRecord, VariantRecord,
 };
 use cachebench_traces::LookExt as _;
+use cachebench_traces::Traces;
 use cachebench_traces::check_traces::Look;
-use cachebench_traces::traces;
 use cachebench_traffic::survival::score;
 use cachebench_verdicts::assumed_rate;
 use cachebench_verdicts::gate::exact::{SAMPLE, SIMULATED};
@@ -31,12 +31,12 @@ use cachebench_workload::directive;
 /// Creates the recording of a simulation. `phases` holds for each phase the counts of all caches at its end.
 pub(super) fn recording(
     plan: &Plan,
+    traces: &Traces,
     settings: &[CacheSetting],
     share: f64,
     phases: &[Vec<Counts>],
     caches: &[Simulated],
     look: Look,
-    command: Vec<String>,
 ) -> Recording {
     let (remarks, mut warnings) = (look.warnings(), Vec::new());
     let mut plan = look.add_to(plan.clone());
@@ -48,7 +48,7 @@ pub(super) fn recording(
     let variants = variants.map(|(index, (variant, setting))| VariantRecord {
         label: variant.label.clone(),
         directives: variant.directives.clone(),
-        repetitions: vec![repetition(&plan, index, *setting, phases, caches)],
+        repetitions: vec![repetition(&plan, traces, index, *setting, phases, caches)],
     });
     let variants: Vec<_> = variants.collect();
     warnings.extend(rate_effects(&plan, settings, &variants));
@@ -76,7 +76,7 @@ pub(super) fn recording(
         schema: SCHEMA.to_owned(),
         cachebench: env!("CARGO_PKG_VERSION").to_owned(),
         started_at: jiff::Timestamp::now().to_string(),
-        command,
+        command: Vec::new(),
         outcome: Outcome::Complete,
         server: Server {
             target: SIMULATED.to_owned(),
@@ -213,6 +213,7 @@ fn is_about_hit_ratio(expectation: &Expectation) -> bool {
 
 fn repetition(
     plan: &Plan,
+    traces: &Traces,
     index: usize,
     setting: CacheSetting,
     phases: &[Vec<Counts>],
@@ -230,7 +231,7 @@ fn repetition(
         let mut record = phase_record(&phase.name, before, counts);
         let reacts = cache.is_some() && phase.load().is_some_and(|load| load.reacts());
         record.refills = reacts.then(|| counts.refills.unwrap_or_default());
-        let reactions = traces::starting_reactions(plan, number).unwrap_or_default();
+        let reactions = traces.starting_reactions(plan, number).unwrap_or_default();
         record.warm_start = reactions.and_then(|reactions| reactions.warm_start(counts.open));
         let by_space = reads_by_space(&plan.keys, reads);
         record.reads_by_space.extend(by_space);
@@ -321,6 +322,7 @@ pub(super) fn directives(setting: CacheSetting) -> Vec<Directive> {
 
 #[cfg(test)]
 mod tests {
+    use super::Traces;
     use crate::{simulate, variants};
     use cachebench_model::server_memory::ServerMemory;
     use cachebench_workload as workload;
@@ -334,8 +336,22 @@ phases: [ read: { name: mix, on_miss: set, count: 40k } ]
 ";
         let plan = workload::parse(yaml).unwrap();
         let recording = |server, share| {
-            let settings = variants::choose(&mut plan.clone(), Some(server), &[], &[], share);
-            simulate(&plan, &settings.unwrap(), share, Vec::new()).unwrap()
+            let settings = variants::choose(
+                &mut plan.clone(),
+                &Traces::default(),
+                Some(server),
+                &[],
+                &[],
+                share,
+            );
+            simulate(
+                &plan,
+                &Traces::default(),
+                &settings.unwrap(),
+                share,
+                Vec::new(),
+            )
+            .unwrap()
         };
         let all = recording(ServerMemory::Redis70, 1.0);
         let of = |name: &str| all.server.configuration.get(name).cloned();
@@ -364,8 +380,9 @@ phases:
 expect: [ b.hot.hit_ratio == 100%, b.cold.hit_ratio < 20% ]
 ";
         let mut plan = workload::parse(yaml).unwrap();
-        let settings = variants::choose(&mut plan, None, &[], &[], 1.0).unwrap();
-        let recording = simulate(&plan, &settings, 1.0, Vec::new()).unwrap();
+        let settings =
+            variants::choose(&mut plan, &Traces::default(), None, &[], &[], 1.0).unwrap();
+        let recording = simulate(&plan, &Traces::default(), &settings, 1.0, Vec::new()).unwrap();
         let verdicts = &recording.expectations;
         assert!(
             verdicts.len() == 2 && verdicts.iter().all(|one| one.held),

@@ -19,6 +19,7 @@ use cachebench_model::plan::metric::{AnyMetric, RunMeasure};
 use cachebench_model::plan::{Capacity, Directive, MEMORY_LIKE, Plan, Variant};
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_model::stats::format;
+use cachebench_traces::Traces;
 use cachebench_workload as workload;
 use cachebench_workload::{POLICY, directive, nominal_rate};
 
@@ -38,6 +39,7 @@ const LRU: Policy = Policy::Eviction(SimulatedPolicy::Lru);
 /// When a variant has a policy or a memory limit that cannot be simulated, or a trace whose keys must be counted cannot be read.
 pub fn choose(
     plan: &mut Plan,
+    traces: &Traces,
     server: Option<ServerMemory>,
     policies: &[Policy],
     sizes: &[CacheSize],
@@ -63,7 +65,7 @@ pub fn choose(
                 sizes.push(size(Capacity::Bytes(UNLIMITED_BYTES), server));
             }
         } else if plan.expect.is_empty() {
-            sizes = sizes_of(count_keys(plan, share)?);
+            sizes = sizes_of(count_keys(plan, traces, share)?);
         }
     }
     if policies.is_empty() && sizes.is_empty() {
@@ -270,16 +272,16 @@ pub(super) fn capacity(size: CacheSize) -> Capacity {
 
 /// Returns the number of different keys that `plan` requests, estimated from a `share` of the keys in its traces. This reads the
 /// traces once.
-pub(super) fn count_keys(plan: &Plan, share: f64) -> Result<u64, SimulateError> {
+pub(super) fn count_keys(plan: &Plan, traces: &Traces, share: f64) -> Result<u64, SimulateError> {
     if has_log(plan) || KeyForms::of(plan).are_random() {
-        let sampled = PlanSteps::after_all(plan, KeySampling::new(share))?.sampled_keys();
+        let sampled = PlanSteps::after_all(plan, traces, KeySampling::new(share))?.sampled_keys();
         return Ok((sampled as f64 / share).round() as u64);
     }
     let generated = match plan.loads().all(|load| load.recorded.is_some()) {
         true => 0,
         false => KeyForms::of(plan).keys,
     };
-    let sampled = count_sampled_keys(plan, KeySampling::new(share))? - generated;
+    let sampled = count_sampled_keys(plan, traces, KeySampling::new(share))? - generated;
     Ok(generated + (sampled as f64 / share).round() as u64)
 }
 
@@ -362,7 +364,7 @@ expect:
             .map(|name| Policy::named(name).unwrap())
             .collect();
         let sizes: Vec<_> = sizes.iter().copied().map(CacheSize::Keys).collect();
-        let settings = choose(&mut plan, None, &policies, &sizes, 1.0).unwrap();
+        let settings = choose(&mut plan, &Traces::default(), None, &policies, &sizes, 1.0).unwrap();
         let labels = plan.variants.into_iter().map(|one| one.label).collect();
         let expected = plan.expect.into_iter().map(|one| one.variants).collect();
         (settings, labels, expected)
@@ -373,7 +375,7 @@ expect:
         let mut plan = workload::parse("keys: 10\nphases: [ read ]").unwrap();
         let sizes =
             [1 << 30, 1 << 20, (1 << 20) + 1].map(|bytes| size(Capacity::Bytes(bytes), None));
-        choose(&mut plan, None, &[], &sizes, 1.0).unwrap();
+        choose(&mut plan, &Traces::default(), None, &[], &sizes, 1.0).unwrap();
         let labels = Vec::from_iter(plan.variants.into_iter().map(|variant| variant.label));
         assert_eq!(labels, ["1 GiB", "1048576 bytes", "1048577 bytes"]);
     }
@@ -384,8 +386,9 @@ expect:
             let yaml =
                 "keys: 30k\nphases: [ read: { keys: zipfian, on_miss: set, ttl: 1s, count: 8k } ]";
             let mut plan = workload::parse(yaml).unwrap();
-            let settings = choose(&mut plan, None, &[], sizes, 1.0).unwrap();
-            let recording = simulate(&plan, &settings, 1.0, Vec::new()).unwrap();
+            let settings = choose(&mut plan, &Traces::default(), None, &[], sizes, 1.0).unwrap();
+            let recording =
+                simulate(&plan, &Traces::default(), &settings, 1.0, Vec::new()).unwrap();
             Vec::from_iter(recording.variants.iter().map(|variant| variant.reads()))
         };
         let sizes = [100, 30_000].map(CacheSize::Keys);
@@ -431,8 +434,16 @@ expect:
         let (_, _, expected) = chosen(&by_policy, &["lru", "arc"], &[]);
         assert_eq!(expected, [vec![0, 1], vec![]]);
         let mut plan = workload::parse(COMPARED).unwrap();
-        let settings = choose(&mut plan, None, &[], &[CacheSize::Keys(10)], 1.0).unwrap();
-        let recording = simulate(&plan, &settings, 1.0, Vec::new()).unwrap();
+        let settings = choose(
+            &mut plan,
+            &Traces::default(),
+            None,
+            &[],
+            &[CacheSize::Keys(10)],
+            1.0,
+        )
+        .unwrap();
+        let recording = simulate(&plan, &Traces::default(), &settings, 1.0, Vec::new()).unwrap();
         assert!(
             recording.expectations.len() == 3 && recording.expectations.iter().all(|one| !one.held)
         );
@@ -449,8 +460,8 @@ expect:
         let file = trace.path().display();
         let yaml = format!("phases: [ replay: {{ file: {file}, format: ids, on_miss: set }} ]");
         let mut plan = workload::parse(&yaml).unwrap();
-        let settings = choose(&mut plan, None, &[], &[], 0.2).unwrap();
-        let recording = simulate(&plan, &settings, 0.2, Vec::new()).unwrap();
+        let settings = choose(&mut plan, &Traces::default(), None, &[], &[], 0.2).unwrap();
+        let recording = simulate(&plan, &Traces::default(), &settings, 0.2, Vec::new()).unwrap();
         let reads = recording.variants.last().unwrap().reads();
         assert!(reads.misses.abs_diff(5000) < 500, "{reads:?}");
     }

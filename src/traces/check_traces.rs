@@ -6,8 +6,9 @@ use std::io::{self, Read as _};
 
 use xxhash_rust::xxh3::Xxh3;
 
-use super::traces::{self, open};
+use super::traces;
 use crate::TraceExt as _;
+use crate::Traces;
 use crate::key_uses::KeyUse;
 use crate::trace;
 use cachebench_model::limits;
@@ -43,7 +44,7 @@ pub struct Look {
 /// # Errors
 ///
 /// A message about the first trace that cannot be replayed.
-pub fn look(plan: &Plan) -> Result<Look, String> {
+pub fn look(plan: &Plan, traces: &Traces) -> Result<Look, String> {
     let mut look = Look::default();
     for phase in &plan.phases {
         let Action::Load(load) = &phase.action else {
@@ -52,11 +53,11 @@ pub fn look(plan: &Plan) -> Result<Look, String> {
         let Some(recorded) = load.recorded.as_deref() else {
             continue;
         };
-        let trace = open(recorded)?;
+        let trace = traces.open(recorded)?;
         look.lacks_replies |= !trace.is_recorded();
         look.remarks
             .extend(read(trace, recorded, load, &mut look.gaps)?);
-        let reactions = traces::reactions(load)?;
+        let reactions = traces.reactions(load)?;
         look.remarks.extend(reactions.warnings(load));
         look.remarks
             .extend(default_sizes(plan).filter(|_| reactions.lacks_sizes(load)));
@@ -198,7 +199,7 @@ mod tests {
                 file.display()
             );
             let plan = load("w.yaml", &yaml, &Overrides::default()).unwrap();
-            look(&plan).unwrap().remarks
+            look(&plan, &Traces::default()).unwrap().remarks
         };
         assert!(
             remarks("1x")[0].contains("after request 2") && remarks("1x")[0].contains("2.0 hours")

@@ -8,7 +8,9 @@ pub mod key_uses;
 pub mod numbered_keys;
 pub mod reactions;
 mod released;
+pub mod stored_keys;
 pub mod trace;
+pub mod trace_summary;
 pub mod traces;
 pub mod usage;
 
@@ -16,3 +18,4 @@ pub use check_traces::LookExt;
 pub use key_uses::KeyUseExt;
 pub use trace::TraceExt;
 pub use trace::replayed::TraceReplayedExt;
+pub use traces::Traces;

@@ -11,7 +11,7 @@ use std::time::SystemTime;
 use crate::TraceExt as _;
 use crate::TraceReplayedExt as _;
 use crate::key_uses::key_uses;
-use crate::reactions::Reactions;
+use crate::reactions::{Reactions, SampledSizes};
 use crate::trace::survey::{SORTED_BYTES_MAX, Survey};
 use crate::trace::{LOGS_MAX, Trace};
 use cachebench_model::plan::{Load, Phase, Plan, RecordedTrace, TraceFormat};
@@ -25,132 +25,206 @@ const TIMES_LOOKED_AT: u32 = 1 << 20;
 /// A file with its format, its size and the time of its last change.
 type FileVersion = (PathBuf, String, Option<(u64, Option<SystemTime>)>);
 
-/// A survey reads the whole file, and a run opens its trace many times.
-static SURVEYS: Mutex<BTreeMap<FileVersion, Arc<Survey>>> = Mutex::new(BTreeMap::new());
-
 /// A replay with a lower `limit` still learns from so many commands.
 const LEARNED_MIN: u64 = 1 << 20;
 
-/// The files of a log, and the number of commands to learn from.
-type Lesson = (Vec<FileVersion>, u64);
+/// The files of a log and the number of commands to learn from, with the result.
+type Analysis = ((Vec<FileVersion>, u64), Arc<Reactions>);
 
-/// What was learned from the last logs. Each variant and repetition replays them again.
-static LEARNED: Mutex<Vec<(Lesson, Arc<Reactions>)>> = Mutex::new(Vec::new());
+/// Older analyses are dropped, to limit the memory of a command with many logs.
 const LEARNED_MAX: usize = 8;
 
-/// Returns the reactions in the log that `load` replays; there are none if it is sent as it was recorded.
-pub fn reactions(load: &Load) -> Result<Arc<Reactions>, String> {
-    let Some(recorded) = load.recorded.as_deref().filter(|_| load.reacts()) else {
-        return Ok(Arc::default());
-    };
-    // Commands that a replay leaves out do not count towards its limit.
-    let commands = load
-        .until
-        .count()
-        .unwrap_or(u64::MAX)
-        .saturating_mul(2)
-        .max(LEARNED_MIN);
-    let lesson = (
-        recorded
-            .files
-            .iter()
-            .map(|file| version(file, &recorded.format))
-            .collect(),
-        commands,
-    );
-    let known = || LEARNED.lock().unwrap_or_else(PoisonError::into_inner);
-    if let Some((_, learned)) = known().iter().find(|(known, _)| *known == lesson) {
-        return Ok(Arc::clone(learned));
-    }
-    let learned = Arc::new(Reactions::learn(open(recorded)?, commands).only_for_replays());
-    known().insert(0, (lesson, Arc::clone(&learned)));
-    known().truncate(LEARNED_MAX);
-    Ok(learned)
+/// What one command has found out about its traces. Its variants, repetitions and tables all use
+/// the same survey and analysis of a file. Clones share them too.
+#[derive(Clone, Default)]
+pub struct Traces {
+    surveys: Arc<Mutex<BTreeMap<FileVersion, Arc<Survey>>>>,
+    /// The newest first.
+    analyses: Arc<Mutex<Vec<Analysis>>>,
 }
 
-/// Returns the reactions of the phase `index` if it starts with the keys that existed before its log. After a phase that writes, it
-/// starts with what that has left instead.
-pub fn starting_reactions(plan: &Plan, index: usize) -> Result<Option<Arc<Reactions>>, String> {
-    let load = plan.phases.get(index).and_then(Phase::load);
-    load.filter(|load| load.reacts() && plan.starts_empty(index))
-        .map(reactions)
-        .transpose()
+impl std::fmt::Debug for Traces {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("Traces")
+    }
+}
+
+impl Traces {
+    /// Finds the outcome and the size of each use of a key in the first `commands` of a log.
+    pub fn analyse(
+        &self,
+        log: &RecordedTrace,
+        commands: u64,
+        sample: Option<&SampledSizes>,
+    ) -> Result<Reactions, String> {
+        Ok(Reactions::learn(self.open(log)?, commands).with_sizes(sample))
+    }
+
+    /// Returns the reactions in the log that `load` replays; there are none if it is sent as it was recorded.
+    pub fn reactions(&self, load: &Load) -> Result<Arc<Reactions>, String> {
+        let Some(recorded) = load.recorded.as_deref().filter(|_| load.reacts()) else {
+            return Ok(Arc::default());
+        };
+        // Commands that a replay leaves out do not count towards its limit.
+        let commands = load
+            .until
+            .count()
+            .unwrap_or(u64::MAX)
+            .saturating_mul(2)
+            .max(LEARNED_MIN);
+        let lesson = (
+            recorded
+                .files
+                .iter()
+                .map(|file| version(file, &recorded.format))
+                .collect(),
+            commands,
+        );
+        let known = || self.analyses.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((_, learned)) = known().iter().find(|(known, _)| *known == lesson) {
+            return Ok(Arc::clone(learned));
+        }
+        let learned = Arc::new(self.analyse(recorded, commands, None)?.only_for_replays());
+        known().insert(0, (lesson, Arc::clone(&learned)));
+        known().truncate(LEARNED_MAX);
+        Ok(learned)
+    }
+
+    /// Returns the reactions of the phase `index` if it starts with the keys that existed before its log. After a phase that writes, it
+    /// starts with what that has left instead.
+    pub fn starting_reactions(
+        &self,
+        plan: &Plan,
+        index: usize,
+    ) -> Result<Option<Arc<Reactions>>, String> {
+        let load = plan.phases.get(index).and_then(Phase::load);
+        load.filter(|load| load.reacts() && plan.starts_empty(index))
+            .map(|load| self.reactions(load))
+            .transpose()
+    }
+
+    /// Opens the trace that a phase replays, with its requests in the order of their times.
+    pub fn open(&self, recorded: &RecordedTrace) -> Result<Trace, String> {
+        let (name, surveys) = (recorded.name(), self.surveys(recorded)?);
+        let mut logs = Vec::new();
+        for (path, survey) in recorded.files.iter().zip(&surveys) {
+            for part in &survey.parts {
+                let bytes: Box<dyn Read + Send> = match &survey.sorted {
+                    Some(text) => Box::new(io::Cursor::new(Arc::clone(text))),
+                    None => bytes(path)?,
+                };
+                logs.push((bytes, part.clone()));
+            }
+        }
+        let trace = match <[_; 1]>::try_from(logs) {
+            Ok([(bytes, _)]) => Trace::of_format(&name, bytes, &recorded.format),
+            Err(logs) => Trace::of_logs(&name, logs),
+        };
+        let mut trace = trace.map_err(|error| error.to_string())?;
+        surveys.iter().for_each(|survey| trace.note(survey));
+        Ok(trace.spelled_if(recorded.learns))
+    }
+
+    /// Whether a trace is read from the start of [one file](file) to its end.
+    pub fn is_one_file(&self, recorded: &RecordedTrace) -> bool {
+        !recorded.files.iter().any(|path| is_stdin(path))
+            && matches!(self.surveys(recorded).as_deref(), Ok([one]) if one.parts.len() == 1 && one.sorted.is_none())
+    }
+
+    /// Returns the survey of each file of a trace.
+    fn surveys(&self, recorded: &RecordedTrace) -> Result<Vec<Arc<Survey>>, String> {
+        let mut surveys = Vec::new();
+        for path in &recorded.files {
+            if recorded.format != TraceFormat::Monitor && recorded.files.len() > 1 {
+                return Err(format!(
+                    "{}: only logs of MONITOR can be merged; join other traces to one file that is sorted by time",
+                    recorded.name()
+                ));
+            }
+            surveys.push(self.survey(path, &recorded.format)?);
+            if surveys.iter().map(|one| one.parts.len()).sum::<usize>() > LOGS_MAX {
+                return Err(format!(
+                    "the trace has more than {LOGS_MAX} logs; merge them with `sort -s -n -k 1,1`, and give that file"
+                ));
+            }
+        }
+        Ok(surveys)
+    }
+
+    fn survey(&self, path: &Path, format: &TraceFormat) -> Result<Arc<Survey>, String> {
+        let version = version(path, format);
+        let known = || self.surveys.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(survey) = known().get(&version) {
+            return Ok(Arc::clone(survey));
+        }
+        // A missing file gets its own message.
+        bytes(path)?;
+        let survey = Survey::of(
+            &path.display().to_string(),
+            &|| bytes(path).map_err(io::Error::other),
+            format,
+        );
+        let survey = Arc::new(survey.map_err(|error| error.to_string())?);
+        let mut known = known();
+        let texts = known.values().filter_map(|one| one.sorted.as_ref());
+        if texts.map(|text| text.len() as u64).sum::<u64>() > 2 * SORTED_BYTES_MAX {
+            known.clear();
+        }
+        known.insert(version, Arc::clone(&survey));
+        Ok(survey)
+    }
+
+    /// Whether the requests of a trace have different timestamps. In some traces, all have the same.
+    pub fn has_times(&self, recorded: &RecordedTrace) -> bool {
+        if !recorded.format.has_times() {
+            return false;
+        }
+        let Ok(mut trace) = self.open(recorded) else {
+            return false;
+        };
+        for _ in 0..TIMES_LOOKED_AT {
+            match trace.next() {
+                Ok(Some(request)) if request.at_ns == 0 => {}
+                Ok(Some(_)) => return true,
+                Ok(None) | Err(_) => return false,
+            }
+        }
+        false
+    }
+
+    /// Reads the first `requests` requests of a trace. New keys get the next of the `numbers`. Returns `None` if the file can no longer
+    /// be opened.
+    pub fn uses(
+        &self,
+        recorded: &RecordedTrace,
+        requests: u64,
+        numbers: &mut foldhash::HashMap<u64, u32>,
+    ) -> Option<Vec<(u32, Option<Use>)>> {
+        let mut trace = self.open(recorded).ok()?;
+        let (prefix, mut list) = (
+            xxhash_rust::xxh3::xxh3_64(recorded.prefix.as_bytes()),
+            Vec::new(),
+        );
+        let mut sent = 0;
+        // If the trace is damaged, the run has said so, and has sent the requests before that.
+        let _ = trace.for_each_replayed(|request| {
+            if sent == requests {
+                return ControlFlow::Break(());
+            }
+            sent += 1;
+            key_uses(request, &mut |one| {
+                let fresh = u32::try_from(numbers.len()).unwrap_or(u32::MAX);
+                list.push((*numbers.entry(one.id ^ prefix).or_insert(fresh), one.used));
+            });
+            ControlFlow::Continue(())
+        });
+        Some(list)
+    }
 }
 
 fn version(path: &Path, format: &TraceFormat) -> FileVersion {
     let state = fs::metadata(path).map(|file| (file.len(), file.modified().ok()));
     (path.to_owned(), format!("{format:?}"), state.ok())
-}
-
-/// Opens the trace that a phase replays, with its requests in the order of their times.
-pub fn open(recorded: &RecordedTrace) -> Result<Trace, String> {
-    let (name, surveys) = (recorded.name(), surveys(recorded)?);
-    let mut logs = Vec::new();
-    for (path, survey) in recorded.files.iter().zip(&surveys) {
-        for part in &survey.parts {
-            let bytes: Box<dyn Read + Send> = match &survey.sorted {
-                Some(text) => Box::new(io::Cursor::new(Arc::clone(text))),
-                None => bytes(path)?,
-            };
-            logs.push((bytes, part.clone()));
-        }
-    }
-    let trace = match <[_; 1]>::try_from(logs) {
-        Ok([(bytes, _)]) => Trace::of_format(&name, bytes, &recorded.format),
-        Err(logs) => Trace::of_logs(&name, logs),
-    };
-    let mut trace = trace.map_err(|error| error.to_string())?;
-    surveys.iter().for_each(|survey| trace.note(survey));
-    Ok(trace.spelled_if(recorded.learns))
-}
-
-/// Whether a trace is read from the start of [one file](file) to its end.
-pub fn is_one_file(recorded: &RecordedTrace) -> bool {
-    !recorded.files.iter().any(|path| is_stdin(path))
-        && matches!(surveys(recorded).as_deref(), Ok([one]) if one.parts.len() == 1 && one.sorted.is_none())
-}
-
-/// Returns the survey of each file of a trace.
-fn surveys(recorded: &RecordedTrace) -> Result<Vec<Arc<Survey>>, String> {
-    let mut surveys = Vec::new();
-    for path in &recorded.files {
-        if recorded.format != TraceFormat::Monitor && recorded.files.len() > 1 {
-            return Err(format!(
-                "{}: only logs of MONITOR can be merged; join other traces to one file that is sorted by time",
-                recorded.name()
-            ));
-        }
-        surveys.push(survey(path, &recorded.format)?);
-        if surveys.iter().map(|one| one.parts.len()).sum::<usize>() > LOGS_MAX {
-            return Err(format!(
-                "the trace has more than {LOGS_MAX} logs; merge them with `sort -s -n -k 1,1`, and give that file"
-            ));
-        }
-    }
-    Ok(surveys)
-}
-
-fn survey(path: &Path, format: &TraceFormat) -> Result<Arc<Survey>, String> {
-    let version = version(path, format);
-    let known = || SURVEYS.lock().unwrap_or_else(PoisonError::into_inner);
-    if let Some(survey) = known().get(&version) {
-        return Ok(Arc::clone(survey));
-    }
-    // A missing file gets its own message.
-    bytes(path)?;
-    let survey = Survey::of(
-        &path.display().to_string(),
-        &|| bytes(path).map_err(io::Error::other),
-        format,
-    );
-    let survey = Arc::new(survey.map_err(|error| error.to_string())?);
-    let mut known = known();
-    let texts = known.values().filter_map(|one| one.sorted.as_ref());
-    if texts.map(|text| text.len() as u64).sum::<u64>() > 2 * SORTED_BYTES_MAX {
-        known.clear();
-    }
-    known.insert(version, Arc::clone(&survey));
-    Ok(survey)
 }
 
 /// Opens one of the files of a trace, which may be compressed.
@@ -220,50 +294,4 @@ fn unnamed_file(text: &str) -> io::Result<File> {
     file.write_all(text.as_bytes())?;
     file.rewind()?;
     Ok(file)
-}
-
-/// Whether the requests of a trace have different timestamps. In some traces, all have the same.
-pub fn has_times(recorded: &RecordedTrace) -> bool {
-    if !recorded.format.has_times() {
-        return false;
-    }
-    let Ok(mut trace) = open(recorded) else {
-        return false;
-    };
-    for _ in 0..TIMES_LOOKED_AT {
-        match trace.next() {
-            Ok(Some(request)) if request.at_ns == 0 => {}
-            Ok(Some(_)) => return true,
-            Ok(None) | Err(_) => return false,
-        }
-    }
-    false
-}
-
-/// Reads the first `requests` requests of a trace. New keys get the next of the `numbers`. Returns `None` if the file can no longer
-/// be opened.
-pub fn uses(
-    recorded: &RecordedTrace,
-    requests: u64,
-    numbers: &mut foldhash::HashMap<u64, u32>,
-) -> Option<Vec<(u32, Option<Use>)>> {
-    let mut trace = open(recorded).ok()?;
-    let (prefix, mut list) = (
-        xxhash_rust::xxh3::xxh3_64(recorded.prefix.as_bytes()),
-        Vec::new(),
-    );
-    let mut sent = 0;
-    // If the trace is damaged, the run has said so, and has sent the requests before that.
-    let _ = trace.for_each_replayed(|request| {
-        if sent == requests {
-            return ControlFlow::Break(());
-        }
-        sent += 1;
-        key_uses(request, &mut |one| {
-            let fresh = u32::try_from(numbers.len()).unwrap_or(u32::MAX);
-            list.push((*numbers.entry(one.id ^ prefix).or_insert(fresh), one.used));
-        });
-        ControlFlow::Continue(())
-    });
-    Some(list)
 }

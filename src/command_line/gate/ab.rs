@@ -14,6 +14,7 @@ use cachebench_runner::ab_test::{AbProgress, AbTest, Runner, Timing, measure_wit
 use cachebench_runner::{RunError, StopFlag};
 use cachebench_support::input::BadInput;
 use cachebench_support::words;
+use cachebench_traces::Traces;
 use cachebench_verdicts::AbMetricExt as _;
 use cachebench_verdicts::RulesExt as _;
 use cachebench_verdicts::gate::AbResult;
@@ -240,6 +241,7 @@ fn index_of(
 /// Runs the A/B test until each metric has a verdict or the maximum number of pairs is reached.
 pub(super) fn drive(
     pair: &Pair,
+    traces: &Traces,
     whole: (&mut Runner<'_>, &mut WholeRuns),
     is_quiet: bool,
     interrupt: &StopFlag,
@@ -247,6 +249,7 @@ pub(super) fn drive(
     let subject = AbTest {
         baseline: &pair.baseline,
         candidate: &pair.candidate,
+        traces,
         variant: pair.variant,
         phase: pair.phase,
         timing: pair.timing,

@@ -6,6 +6,7 @@ use cachebench_model::plan::Plan;
 use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_report::gate::Basis;
 use cachebench_runner::{self as runner, NoObserver, StopFlag};
+use cachebench_traces::Traces;
 use cachebench_verdicts::gate::exact::{self, ExactGate};
 use cachebench_verdicts::gate::{behaviour, changes, settings};
 
@@ -15,6 +16,7 @@ const SEEDS: u32 = 5;
 /// How the gate has made the candidate's recording.
 pub(super) struct Rerun {
     pub(super) plan: Box<Plan>,
+    pub(super) traces: Traces,
     pub(super) interrupt: StopFlag,
     pub(super) is_quiet: bool,
 }
@@ -78,7 +80,13 @@ pub(super) fn compare(
 impl Rerun {
     fn run(&self, plan: &Plan, what: &'static str, notes: &mut Vec<String>) -> Option<Recording> {
         let _step = LongStep::begin(what, self.is_quiet);
-        let why = match runner::run(plan, Vec::new(), &mut NoObserver, &self.interrupt) {
+        let why = match runner::run(
+            plan,
+            &self.traces,
+            Vec::new(),
+            &mut NoObserver,
+            &self.interrupt,
+        ) {
             Ok(recording) => match &recording.outcome {
                 Outcome::Complete => return Some(recording),
                 Outcome::Interrupted => "interrupted".to_owned(),

@@ -30,6 +30,7 @@ use cachebench_report::gate::{Basis, Explained, GateFigures, Parts, Passage};
 use cachebench_runner::{RunError, StopFlag, own_data};
 use cachebench_stored::read;
 use cachebench_support::input::BadInput;
+use cachebench_traces::Traces;
 use cachebench_verdicts::RulesExt as _;
 use cachebench_verdicts::gate;
 use cachebench_verdicts::gate::ab::whole::WholeRuns;
@@ -293,7 +294,7 @@ fn subject(arguments: &Arguments) -> anyhow::Result<Subject> {
             );
             return Err(BadInput(message).into());
         }
-        return stored_subject(file, &arguments.objective);
+        return stored_subject(file, arguments.changes.traces(), &arguments.objective);
     }
     let (Some(baseline), Some(candidate)) = (&arguments.baseline, &arguments.candidate) else {
         let mut plan = arguments
@@ -316,13 +317,13 @@ fn subject(arguments: &Arguments) -> anyhow::Result<Subject> {
     Ok(Subject::Pair(Box::new(pair)))
 }
 
-fn stored_subject(file: &Path, texts: &[String]) -> anyhow::Result<Subject> {
+fn stored_subject(file: &Path, traces: &Traces, texts: &[String]) -> anyhow::Result<Subject> {
     let (mut recording, provenance) = stored(file)?;
     let objectives = objectives(texts, &recording.plan)?;
     let mut notes = Vec::new();
     if unmeasured::lacks_speed(&recording, &objectives) {
         let lack = "The stored run has measured the speed of whole batches of its log, not that of single commands";
-        match unmeasured::repeatable_plan(&recording) {
+        match unmeasured::repeatable_plan(&recording, traces) {
             Ok(mut plan) => {
                 objectives::add_objectives(&mut plan, &objectives).map_err(BadInput)?;
                 let note = format!(
@@ -337,7 +338,7 @@ fn stored_subject(file: &Path, texts: &[String]) -> anyhow::Result<Subject> {
             }
         }
     }
-    notes.extend(unmeasured::demand(&mut recording, &objectives));
+    notes.extend(unmeasured::demand(&mut recording, traces, &objectives));
     Ok(Subject::Stored(Box::new(recording), provenance, notes))
 }
 
@@ -495,8 +496,14 @@ fn run_checks(arguments: &Arguments, subject: Subject) -> Result<GateResult, Run
         Subject::Stored(..) => StopFlag::new(),
         Subject::Run(_) | Subject::Repeated(..) | Subject::Pair(_) => signals::on_signals(),
     };
+    let traces = arguments.changes.traces();
     let mut run = |plan: &Plan, interrupt: &StopFlag| {
-        run::drive(plan, &mut Progress::new(plan, arguments.quiet), interrupt)
+        run::drive(
+            plan,
+            traces,
+            &mut Progress::new(plan, arguments.quiet),
+            interrupt,
+        )
     };
     match subject {
         Subject::Stored(recording, _, notes) => Ok(GateResult {
@@ -518,6 +525,7 @@ fn run_checks(arguments: &Arguments, subject: Subject) -> Result<GateResult, Run
             folder: Some(run::folder(arguments.out.as_deref(), &plan.name)),
             rerun: Some(baseline::Rerun {
                 plan,
+                traces: traces.clone(),
                 interrupt,
                 is_quiet: arguments.quiet,
             }),
@@ -525,7 +533,13 @@ fn run_checks(arguments: &Arguments, subject: Subject) -> Result<GateResult, Run
         }),
         Subject::Pair(pair) => {
             let mut runs = WholeRuns::default();
-            let contested = ab::drive(&pair, (&mut run, &mut runs), arguments.quiet, &interrupt);
+            let contested = ab::drive(
+                &pair,
+                traces,
+                (&mut run, &mut runs),
+                arguments.quiet,
+                &interrupt,
+            );
             // A run that the time limit has ended is an inconclusive check, and no interrupted gate.
             let is_kept =
                 |run: &Recording| run.outcome != Outcome::Interrupted || interrupt.is_stopped();

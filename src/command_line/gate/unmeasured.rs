@@ -8,31 +8,40 @@ use cachebench_model::plan::{Expectation, Plan, Target};
 use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_runner::complete_optimums;
 use cachebench_traces::LookExt as _;
+use cachebench_traces::Traces;
 use cachebench_traces::check_traces;
 use cachebench_verdicts::gate;
 
 /// Evaluates the `objectives` for `recording`, and first finds the optimal hit ratios that they name. Returns a note if it cannot.
-pub(super) fn demand(recording: &mut Recording, objectives: &[Expectation]) -> Option<String> {
-    let completed = find_optimums(recording, objectives);
+pub(super) fn demand(
+    recording: &mut Recording,
+    traces: &Traces,
+    objectives: &[Expectation],
+) -> Option<String> {
+    let completed = find_optimums(recording, traces, objectives);
     gate::demand(recording, objectives);
     completed.err().map(|why| {
         format!("The stored run has only an upper bound of the optimal hit ratio. Its value is unknown, because {why}.")
     })
 }
 
-fn find_optimums(recording: &mut Recording, objectives: &[Expectation]) -> Result<(), String> {
+fn find_optimums(
+    recording: &mut Recording,
+    traces: &Traces,
+    objectives: &[Expectation],
+) -> Result<(), String> {
     let is_optimum = |metric| matches!(metric, AnyMetric::Phase(_, _, PhaseMeasure::IdealHitRatio));
     let mut metrics = objectives.iter().flat_map(Expectation::metrics);
     let has_bound = recording.any_phase(|phase| !phase.requests_by_worker.is_empty());
     if !has_bound || !metrics.any(is_optimum) {
         return Ok(());
     }
-    check_unchanged(&recording.plan)?;
+    check_unchanged(&recording.plan, traces)?;
     for variant in &mut recording.variants {
         let mut plan = recording.plan.of_label(&variant.label).clone();
         plan.expect.extend_from_slice(objectives);
         for (number, repetition) in (0..).zip(&mut variant.repetitions) {
-            complete_optimums(&plan, number, repetition)?;
+            complete_optimums(&plan, traces, number, repetition)?;
         }
     }
     Ok(())
@@ -44,7 +53,7 @@ pub(super) fn lacks_speed(recording: &Recording, objectives: &[Expectation]) -> 
 }
 
 /// The plan of `recording`, or why it is not run again.
-pub(super) fn repeatable_plan(recording: &Recording) -> Result<Plan, String> {
+pub(super) fn repeatable_plan(recording: &Recording, traces: &Traces) -> Result<Plan, String> {
     let plan = &recording.plan;
     if recording.outcome != Outcome::Complete || !recording.parts.is_empty() {
         return Err("it was incomplete or had several parts".to_owned());
@@ -52,11 +61,11 @@ pub(super) fn repeatable_plan(recording: &Recording) -> Result<Plan, String> {
     if let Some(part) = plan.own_plans().iter().find_map(untrusted_part) {
         return Err(format!("a stored workload is not trusted with {part}"));
     }
-    check_unchanged(plan).map(|()| plan.clone())
+    check_unchanged(plan, traces).map(|()| plan.clone())
 }
 
-fn check_unchanged(plan: &Plan) -> Result<(), String> {
-    if check_traces::look(plan).is_ok_and(|look| look.add_to(plan.clone()) == *plan) {
+fn check_unchanged(plan: &Plan, traces: &Traces) -> Result<(), String> {
+    if check_traces::look(plan, traces).is_ok_and(|look| look.add_to(plan.clone()) == *plan) {
         return Ok(());
     }
     let traces = plan

@@ -16,7 +16,7 @@ use server::Server;
 use shown_address::{Shown, Source};
 
 use super::exit_code::Exit;
-use super::key_patterns::NameArgs;
+use super::key_patterns::{self, NameArgs};
 use super::password::PasswordArgs;
 use super::report::{Output, describe_files};
 use super::run::{self, Observers};
@@ -32,6 +32,7 @@ use cachebench_support::input::BadInput;
 use cachebench_support::input::read_text;
 use cachebench_support::mask;
 use cachebench_support::yaml_text::{Map, Yaml};
+use cachebench_traces::Traces;
 use cachebench_workload as workload;
 use cachebench_workload::Overrides;
 use cachebench_workload::ProblemsExt as _;
@@ -258,7 +259,8 @@ impl OwnArgs {
             is_quiet,
             self.output.is_verbose(),
         )?;
-        let outcome = run::drive(plan, &mut observers, interrupt);
+        let traces = &Traces::default();
+        let outcome = run::drive(plan, traces, &mut observers, interrupt);
         drop(observers);
         let recording = match outcome {
             Ok(recording) => recording,
@@ -293,7 +295,7 @@ impl OwnArgs {
                 &recording,
                 &provenance,
                 &folder,
-                NameArgs::default(),
+                &|stored, folder| key_patterns::save(stored, traces, folder, NameArgs::default()),
                 self.output.png.wanted(),
                 is_quiet,
                 &|stored, tables, folder, files| {

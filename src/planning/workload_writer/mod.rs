@@ -248,7 +248,8 @@ mod tests {
             given: Default::default(),
         };
         let requests = Some((workload::parse(source).unwrap(), true));
-        let (loaded, _) = Loaded::read(Default::default(), requests, stated).unwrap();
+        let (loaded, _) =
+            Loaded::read(Default::default(), &Default::default(), requests, stated).unwrap();
         let fitted = loaded.fit(1.0, |_, fitted| fitted).unwrap();
         let model = fitted.model();
         let text = Traffic::today(&fitted, &model, &names::of(&model, false))

@@ -7,11 +7,13 @@ use crate::targets::RunningTarget;
 use crate::{NoObserver, Run, RunEnd, RunError, StopFlag, to_recording};
 use cachebench_model::plan::{Action, Phase, Plan};
 use cachebench_model::recording::records::Server;
+use cachebench_traces::Traces;
 
 /// The baseline or the candidate.
 #[derive(Clone, Copy)]
 pub(super) struct Side<'a> {
     pub(super) plan: &'a Plan,
+    traces: &'a Traces,
     /// With the index of the timed variant.
     maxmemory_bytes: Option<(usize, u64)>,
     interrupt: &'a StopFlag,
@@ -20,11 +22,13 @@ pub(super) struct Side<'a> {
 impl<'a> Side<'a> {
     pub(super) fn calibrated(
         plan: &'a Plan,
+        traces: &'a Traces,
         variant: usize,
         interrupt: &'a StopFlag,
     ) -> Result<Self, RunError> {
         let mut side = Self {
             plan,
+            traces,
             maxmemory_bytes: None,
             interrupt,
         };
@@ -37,7 +41,7 @@ impl<'a> Side<'a> {
     /// Takes one step of a run. Its warnings are dropped, because the whole run of this side gives them too.
     fn step<T>(self, step: impl FnOnce(&mut Run<'_>) -> Result<T, RunEnd>) -> Result<T, RunError> {
         let mut silent = NoObserver;
-        let mut run = Run::new(self.plan, &mut silent, self.interrupt);
+        let mut run = Run::new(self.plan, self.traces, &mut silent, self.interrupt);
         run.maxmemory_bytes.extend(self.maxmemory_bytes);
         step(&mut run).map_err(|end| match end {
             RunEnd::Interrupted => RunError::Interrupted,

@@ -16,10 +16,12 @@ use cachebench_model::plan::Plan;
 use cachebench_model::recording::records::Server;
 use cachebench_model::recording::warning::Warning;
 use cachebench_support::system;
+use cachebench_traces::Traces;
 
 /// What a thread needs to run a repetition.
 struct Task<'a> {
     plan: &'a Plan,
+    traces: &'a Traces,
     variant: usize,
     number: u32,
     /// The number of repetitions before it.
@@ -52,6 +54,7 @@ impl Run<'_> {
                 (channel(), self.maxmemory_bytes.get(&variant).copied());
             tasks.push(Task {
                 plan: self.plan,
+                traces: self.traces,
                 variant,
                 number,
                 position,
@@ -150,7 +153,7 @@ impl Run<'_> {
 
 impl Task<'_> {
     fn run(mut self, began: Instant, stop: &StopFlag) {
-        let mut run = Run::new(self.plan, &mut self.relay, stop);
+        let mut run = Run::new(self.plan, self.traces, &mut self.relay, stop);
         (run.began, run.begun, run.describes_server) = (began, self.position, self.position == 0);
         run.maxmemory_bytes
             .extend(self.maxmemory_bytes.map(|bytes| (self.variant, bytes)));
@@ -262,9 +265,10 @@ repeat: 2";
         let plan = parse(WORKLOAD).unwrap();
         let survivors = |concurrency| {
             let (mut silent, stop) = (NoObserver, StopFlag::new());
+            let traces = Traces::default();
             let mut run = Run {
                 concurrency,
-                ..Run::new(&plan, &mut silent, &stop)
+                ..Run::new(&plan, &traces, &mut silent, &stop)
             };
             run.run_all_variants().unwrap();
             let repetitions = run
@@ -284,11 +288,13 @@ repeat: 2";
     #[test]
     fn a_finished_repetition_is_kept_when_an_earlier_one_is_interrupted() {
         let (plan, mut silent, stop) = (parse(WORKLOAD).unwrap(), NoObserver, StopFlag::new());
-        let mut run = Run::new(&plan, &mut silent, &stop);
+        let traces = Traces::default();
+        let mut run = Run::new(&plan, &traces, &mut silent, &stop);
         let inboxes = [1, 0].map(|variant| {
             let (sender, inbox) = channel();
             let task = Task {
                 plan: &plan,
+                traces: &Traces::default(),
                 variant,
                 number: 0,
                 position: variant as u64,

@@ -24,7 +24,13 @@ pub(super) fn unless_out_of_memory<T>(
 
 impl Run<'_> {
     pub(super) fn guard(&mut self, server: &mut RunningTarget) -> Result<(), TargetError> {
-        free_memory::guard(self.plan, server, self.sharers(), self.interrupt)?;
+        free_memory::guard(
+            self.plan,
+            self.traces,
+            server,
+            self.sharers(),
+            self.interrupt,
+        )?;
         self.tell_guesses(server);
         Ok(())
     }

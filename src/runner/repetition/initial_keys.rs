@@ -6,18 +6,21 @@ use crate::threads::needs_one_core;
 use cachebench_loadgen::TraceReplayExt as _;
 use cachebench_loadgen::{KeyHistory, LoadError, Share, StopFlag, run_share};
 use cachebench_model::plan::{PhaseEnd, Plan};
-use cachebench_traces::traces;
+use cachebench_traces::Traces;
 
 /// Loads the initial keys of the replays among the `phases` with these indices. The load generator sends them, so the prefix and the
 /// memory guard apply. A full server may refuse some, which it then lacks as it would have in production.
 pub(crate) fn load(
     plan: &Plan,
+    traces: &Traces,
     state: &RepetitionState,
     phases: std::ops::Range<usize>,
     interrupt: &StopFlag,
 ) -> Result<(), LoadError> {
     for index in phases {
-        let reactions = traces::starting_reactions(plan, index).map_err(LoadError::Trace)?;
+        let reactions = traces
+            .starting_reactions(plan, index)
+            .map_err(LoadError::Trace)?;
         let has_keys = reactions.is_some_and(|reactions| reactions.has_initial_keys());
         let load = plan.phases.get(index).and_then(|phase| phase.load());
         let Some(load) = load.filter(|_| has_keys) else {
@@ -25,7 +28,7 @@ pub(crate) fn load(
         };
         let mut endless = load.clone();
         endless.until = PhaseEnd::Count(load.until.count().unwrap_or(u64::MAX));
-        let Some(replay) = replaying(&job(plan, state, index, &endless))? else {
+        let Some(replay) = replaying(&job(plan, state, index, &endless), traces)? else {
             continue;
         };
         state.prepare(&replay, needs_one_core(plan, true));

@@ -2,12 +2,12 @@
 
 use cachebench_loadgen::{Job, Limits, LoadError, TraceReplay};
 use cachebench_model::plan::{Client, Load, Phase, Plan, Threads};
-use cachebench_traces::traces;
 use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
 use cachebench_workload::nominal_rate;
 
 use super::state::RepetitionState;
 use cachebench_loadgen::TraceReplayExt as _;
+use cachebench_traces::Traces;
 
 /// Returns the parameters of the load generator for the phases that start together with the phase `index`.
 pub(crate) fn jobs<'a>(
@@ -63,13 +63,15 @@ pub(crate) fn job<'a>(
 }
 
 /// Opens the trace that `job` replays. Returns `None` if the job generates its requests.
-pub(crate) fn replaying(job: &Job<'_>) -> Result<Option<TraceReplay>, LoadError> {
+pub(crate) fn replaying(job: &Job<'_>, traces: &Traces) -> Result<Option<TraceReplay>, LoadError> {
     let Some(recorded) = &job.traffic.load.recorded else {
         return Ok(None);
     };
-    let trace = traces::open(recorded).map_err(LoadError::Trace)?;
-    let has_times = job.virtual_time.is_some() && traces::has_times(recorded);
-    let reactions = traces::reactions(job.traffic.load).map_err(LoadError::Trace)?;
+    let trace = traces.open(recorded).map_err(LoadError::Trace)?;
+    let has_times = job.virtual_time.is_some() && traces.has_times(recorded);
+    let reactions = traces
+        .reactions(job.traffic.load)
+        .map_err(LoadError::Trace)?;
     Ok(Some(TraceReplay::of(
         (trace, reactions),
         recorded,

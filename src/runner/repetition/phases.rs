@@ -21,7 +21,6 @@ use cachebench_loadgen::{LoadError, PhaseProgress, PhaseResult, Share, TraceRepl
 use cachebench_model::plan::{Action, Capacity, Phase, PhaseEnd};
 use cachebench_model::recording::counts::Portion;
 use cachebench_model::recording::warning::{Kind, Warning};
-use cachebench_traces::traces;
 use cachebench_traffic::phase::own_data::OwnData;
 
 use super::RepetitionState;
@@ -89,10 +88,16 @@ impl Run<'_> {
                     .iter()
                     .filter_map(Phase::load)
                     .any(|load| load.reacts());
-                initial_keys::load(self.plan, state, index..index + loads.len(), self.interrupt)
-                    .map_err(|fault| {
-                        self.fault(state, "the loading of the log's initial keys", &fault)
-                    })?;
+                initial_keys::load(
+                    self.plan,
+                    self.traces,
+                    state,
+                    index..index + loads.len(),
+                    self.interrupt,
+                )
+                .map_err(|fault| {
+                    self.fault(state, "the loading of the log's initial keys", &fault)
+                })?;
                 self.watching_reads(state, loads, |run, state| run.load(state, index, loads))
             }
         };
@@ -220,7 +225,10 @@ impl Run<'_> {
         record.left_out = state.left_out.pop_front().flatten().map(Portion::of);
         record.batched =
             self.takes_turns() && load.recorded.as_ref().is_some_and(|trace| trace.is_log());
-        let reactions = traces::starting_reactions(self.plan, index).unwrap_or_default();
+        let reactions = self
+            .traces
+            .starting_reactions(self.plan, index)
+            .unwrap_or_default();
         let open = driven.measured.totals().open_lookups;
         record.warm_start = reactions.and_then(|reactions| reactions.warm_start(open));
         let intervals = &driven.measured.intervals;
@@ -266,7 +274,7 @@ impl Run<'_> {
         }
         let (known, mut slot_load) = (std::mem::take(&mut state.known), state.slot_load.take());
         let mut jobs = jobs(self.plan, state, index, phases);
-        let replays = jobs.iter().map(replaying).collect::<Result<Vec<_>, _>>()?;
+        let replays = self.replays(&jobs)?;
         (replays.iter().flatten()).for_each(|replay| state.prepare(replay, self.takes_turns()));
         let mut untimed = read_traces(&mut jobs, &replays, self.plan.nominal_rate);
         let data = OwnData::of(self.plan).map_err(LoadError::Trace)?;
@@ -321,6 +329,10 @@ impl Run<'_> {
         self.note_left_out(state, &replays);
         self.warn(untimed);
         driven
+    }
+
+    fn replays(&self, jobs: &[Job<'_>]) -> Result<Vec<Option<TraceReplay>>, LoadError> {
+        jobs.iter().map(|job| replaying(job, self.traces)).collect()
     }
 
     fn note_left_out(&mut self, state: &mut RepetitionState, replays: &[Option<TraceReplay>]) {

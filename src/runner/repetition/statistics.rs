@@ -10,6 +10,7 @@ use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
 use cachebench_traffic::{KeyNames, slot};
 
 use super::RepetitionState;
+use cachebench_traces::Traces;
 
 /// With the workload's seed, these values reproduce the requests that a repetition has sent.
 struct Sent<'a> {
@@ -33,7 +34,13 @@ impl Run<'_> {
             had_keys: state.had_keys,
         };
         let is_stopped = || self.interrupt.is_stopped();
-        if analyse(self.plan, &mut state.repetition, &sent, &is_stopped) {
+        if analyse(
+            self.plan,
+            self.traces,
+            &mut state.repetition,
+            &sent,
+            &is_stopped,
+        ) {
             for (phase, taken) in state.repetition.phases.iter_mut().zip(&state.taken) {
                 phase.requests_by_worker.clone_from(taken);
             }
@@ -49,6 +56,7 @@ impl Run<'_> {
 /// The reason why the bounds remain.
 pub fn complete_optimums(
     plan: &Plan,
+    traces: &Traces,
     number: u64,
     repetition: &mut Repetition,
 ) -> Result<(), String> {
@@ -65,7 +73,7 @@ pub fn complete_optimums(
         had_keys: false,
     };
     let mut again = repetition.clone();
-    analyse(plan, &mut again, &sent, &|| false);
+    analyse(plan, traces, &mut again, &sent, &|| false);
     // Another version may draw other keys.
     let census = |phase: &PhaseRecord| Some(phase.drawn.as_ref()?.census);
     if again
@@ -83,6 +91,7 @@ pub fn complete_optimums(
 /// Returns whether an optimum is left out only because nothing asks for it.
 fn analyse(
     plan: &Plan,
+    traces: &Traces,
     repetition: &mut Repetition,
     sent: &Sent<'_>,
     is_stopped: &dyn Fn() -> bool,
@@ -116,7 +125,7 @@ fn analyse(
             .optimum
             .begin_phase(load, record, taken.iter().sum(), is_parallel);
         let traffic = PhaseTraffic::of(plan, load, index, sent.number, sent.workers);
-        let mut drawn = analysis.phase(&traffic, taken);
+        let mut drawn = analysis.phase(traces, &traffic, taken);
         // An application has several caches, of which each gets a part of the requests.
         if drawn.left_out.is_none()
             && record.hits + record.misses > 0

@@ -52,7 +52,7 @@ impl SampledSizes {
 }
 
 impl Reactions {
-    pub fn with_sizes(mut self, sample: Option<&SampledSizes>) -> Self {
+    pub(crate) fn with_sizes(mut self, sample: Option<&SampledSizes>) -> Self {
         self.sampled_bytes = sample.map(|sample| sample.value_bytes(&self.log));
         self
     }

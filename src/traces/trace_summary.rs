@@ -7,13 +7,13 @@ use std::ops::ControlFlow;
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use crate::TraceExt as _;
+use crate::TraceReplayedExt as _;
+use crate::Traces;
+use crate::key_uses::key_uses;
 use cachebench_model::plan::{Plan, RecordedTrace, TraceFormat};
 use cachebench_model::stats::format;
 use cachebench_support::words::counted;
-use cachebench_traces::TraceExt as _;
-use cachebench_traces::TraceReplayedExt as _;
-use cachebench_traces::key_uses::key_uses;
-use cachebench_traces::traces::open;
 
 /// Reading so many requests takes about a second.
 const REQUESTS_MAX: u64 = 2_000_000;
@@ -50,17 +50,17 @@ pub struct TraceSummary {
 }
 
 /// Reads the traces of `plan`. The error is a message about the first one that cannot be replayed.
-pub fn summaries(plan: &Plan) -> Result<Vec<TraceSummary>, String> {
+pub fn summaries(plan: &Plan, traces: &Traces) -> Result<Vec<TraceSummary>, String> {
     let replays = plan.loads().filter_map(|load| {
         let limit = load.until.count().unwrap_or(u64::MAX);
-        Some(TraceSummary::of(load.recorded.as_deref()?, limit))
+        Some(TraceSummary::of(load.recorded.as_deref()?, traces, limit))
     });
     replays.collect()
 }
 
 impl TraceSummary {
-    fn of(recorded: &RecordedTrace, limit: u64) -> Result<Self, String> {
-        let mut trace = open(recorded)?;
+    fn of(recorded: &RecordedTrace, traces: &Traces, limit: u64) -> Result<Self, String> {
+        let mut trace = traces.open(recorded)?;
         let (mut summary, mut keys, mut latest_ns) = (Self::default(), HashSet::new(), 0);
         summary.is_complete = true;
         let coverage = trace.for_each_replayed(|request| {
