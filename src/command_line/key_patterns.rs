@@ -98,8 +98,29 @@ pub(super) fn table(
 ) -> Result<KeyTable, BadInput> {
     let traces = &Traces::default();
     let reactions = analyse(files, traces, sample, false)?;
-    let [usage] = count([files], traces, [Some(&reactions)], false)?;
-    Ok(KeyTable::of(&usage, reactions.learned().to_vec()))
+    let _step = LongStep::begin("reading the commands", false);
+    let table = table_of(&log(files), traces, &reactions, u64::MAX).map_err(BadInput)?;
+    if table.patterns.is_empty() {
+        return Err(without_keys(&table.file));
+    }
+    Ok(table)
+}
+
+fn table_of(
+    recorded: &RecordedTrace,
+    traces: &Traces,
+    reactions: &Reactions,
+    limit: u64,
+) -> Result<KeyTable, String> {
+    let log = Log {
+        file: recorded.name(),
+        open: &|| traces.open(recorded),
+        reactions: Some(reactions),
+    };
+    Ok(KeyTable {
+        reactions: reactions.learned().to_vec(),
+        ..usage::table(&log, limit)?
+    })
 }
 
 fn analyse(
@@ -208,7 +229,6 @@ fn tables(
         }
     }
     let table = |(recorded, load): (&RecordedTrace, &Load)| {
-        let (file, open) = (recorded.name(), || traces.open(recorded));
         let limit = load
             .until
             .count()
@@ -218,19 +238,11 @@ fn tables(
             true => traces.reactions(load)?,
             false => traces.analyse(recorded, limit, sample)?.into(),
         };
-        let learned = match is_replayed && !load.reacts() {
-            true => Vec::new(),
-            false => reactions.learned().to_vec(),
-        };
-        usage::read(
-            &[Log {
-                file,
-                open: &open,
-                reactions: Some(&*reactions),
-            }],
-            limit,
-        )
-        .map(|[usage]| KeyTable::of(&usage, learned))
+        let mut table = table_of(recorded, traces, &reactions, limit)?;
+        if is_replayed && !load.reacts() {
+            table.reactions.clear();
+        }
+        Ok::<_, String>(table)
     };
     // `cachebench merge` may run on a machine without the traces.
     logs.retain(|(log, _)| traces.open(log).is_ok());

@@ -46,10 +46,8 @@ pub enum EventKind {
 }
 
 /// What a command has done.
-#[allow(dead_code)]
 pub struct Executed<'a> {
     pub command: &'a Replayed<'a>,
-    pub is_error: bool,
     /// The reply in RESP2.
     pub reply: &'a [u8],
     /// How many of the fields or members that the command has asked for are missing in a key that exists.
@@ -60,7 +58,6 @@ pub struct Executed<'a> {
 }
 
 /// A server without a memory limit that executes a log.
-#[allow(dead_code)]
 pub struct Execution {
     commands: Commands,
     store: Store,
@@ -68,7 +65,6 @@ pub struct Execution {
     words: Words,
 }
 
-#[allow(dead_code)]
 impl Execution {
     /// Creates an empty server that counts memory like `server`.
     pub(crate) fn new(server: ServerMemory) -> Self {
@@ -122,7 +118,6 @@ impl Execution {
             store.note_changes(keys);
             tell(&Executed {
                 command: replayed,
-                is_error: store.reply().starts_with(b"-"),
                 reply: store.reply(),
                 missing_fields: missing_fields(replayed, store),
                 events: &store.events,
@@ -133,11 +128,6 @@ impl Execution {
 
     pub fn keys(&self) -> &Keys {
         &self.keys
-    }
-
-    /// Describes a key as it is after the last command, or returns `None` if it does not exist.
-    pub(crate) fn state(&self, key: u32) -> Option<KeyState> {
-        self.store.state(key, &self.keys)
     }
 
     /// What was done with the records so far.

@@ -12,6 +12,7 @@ use super::random_text::without_random_text;
 use super::{
     COMMON_WORD_IN, NAME_BYTES_MAX, PATTERNS_MAX, WORDS_MAX, first_word, masked, without_addresses,
 };
+use crate::numbered_keys::Keys;
 use random_names::{has_letters, has_name};
 
 /// So many keys that differ only in a word, and are used alike, are one kind of key, such as pages with their slugs.
@@ -36,7 +37,9 @@ const ANY: &str = "*";
 /// Collects the names of the keys.
 #[derive(Debug, Default)]
 pub(crate) struct KeyNames {
-    keys: foldhash::HashMap<Box<[u8]>, Key>,
+    /// The indices in `keys`. A name has one for all databases.
+    numbers: Keys,
+    keys: Vec<Key>,
     shapes: Shapes,
     /// The arguments of KEYS and SCAN.
     globs: Shapes,
@@ -46,9 +49,11 @@ pub(crate) struct KeyNames {
 }
 
 /// The pattern of each key.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Patterns {
-    keys: foldhash::HashMap<Box<[u8]>, Key>,
+    /// The indices in `keys`. A name has one for all databases.
+    numbers: Keys,
+    keys: Vec<Key>,
     names: Vec<String>,
     /// For each pattern, whether most of its keys occur in only one trace.
     has_random_keys: Vec<bool>,
@@ -59,7 +64,6 @@ pub(crate) struct Patterns {
 
 #[derive(Debug)]
 struct Key {
-    number: usize,
     /// The index of the key's shape, and later of its pattern.
     index: usize,
     /// Which of the traces have the key.
@@ -141,17 +145,18 @@ impl KeyNames {
     /// Notes that `command` has used the key `name` in the first or the second trace. Its pattern is that of `seen_as`.
     pub(crate) fn add(&mut self, name: &[u8], seen_as: &[u8], command: &str, is_second: bool) {
         let trace = usize::from(is_second);
-        if let Some(Key { index, traces, .. }) = self.keys.get_mut(name) {
+        if let Some(Key { index, traces }) =
+            self.keys.get_mut(self.numbers.number(0, name) as usize)
+        {
             self.shapes.all[*index].keys[trace] += usize::from(!traces[trace]);
             traces[trace] = true;
             return;
         }
         let key = Key {
-            number: self.keys.len(),
             index: self.add_new((name.len(), seen_as), command, is_second),
             traces: [!is_second, is_second],
         };
-        self.keys.insert(name.into(), key);
+        self.keys.push(key);
     }
 
     /// Counts a key whose name has this `length`, without keeping the name. Returns the index of its shape.
@@ -225,8 +230,7 @@ impl KeyNames {
         for Key {
             index,
             traces: [first, second],
-            ..
-        } in keys.values_mut()
+        } in &mut keys
         {
             *index = indices[merged_into[*index]];
             let counts = in_traces[*index].iter_mut();
@@ -237,6 +241,7 @@ impl KeyNames {
         }
         let is_random = |[first, second, both]: [usize; 3]| both * 2 < first.min(second);
         Patterns {
+            numbers: self.numbers,
             keys,
             names,
             globs: mask_globs(globs, [&unmasked, &shapes], &random),
@@ -247,13 +252,32 @@ impl KeyNames {
 }
 
 impl Patterns {
+    /// Takes over the result of an analysis: for each of its `keys`, an index in `names`.
+    pub(crate) fn of_keys(keys: &Keys, indices: &[u32], names: &[String]) -> Self {
+        let mut patterns = Self {
+            names: names.to_vec(),
+            ..Self::default()
+        };
+        for (key, index) in (0..).zip(indices) {
+            if patterns.numbers.number(0, keys.name(key)) as usize == patterns.keys() {
+                patterns.keys.push(Key {
+                    index: *index as usize,
+                    traces: [true, false],
+                });
+            }
+        }
+        patterns
+    }
+
     /// Gives keys the patterns that are `known` from an analysis of the same log.
     pub(crate) fn adopt<'a>(&mut self, known: impl Fn(&[u8]) -> Option<&'a str>) {
         let indices: foldhash::HashMap<String, usize> =
             self.names.iter().cloned().zip(0..).collect();
         let mut added = BTreeMap::<&str, Vec<&mut Key>>::new();
-        for (name, key) in &mut self.keys {
-            match known(name).map(|pattern| indices.get(pattern).ok_or(pattern)) {
+        for (number, key) in (0..).zip(&mut self.keys) {
+            match known(self.numbers.name(number))
+                .map(|pattern| indices.get(pattern).ok_or(pattern))
+            {
                 Some(Ok(index)) => key.index = *index,
                 Some(Err(pattern)) => added.entry(pattern).or_default().push(key),
                 None => {}
@@ -269,8 +293,8 @@ impl Patterns {
     /// The number of the key `name`, and the index of its pattern. Names that were not collected get the number [`Self::keys`].
     pub(crate) fn of(&self, name: &[u8]) -> (usize, usize) {
         let any = || self.names.iter().position(|one| one == ANY);
-        match self.keys.get(name) {
-            Some(key) => (key.number, key.index),
+        match self.numbers.find(0, name) {
+            Some(number) => (number as usize, self.keys[number as usize].index),
             None => (self.keys(), any().unwrap_or_default()),
         }
     }

@@ -3,6 +3,7 @@
 use super::shares::{ENOUGH, Share};
 use super::uses::{Act, Mark};
 use super::{Reactions, State};
+use crate::key_pattern::of_traces::Patterns;
 use cachebench_model::recording::records::Reads;
 
 /// The outcome of a lookup on the recorded server.
@@ -65,6 +66,14 @@ impl Reactions {
         }
         let existing = Share::of(has_existed.into_iter());
         existing.some >= ENOUGH && existing.is_most()
+    }
+
+    /// The patterns for the first `limit` records, unless the analysis lacks some of their keys or
+    /// goes beyond them.
+    pub(crate) fn patterns(&self, limit: u64) -> Option<Patterns> {
+        let log = &self.log;
+        (log.commands <= limit && !log.is_cut && !log.has_unused_keys)
+            .then(|| Patterns::of_keys(&log.keys, &log.key_patterns, &log.patterns))
     }
 
     /// The pattern of a key of the analysed part of the log.

@@ -181,6 +181,8 @@ pub(super) struct Log {
     /// The number of commands that were read, and whether a limit of memory has ended the reading.
     pub(super) commands: u64,
     pub(super) is_cut: bool,
+    /// Whether commands name keys that have no use, as WATCH and the call of a script can.
+    pub(super) has_unused_keys: bool,
     /// Whether nothing has changed since the last [`Self::link`], which can then skip its pass over the log.
     is_linked: bool,
     /// Rises whenever reactions or known outcomes have changed. Until then, another pass of the analysis would find nothing new.

@@ -1,7 +1,8 @@
 //! Reads logs of commands, and counts for each key pattern what the application does with its keys.
 //!
-//! A log is read twice. The first pass collects the names of the keys, from which the patterns follow. The second counts the commands
-//! as they were sent, and executes them to learn what they did to the keys. What its lookups have found comes from its analysis.
+//! One pass counts the commands as they were sent, and executes them with their whole values to learn
+//! the memory of the keys. Outcomes and patterns come from the log's analysis. Only gates, and logs
+//! with keys that the analysis lacks, need an earlier pass for the names.
 
 mod polls;
 mod sent;
@@ -22,6 +23,7 @@ use cachebench_model::usage::{NO_KEY, PatternUsage, Usage};
 use sent::{SentCommand, SentCounter, is_pop};
 use shared_words::SharedWords;
 use stored::StoredCounter;
+use table::KeyTable;
 
 /// The commands whose cost grows with the whole database.
 const DATABASE_COMMANDS: [&str; 7] = [
@@ -38,17 +40,57 @@ pub struct Log<'a> {
     pub reactions: Option<&'a Reactions>,
 }
 
-/// Reads up to `limit` records of one log, or of two that get the same patterns. Where only one of two shows round trips and replies,
+/// The table for up to `limit` records of a log, without its reactions.
+pub fn table(log: &Log<'_>, limit: u64) -> Result<KeyTable, String> {
+    let shared = &SharedWords::All;
+    let patterns = match log.reactions.and_then(|all| all.patterns(limit)) {
+        Some(patterns) => patterns,
+        None => find_patterns(std::slice::from_ref(log), shared, limit)?.0,
+    };
+    Ok(KeyTable::of(&count(
+        log,
+        shared,
+        limit,
+        &patterns,
+        Purpose::Table,
+    )?))
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Purpose {
+    /// A table does not show how commands follow each other, which takes long to count.
+    Table,
+    Gate {
+        has_round_trips: bool,
+    },
+}
+
+/// For a gate, reads up to `limit` records of one log, or of two that get the same patterns. Where only one of two shows round trips and replies,
 /// these are not used, so that both are counted alike.
 pub fn read<const N: usize>(logs: &[Log<'_>; N], limit: u64) -> Result<[Usage; N], String> {
-    let (mut names, mut keys, mut are_recorded) = (KeyNames::default(), Vec::new(), true);
     let shared = match &logs[..] {
         [first, second] => SharedWords::of([&(first.open)()?, &(second.open)()?]),
         _ => SharedWords::All,
     };
+    let (patterns, has_round_trips) = find_patterns(logs, &shared, limit)?;
+    let mut all = [(); N].map(|()| Usage::default());
+    let purpose = Purpose::Gate { has_round_trips };
+    for (usage, log) in all.iter_mut().zip(logs) {
+        *usage = count(log, &shared, limit, &patterns, purpose)?;
+    }
+    Ok(all)
+}
+
+/// Also returns whether all logs have replies.
+fn find_patterns(
+    logs: &[Log<'_>],
+    shared: &SharedWords,
+    limit: u64,
+) -> Result<(Patterns, bool), String> {
+    let (mut names, mut keys, mut are_recorded) = (KeyNames::default(), Vec::new(), true);
     let mut databases = BTreeSet::new();
     for (index, log) in logs.iter().enumerate() {
-        let (trace, _) = for_each_command(log, &shared, limit, &mut |words, request, _| {
+        let (trace, _) = for_each_command(log, shared, limit, &mut |words, request, _| {
             if databases.len() < DATABASES as usize {
                 databases.insert(request.database);
             }
@@ -66,7 +108,7 @@ pub fn read<const N: usize>(logs: &[Log<'_>; N], limit: u64) -> Result<[Usage; N
     }
     let mut patterns = names.patterns();
     // The analysis lacks the keys that only scripts name, and two logs need patterns that fit both.
-    if let [log] = &logs[..]
+    if let [log] = logs
         && let Some(reactions) = log.reactions
     {
         patterns.adopt(|name| {
@@ -75,11 +117,7 @@ pub fn read<const N: usize>(logs: &[Log<'_>; N], limit: u64) -> Result<[Usage; N
                 .find_map(|one| reactions.pattern(*one, name))
         });
     }
-    let mut all = [(); N].map(|()| Usage::default());
-    for (usage, log) in all.iter_mut().zip(logs) {
-        *usage = count(log, &shared, limit, &patterns, are_recorded)?;
-    }
-    Ok(all)
+    Ok((patterns, are_recorded))
 }
 
 /// Returns the trace, and whether it has more than `limit` records.
@@ -110,13 +148,13 @@ fn count(
     shared: &SharedWords,
     limit: u64,
     patterns: &Patterns,
-    has_round_trips: bool,
+    purpose: Purpose,
 ) -> Result<Usage, String> {
     let mut counter = Counter {
         usage: Usage::default(),
         shared,
         patterns,
-        sent: SentCounter::new(patterns),
+        sent: SentCounter::new(patterns, purpose != Purpose::Table),
         stored: StoredCounter::new(patterns, log.reactions),
         keys: Vec::new(),
     };
@@ -124,7 +162,7 @@ fn count(
     let (trace, is_shortened) =
         for_each_command(log, shared, limit, &mut |words, request, exchange| {
             let mut exchange = *exchange;
-            if !has_round_trips {
+            if matches!(purpose, Purpose::Gate { has_round_trips } if !has_round_trips) {
                 exchange.round_trip = None;
                 exchange
                     .reply
@@ -248,6 +286,9 @@ impl Counter<'_> {
 
     fn count_executed(&mut self, executed: &Executed<'_>) {
         self.stored.count(executed);
+        if !self.sent.is_for_gate {
+            return;
+        }
         for event in executed
             .events
             .iter()
@@ -283,13 +324,41 @@ mod tests {
     }
 
     fn rows(log: &TestLog, sample: Option<&SampledSizes>) -> Vec<table::PatternRow> {
-        let logs = [Log {
+        let log = Log {
             file: "log".to_owned(),
             open: &|| Ok(log.trace()),
             reactions: Some(&log.analysed().with_sizes(sample)),
-        }];
-        let [usage] = read(&logs, u64::MAX).unwrap();
-        table::KeyTable::of(&usage, Vec::new()).patterns
+        };
+        table(&log, u64::MAX).unwrap().patterns
+    }
+
+    #[test]
+    fn a_table_has_the_figures_of_a_gate_and_reads_names_only_if_the_analysis_lacks_some() {
+        for (last, passes) in [
+            ("WATCH page:1", 1),
+            ("WATCH lock:1", 2),
+            ("RENAME new:1 page:1", 2),
+        ] {
+            let mut log = TestLog::default();
+            for command in "WATCH cart:1,MULTI,INCR cart:1,SET page:1 a,EXEC,MGET page:1 page:2"
+                .split(',')
+                .chain([last])
+            {
+                log.send(command);
+            }
+            let opened = std::cell::Cell::new(0);
+            let log = Log {
+                file: "log".to_owned(),
+                open: &|| {
+                    opened.set(opened.get() + 1);
+                    Ok(log.trace())
+                },
+                reactions: Some(&log.analysed()),
+            };
+            let table = table(&log, u64::MAX).unwrap();
+            assert_eq!(opened.get(), passes, "{last}");
+            assert_eq!(table, KeyTable::of(&read(&[log], u64::MAX).unwrap()[0]));
+        }
     }
 
     #[test]

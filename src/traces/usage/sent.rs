@@ -80,6 +80,8 @@ struct KeyUses {
 
 pub(super) struct SentCounter<'a> {
     patterns: &'a Patterns,
+    /// Otherwise only keys, commands and round trips are counted.
+    pub(super) is_for_gate: bool,
     /// For each pattern, and then for the commands without keys.
     pub(super) sent: Vec<Sent>,
     pub(super) round_trips: u64,
@@ -95,10 +97,11 @@ pub(super) struct SentCounter<'a> {
 }
 
 impl<'a> SentCounter<'a> {
-    pub(super) fn new(patterns: &'a Patterns) -> Self {
+    pub(super) fn new(patterns: &'a Patterns, is_for_gate: bool) -> Self {
         let sent = std::iter::repeat_with(Sent::default).take(patterns.names().len() + 1);
         Self {
             patterns,
+            is_for_gate,
             sent: sent.collect(),
             round_trips: 0,
             sequences: HashMap::default(),
@@ -145,13 +148,15 @@ impl<'a> SentCounter<'a> {
             self.count_name(name, number, pattern);
             if !one.is_in_script {
                 self.count_key(&mut connection, one, number, pattern);
-            } else if one.command.has(Flag::Write)
+            } else if self.is_for_gate
+                && one.command.has(Flag::Write)
                 && let Some(key) = self.keys.entry(one.database).or_default().get_mut(&number)
             {
                 key.waiter.changed_by(one.connection);
             }
         }
-        for width in widths.drain(..).filter(|_| !one.is_in_script) {
+        let counts_forms = self.is_for_gate && !one.is_in_script;
+        for width in widths.drain(..).filter(|_| counts_forms) {
             self.count_form(&mut connection, one.command.name, width, is_joined);
         }
         self.widths = widths;
@@ -236,6 +241,11 @@ impl<'a> SentCounter<'a> {
         pattern: usize,
     ) {
         let sent = &mut self.sent[pattern];
+        sent.commands += u64::from(!one.is_in_script);
+        sent.commands_in_scripts += u64::from(one.is_in_script);
+        if !self.is_for_gate {
+            return;
+        }
         sent.is_used_by_scripts |= one.is_in_script || one.command.has(Flag::Scripting);
         sent.is_of_idle_worker |= one.command.has(Flag::Blocking);
         let idle = &mut connection.since_empty_pop;
@@ -243,13 +253,11 @@ impl<'a> SentCounter<'a> {
         idle.iter_mut()
             .for_each(|patterns| patterns.push((pattern, one.command.name)));
         if one.is_in_script {
-            sent.commands_in_scripts += 1;
             let uses = sent.by_script_command.entry(one.command.name).or_default();
             uses.commands += 1;
             uses.whole_reads += u64::from(one.command.returns_whole_value(one.words));
             return;
         }
-        sent.commands += 1;
         let uses = sent.by_command.entry(one.command.name).or_default();
         uses.commands += 1;
         uses.is_write = one.command.has(Flag::Write);
@@ -283,6 +291,9 @@ impl<'a> SentCounter<'a> {
             connection.serial += 1;
         }
         add_use(connection, pattern, one.command);
+        if !self.is_for_gate {
+            return;
+        }
         let sent = &mut self.sent[pattern];
         let key = self.keys.entry(one.database).or_default().entry(number);
         let key = key.or_insert_with(|| KeyUses {
@@ -343,6 +354,9 @@ impl<'a> SentCounter<'a> {
         for (index, &(pattern, command, keys)) in uses.iter().enumerate() {
             let sent = &mut self.sent[pattern];
             sent.round_trips += u64::from(uses[..index].iter().all(|(used, ..)| *used != pattern));
+            if !self.is_for_gate {
+                continue;
+            }
             let counts = sent.by_command.entry(command.name).or_default();
             match is_batch {
                 true => *counts.batches.entry(keys).or_default() += 1,

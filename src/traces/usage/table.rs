@@ -90,7 +90,7 @@ pub struct NamedKey {
 }
 
 impl KeyTable {
-    pub fn of(usage: &Usage, reactions: Vec<Learned>) -> Self {
+    pub(super) fn of(usage: &Usage) -> Self {
         let used = usage
             .patterns
             .iter()
@@ -105,7 +105,7 @@ impl KeyTable {
             commands: usage.commands,
             round_trips: usage.is_recorded.then_some(usage.round_trips),
             patterns,
-            reactions,
+            reactions: Vec::new(),
             warnings: usage.gaps.iter().chain(&usage.left_out).cloned().collect(),
         }
     }

@@ -8,7 +8,7 @@ use crate::key_pattern::of_traces::KeyNames;
 use crate::reactions::forms;
 use crate::reactions::from_memory::Remainder;
 use crate::trace::replayed::{Commands, Replayed, number};
-use crate::trace::{Outcome, Trace};
+use crate::trace::{Action, Outcome, Trace};
 use cachebench_model::command_table::{Command, Flag, KeyType};
 use cachebench_model::plan::Effect;
 use cachebench_support::system::memory_limit;
@@ -32,6 +32,7 @@ impl Log {
             words: Words::default(),
             names: KeyNames::default(),
             filled: Default::default(),
+            unused_keys: Default::default(),
             keys: Vec::new(),
             connections: Default::default(),
             shapes: Vec::new(),
@@ -62,8 +63,21 @@ impl Log {
                 reader.log.is_cut = true;
                 break;
             }
-            commands.accept(&request, &exchange, &mut |one| reader.add(one));
+            let words = match request.action {
+                Action::Command(words) => words,
+                Action::Access(_) => &[],
+            };
+            let mut uses_all_keys = false;
+            commands.accept(&request, &exchange, &mut |one| {
+                reader.add(one);
+                uses_all_keys |= std::ptr::eq(one.words, words)
+                    && reader.log.of_command(one.number).len() == one.keys.len();
+            });
+            if !uses_all_keys {
+                reader.note_unused_keys(request.database, words);
+            }
         }
+        reader.log.has_unused_keys = !reader.unused_keys.is_empty();
         reader.log.has_replies = trace.is_recorded();
         let remainder = reader
             .remainder
@@ -145,6 +159,8 @@ struct Reader {
     /// The keys and forms of the lookups in [`Log::replied_fills`].
     filled: foldhash::HashSet<(u32, u32)>,
     keys: Vec<KeySoFar>,
+    /// The hashes of the keys that were named, but have no use so far.
+    unused_keys: foldhash::HashSet<u64>,
     /// For each key, its shape among the `names`.
     shapes: Vec<u32>,
     databases: Vec<u32>,
@@ -204,6 +220,20 @@ impl Reader {
                 .take()
                 .and_then(|remainder| remainder.with(one));
         }
+    }
+
+    fn note_unused_keys(&mut self, database: u32, words: &[Vec<u8>]) {
+        let Some(command) = Command::of(words) else {
+            return;
+        };
+        let note = |place: usize| {
+            let is_new = |name: &&Vec<u8>| self.log.keys.find(database, name).is_none();
+            if let Some(name) = words.get(place).filter(is_new) {
+                self.unused_keys
+                    .insert(self.log.keys.prefetched_hash(database, name));
+            }
+        };
+        command.for_each_key(words.len(), |place| &words[place], note);
     }
 
     /// Makes the next use of each key that has just changed ask the server.
@@ -339,6 +369,7 @@ impl Reader {
         let (form, own) = (self.log.forms.number(one, place), self.log.places().end);
         let key = self.log.keys.number_by_hash(hash, one.database, name);
         if key as usize == self.keys.len() {
+            self.unused_keys.remove(&hash);
             self.add_key(one, name);
         }
         let KeySoFar {
