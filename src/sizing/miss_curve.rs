@@ -101,16 +101,7 @@ impl MissCurve {
 
     /// Returns the memory in bytes with which `ratio` is at most `highest`, or nothing if no cache reaches that.
     pub(super) fn bytes_for(&self, ratio: impl Fn(&MissPoint) -> f64, highest: f64) -> Option<f64> {
-        let next = self
-            .points
-            .iter()
-            .position(|point| ratio(point) <= highest)?;
-        let to = self.points.get(next)?;
-        let Some(from) = self.points.get(next.wrapping_sub(1)) else {
-            return Some(to.bytes);
-        };
-        let part = (ratio(from) - highest) / (ratio(from) - ratio(to));
-        Some(from.bytes + (to.bytes - from.bytes) * part)
+        least_bytes(&self.points, |point| (point.bytes, -ratio(point)), -highest)
     }
 
     /// Returns the curve with each point changed.
@@ -140,6 +131,18 @@ pub(super) fn hits(misses: Estimate) -> Estimate {
         low: 1.0 - misses.high,
         high: 1.0 - misses.low,
     }
+}
+
+/// The least memory at which a rising figure reaches `goal`. `read` returns both for a point.
+pub(super) fn least_bytes<P>(
+    points: &[P],
+    read: impl Fn(&P) -> (f64, f64),
+    goal: f64,
+) -> Option<f64> {
+    let next = points.iter().position(|point| read(point).1 >= goal)?;
+    let [(from_bytes, from), (to_bytes, to)] =
+        [next.saturating_sub(1), next].map(|place| read(&points[place]));
+    Some(from_bytes + (to_bytes - from_bytes) * ((goal - from) / (to - from)).max(0.0))
 }
 
 #[cfg(test)]

@@ -3,6 +3,7 @@
 //! All sizes are the `maxmemory` of all masters together.
 
 use super::answer::{Curve, CurvePoint, Estimate};
+use super::miss_curve::least_bytes;
 
 #[derive(Debug, Clone)]
 pub struct Outlook {
@@ -51,10 +52,7 @@ impl PolicyCurve {
     /// Returns the least memory at which a rising `figure` reaches `goal`.
     pub fn bytes_for(&self, figure: fn(&CurvePoint) -> f64, goal: f64) -> Option<f64> {
         let points = &self.curve.points;
-        let next = points.iter().position(|point| figure(point) >= goal)?;
-        let (from, to) = (&points[next.saturating_sub(1)], &points[next]);
-        let part = ((goal - figure(from)) / (figure(to) - figure(from))).max(0.0);
-        Some(from.memory_bytes + (to.memory_bytes - from.memory_bytes) * part)
+        least_bytes(points, |point| (point.memory_bytes, figure(point)), goal)
     }
 
     /// Returns the smallest size that has a hit ratio of `goal` by one end of the estimate and refuses no write. It is rounded up to
