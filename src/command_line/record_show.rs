@@ -7,7 +7,7 @@ use super::terminal;
 use cachebench_support::input::BadInput;
 use cachebench_support::{input, mask};
 use cachebench_traces::TraceExt as _;
-use cachebench_traces::trace::shown::json_line;
+use cachebench_traces::trace::json_line::json_line;
 use cachebench_traces::trace::{Format, Trace};
 
 /// Prints a line of JSON for each command.

@@ -15,6 +15,7 @@ mod drawn_table;
 #[allow(dead_code)]
 mod exchange;
 mod fault;
+pub mod json_line;
 mod key_list;
 mod lcs;
 mod monitor;
@@ -25,7 +26,6 @@ mod recognize;
 pub mod recorded;
 pub mod replayed;
 mod rows;
-pub mod shown;
 mod spelled;
 pub mod survey;
 mod text;
