@@ -95,7 +95,7 @@ fn a_script_beyond_the_memory_or_stack_limit_fails_alone() {
     let mut client = Client::of(&node);
     for (script, text) in [
         (
-            "local t, s = {}, string.rep('x', 1e6) for i = 1, 1e9 do t[i] = s .. i end",
+            "local t, s = {}, string.rep('x', 1e6) for i = 1, 1e9 do t[i] = i .. s end",
             "not enough memory",
         ),
         ("local t = {} t[1] = t return t", "reached lua stack limit"),

@@ -6,7 +6,7 @@ pub mod certificate;
 mod verifier;
 
 #[cfg(feature = "tls")]
-pub use with::{Blocking, Connector, Encrypted};
+pub use with::{Blocking, Connector, Encrypted, with_rules_of_libpq};
 #[cfg(not(feature = "tls"))]
 pub use without::{Blocking, Connector, Encrypted};
 
@@ -121,6 +121,21 @@ mod with {
         }
     }
 
+    /// The connector with the rules of libpq for the server's certificate. Without `authority`, any issuer is accepted.
+    pub fn with_rules_of_libpq(
+        mut tls: Connector,
+        authority: Option<&Authority>,
+        checks_host: bool,
+    ) -> Result<Connector, LoadError> {
+        let trusted = authority.map(trusted_certificates).transpose()?;
+        let proof = if checks_host { Proof::Host } else { Proof::Key };
+        let verifier = Arc::new(Verifier::new(trusted, proof, &provider()));
+        let mut config = ClientConfig::clone(tls.connector.config());
+        config.dangerous().set_certificate_verifier(verifier);
+        tls.connector = TlsConnector::from(Arc::new(config));
+        Ok(tls)
+    }
+
     impl Connector {
         /// Creates a connector for `host`. The files in `settings` are read now.
         ///
@@ -154,21 +169,6 @@ mod with {
                 connector: TlsConnector::from(Arc::new(config)),
                 ..self.clone()
             }
-        }
-
-        /// The connector with the rules of libpq for the server's certificate. Without `authority`, any issuer is accepted.
-        pub fn with_rules_of_libpq(
-            mut self,
-            authority: Option<&Authority>,
-            checks_host: bool,
-        ) -> Result<Self, LoadError> {
-            let trusted = authority.map(trusted_certificates).transpose()?;
-            let proof = if checks_host { Proof::Host } else { Proof::Key };
-            let verifier = Arc::new(Verifier::new(trusted, proof, &provider()));
-            let mut config = ClientConfig::clone(self.connector.config());
-            config.dangerous().set_certificate_verifier(verifier);
-            self.connector = TlsConnector::from(Arc::new(config));
-            Ok(self)
         }
 
         /// Encrypts a blocking connection to the host of this connector. The handshake takes place when the first bytes

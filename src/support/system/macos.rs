@@ -22,25 +22,25 @@ fn system() -> MutexGuard<'static, System> {
 }
 
 /// Returns no cores, because macOS does not bind threads to them.
-pub(crate) fn allowed_cores() -> Vec<usize> {
+pub fn allowed_cores() -> Vec<usize> {
     Vec::new()
 }
 
 /// Does nothing, because macOS does not bind threads to cores.
-pub(crate) fn run_on(_: &[usize]) {}
+pub fn run_on(_: &[usize]) {}
 
 /// Returns no core, because macOS does not bind threads to them.
-pub(crate) fn current_core() -> Option<usize> {
+pub fn current_core() -> Option<usize> {
     None
 }
 
 /// Returns false, because macOS moves the end of a sleep to that of other timers.
-pub(crate) fn sleep_precisely() -> bool {
+pub fn sleep_precisely() -> bool {
     false
 }
 
 /// Returns the model of the processor.
-pub(crate) fn processor() -> Option<String> {
+pub fn processor() -> Option<String> {
     let mut system = system();
     system.refresh_cpu_list(CpuRefreshKind::nothing());
     let name = system.cpus().first()?.brand().trim();
@@ -48,14 +48,14 @@ pub(crate) fn processor() -> Option<String> {
 }
 
 /// Returns the physical memory of the machine.
-pub(crate) fn memory_bytes() -> Option<u64> {
+pub fn memory_bytes() -> Option<u64> {
     let mut system = system();
     system.refresh_memory_specifics(MemoryRefreshKind::nothing().with_ram());
     Some(system.total_memory()).filter(|bytes| *bytes > 0)
 }
 
 /// Returns the resident memory of a process.
-pub(crate) fn resident_bytes(process: u32) -> Option<u64> {
+pub fn resident_bytes(process: u32) -> Option<u64> {
     of_process(process, Process::memory)
 }
 
@@ -73,23 +73,23 @@ fn of_process(process: u32, read: fn(&Process) -> u64) -> Option<u64> {
 }
 
 /// macOS has no containers.
-pub(crate) fn container_memory_bytes() -> Option<u64> {
+pub fn container_memory_bytes() -> Option<u64> {
     None
 }
 
 /// macOS does not tell how long a single thread has waited for a CPU. Reports say so.
-pub(crate) fn thread_delay() -> Option<Duration> {
+pub fn thread_delay() -> Option<Duration> {
     None
 }
 
 /// Lets other threads go first. The lowest class, `background`, would also delay the thread's timers by up to 100 ms.
-pub(crate) fn set_idle_priority() {
+pub fn set_idle_priority() {
     // SAFETY: the call takes only numbers. If it fails, the thread keeps its priority.
     unsafe { libc::pthread_set_qos_class_self_np(libc::qos_class_t::QOS_CLASS_UTILITY, 0) };
 }
 
 /// macOS has no transparent huge pages.
-pub(crate) fn decline_huge_pages() {}
+pub fn decline_huge_pages() {}
 
 /// Returns the limit on open files that applies besides the hard limit, which is usually `unlimited`.
 pub(super) fn open_files_max() -> Option<u64> {
@@ -109,12 +109,12 @@ pub(super) fn open_files_max() -> Option<u64> {
 }
 
 /// Says how to raise the hard limit on open files.
-pub(crate) fn open_files_advice(needed: u64) -> String {
+pub fn open_files_advice(needed: u64) -> String {
     format!("`ulimit -Hn {needed}` and `sysctl kern.maxfilesperproc={needed}` as root")
 }
 
 /// Returns the TCP ports on which a server of cachebench may listen: those of programs with its names.
-pub(crate) fn listening_ports() -> io::Result<BTreeSet<u16>> {
+pub fn listening_ports() -> io::Result<BTreeSet<u16>> {
     // The exit code is 1 also if nothing is found.
     let found = Command::new("/usr/sbin/lsof")
         .args([
@@ -140,10 +140,10 @@ pub(crate) fn listening_ports() -> io::Result<BTreeSet<u16>> {
 /// A timer with a resolution below a millisecond, unlike tokio's, for tasks of the runtime in which it was created. It is a kqueue with a
 /// single timer, and becomes readable when that expires.
 #[derive(Debug)]
-pub(crate) struct Timer(AsyncFd<OwnedFd>);
+pub struct Timer(AsyncFd<OwnedFd>);
 
 impl Timer {
-    pub(crate) fn new() -> io::Result<Self> {
+    pub fn new() -> io::Result<Self> {
         // SAFETY: the call has no arguments. Children do not inherit a kqueue.
         let fd = checked(unsafe { libc::kqueue() })?;
         // SAFETY: the descriptor was just created and has no other owner. The result owns it.
@@ -154,7 +154,7 @@ impl Timer {
     }
 
     /// Sleeps for `length`. The thread wakes up slightly later, because its core needs time to become active.
-    pub(crate) async fn sleep(&mut self, length: Duration) -> io::Result<()> {
+    pub async fn sleep(&mut self, length: Duration) -> io::Result<()> {
         // Setting the timer again replaces that of a sleep that was given up.
         self.exchange(&[timer(length)], &mut [])?;
         loop {

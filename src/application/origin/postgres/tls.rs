@@ -20,6 +20,7 @@ pub(super) fn encrypt(
     use super::address::Mode;
     use cachebench_loadgen::tls::Connector;
     use cachebench_loadgen::tls::certificate::Certificate;
+    use cachebench_loadgen::tls::with_rules_of_libpq;
     use cachebench_model::plan::{TlsSettings, Verification};
 
     let encryption = &address.encryption;
@@ -33,7 +34,7 @@ pub(super) fn encrypt(
         encryption.mode == Mode::VerifyFull,
     );
     let connector = Connector::new(&settings, host)
-        .and_then(|connector| connector.with_rules_of_libpq(authority, checks_host))
+        .and_then(|connector| with_rules_of_libpq(connector, authority, checks_host))
         .map_err(|error| unsupported(error.to_string()))?;
     let mut stream = connector.encrypt(stream)?;
     while stream.conn.is_handshaking() {

@@ -5,7 +5,7 @@ mod tests {
     use std::fmt::Write as _;
 
     use crate::plan::modes::{Decision, Mode, Setting, uses};
-    use crate::plan::{Action, Load, Phase, RecordedTrace, Speed, TraceFormat};
+    use crate::plan::{Action, Load, Operation, Phase, RecordedTrace, Speed, TraceFormat};
     use crate::recording::fixture;
 
     const UPDATE: &str = "UPDATE_DOCS=1 cargo test --workspace --lib what_works_where";
@@ -21,7 +21,10 @@ mod tests {
     ];
 
     fn settings() -> Vec<&'static Setting> {
-        let (mut plan, generated) = (fixture::nothing().plan, Load::of(Vec::new(), 0..1));
+        let (mut plan, generated) = (
+            fixture::zipf_read().plan,
+            Load::of(vec![Operation::get()], 0..1),
+        );
         let mut replayed = generated.clone();
         replayed.recorded = Some(Box::new(RecordedTrace {
             files: Vec::new(),
