@@ -20,8 +20,8 @@ use cachebench_stored::recording::StoredRecording;
 use cachebench_verdicts::gate::exact;
 
 const RECORDINGS: [&str; 2] = [
-    "tests/fixtures/schema_1.json",
-    "tests/fixtures/schema_1_open_loop.json",
+    "../../tests/fixtures/schema_1.json",
+    "../../tests/fixtures/schema_1_open_loop.json",
 ];
 
 /// Reads a recording, and gives its histograms one significant digit. With three, their buckets take most of the time of a report.

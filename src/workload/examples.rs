@@ -162,11 +162,13 @@ mod tests {
 
     #[test]
     fn the_program_has_every_file_of_the_folder() {
-        let found = glob::glob("workloads/**/*").unwrap().map(Result::unwrap);
+        let found = glob::glob("../../workloads/**/*")
+            .unwrap()
+            .map(Result::unwrap);
         let mut in_folder: Vec<String> = found
             .filter(|path| path.is_file() && !path.ends_with("schema.json"))
             .map(|path| {
-                path.strip_prefix("workloads")
+                path.strip_prefix("../../workloads")
                     .unwrap()
                     .display()
                     .to_string()
