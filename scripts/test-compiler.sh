@@ -9,7 +9,7 @@ if [ -n "${CACHEBENCH_LINTS-}" ]; then compiler=(clippy-driver "${compiler[@]}")
 # Optimizing pays for the libraries that a release optimizes, in which most tests spend their time, but not for their test programs. A
 # profile cannot tell them apart. Assertions would be off at this level; what Cargo says about them comes later and wins.
 if [[ " $* " == *" --crate-type lib "* && " $* " != *" --print"* ]] &&
-    ! grep -qxF "$CARGO_PKG_NAME = { opt-level = 0 }" "$(dirname "$0")/../Cargo.toml"; then
+    ! grep -q "^$CARGO_PKG_NAME = { opt-level = 0" "$(dirname "$0")/../Cargo.toml"; then
     compiler+=(-C opt-level=1 -C lto=off -C debug-assertions=on)
 fi
 exec "${compiler[@]}" "$@"

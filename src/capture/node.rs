@@ -1,6 +1,6 @@
 //! Samples keys of one server, a small group at a time.
 //!
-//! `requests/trace/monitor/sampling.rs` removes these commands from logs, and recognizes them by their order.
+//! `src/traces/trace/monitor/sampling.rs` removes these commands from logs, and recognizes them by their order.
 
 use std::collections::BTreeMap;
 use std::time::Instant;

@@ -6,7 +6,11 @@ use hdrhistogram::Histogram;
 /// Returns `None` if there are no histograms.
 #[must_use]
 pub fn pool(histograms: impl IntoIterator<Item = Histogram<u64>>) -> Option<Histogram<u64>> {
-    let mut histograms = histograms.into_iter();
+    pool_all(&mut histograms.into_iter())
+}
+
+/// Not generic, so that it is optimized also for callers in crates that are not.
+fn pool_all(histograms: &mut dyn Iterator<Item = Histogram<u64>>) -> Option<Histogram<u64>> {
     let mut pooled = histograms.next()?;
     pooled.auto(true);
     for histogram in histograms {
