@@ -29,7 +29,7 @@ pub(super) const GROUP_KEYS_MAX: u32 = 20;
 /// of a group is limited.
 const GROUPS_PER_S: u32 = 10;
 /// Number of commands for each key: RANDOMKEY, OBJECT IDLETIME or FREQ, OBJECT REFCOUNT, MEMORY USAGE and PTTL.
-const COMMANDS_PER_KEY: u32 = 5;
+pub(super) const COMMANDS_PER_KEY: u32 = 5;
 
 /// Number of keys of each pattern whose type is asked at the end.
 const TYPES_PER_PATTERN: u32 = 3;

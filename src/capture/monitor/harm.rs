@@ -5,6 +5,7 @@
 //! makes up for it. So a steep change is noticed within a second, and a hiccup is not noticed.
 //! The limits are our choice of what an owner would call harm, not properties of a server.
 
+use crate::server::{COMMANDS_PER_KEY, GROUP_KEYS_MAX};
 use cachebench_model::stats::format;
 
 /// The clients count as slowed down below this share of their throughput before MONITOR.
@@ -15,6 +16,9 @@ const ROUND_TRIP_SLACK_S: f64 = 0.005;
 const JITTER_S: f64 = 0.001;
 /// The time that clients may lose beyond these two limits before the log ends.
 const LOST_S_MAX: f64 = 0.5;
+/// A reading in the middle of a group of the sampler's commands takes them for those of clients,
+/// so that as many seem to be missing afterwards.
+const MISCOUNTED_COMMANDS_MAX: f64 = (GROUP_KEYS_MAX * COMMANDS_PER_KEY) as f64;
 /// The length of the trial window at the start of a log. A change at that moment is unlikely to be
 /// chance, so half as much lost time ends the log.
 const TRIAL_S: f64 = 1.0;
@@ -232,7 +236,8 @@ impl Comparison {
             window.throughput_share(&self.usual)?,
             window.lost_s(&self.usual),
         );
-        if (0.0..self.usual_lost_s + self.lost_s_max()).contains(&lost_s) {
+        let miscounted_s = MISCOUNTED_COMMANDS_MAX / self.usual.per_s(|seen| seen.commands);
+        if (0.0..self.usual_lost_s + self.lost_s_max().max(miscounted_s)).contains(&lost_s) {
             return None;
         }
         let is_harm = lost_s > 0.0 && !self.has_time_to_spare(&window, share);
@@ -331,14 +336,14 @@ mod tests {
         for (what, usual, logged) in [
             (
                 "a small quota with short stops",
-                server(160.0, 0.02, 0.2),
-                server(32.0, 0.05, 4.0),
+                server(1600.0, 0.02, 0.2),
+                server(320.0, 0.05, 4.0),
             ),
             ("a full core", server(1e4, 0.1, 0.2), server(2e3, 0.9, 0.9)),
             (
                 "a quota",
-                server(240.0, 0.02, 0.2),
-                server(48.0, 0.15, 36.0),
+                server(2400.0, 0.02, 0.2),
+                server(480.0, 0.15, 36.0),
             ),
             (
                 "at its quota before",
@@ -393,6 +398,23 @@ mod tests {
         let before: Vec<_> = (0..=96).map(seen).collect();
         let mut comparison = Comparison::new(&before, 0.0);
         assert_eq!((97..960).find_map(|step| comparison.add(seen(step))), None);
+    }
+
+    #[test]
+    fn a_miscounted_group_of_the_sampler_is_no_slowdown_of_a_quiet_server() {
+        let commands = |step| match step {
+            100 => 25.0 + 50.0 * STEPS_PER_S,
+            101 => 25.0 - 50.0 * STEPS_PER_S,
+            _ => 25.0,
+        };
+        assert_eq!(
+            verdict(server(25.0, 0.1, 0.2), |step| server(
+                commands(step),
+                0.9,
+                0.2
+            )),
+            None
+        );
     }
 
     #[test]
