@@ -23,6 +23,7 @@ use cachebench_sizing::sampled_keys::KEYS_MIN;
 use cachebench_sizing::today::Disagreement;
 use cachebench_support::input::{self, BadInput};
 use cachebench_support::shell;
+use cachebench_support::words::monitor_risk;
 use cachebench_traces::trace::decompressed;
 use cachebench_workload as workload;
 use cachebench_workload::objectives;
@@ -191,12 +192,14 @@ fn sample(arguments: &Arguments, endpoint: &Endpoint, interrupt: &StopFlag) -> a
     drop(reserved);
     capture.logs = Some(logs.iter().filter_map(files::identify_log).collect());
     let saved = files::save_sample(&path, &capture)?;
+    let is_log_slowed = capture.log_cost.and_then(|cost| cost.slowdown()).is_some();
     let text = match capture.activity.and_then(|activity| activity.slowed_to) {
         Some(share) => format!(
             "{}\nNo plan can be made from it: {}",
             contents(&capture.sample, &saved.path),
             Disagreement::SlowedDown { share }
         ),
+        None if is_log_slowed => summary(&capture.sample, &saved.path, &[]),
         None => summary(&capture.sample, &saved.path, &logs),
     };
     terminal::result(&text)?;
@@ -272,9 +275,9 @@ fn summary(sample: &KeySample, path: &Path, logs: &[Saved]) -> String {
     if !has_idle_times || sample.maxmemory_policy.ends_with("-lrm") {
         text.push_str(&format!(
             "\nThe server does not report when keys were last read. For a reliable plan, record the commands of all clients too: \
-             cachebench capture redis://HOST --with-log --out {}\nWhere MONITOR is blocked, give `cachebench plan` the dump.rdb \
+             cachebench capture redis://HOST --with-log --out {}\n{}. Where it is blocked, give `cachebench plan` the dump.rdb \
              of a backup or a trace of `cachebench record` too",
-            shell::path(path)
+            shell::path(path), monitor_risk!()
         ));
         return text;
     }

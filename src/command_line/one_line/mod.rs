@@ -64,7 +64,7 @@ struct OwnArgs {
     /// What cachebench may do on the server: `scripts` allows scripts and functions, and `modules`
     /// commands that cachebench does not know. Three permissions cost other applications' data:
     /// `evict` allows writes that could evict their keys, `overwrite` allows changing them with
-    /// --no-prefix, and `flush` empties the database after the run
+    /// --no-prefix, and `flush` empties the database after the run (of a cluster, only if needed)
     #[arg(long, value_name = "PERMISSION", value_delimiter = ',')]
     allow: Vec<String>,
     #[command(flatten)]
