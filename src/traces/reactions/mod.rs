@@ -142,4 +142,19 @@ impl Reactions {
     pub fn write_command(&self, form: u32, name: &[u8], words: &mut Vec<Vec<u8>>) {
         self.log.forms.write(form, name, words);
     }
+
+    pub(crate) fn with_sizes(mut self, sample: Option<&SampledSizes>) -> Self {
+        self.sampled_bytes = sample.map(|sample| sample.value_bytes(&self.log));
+        self
+    }
+
+    pub(crate) fn has_sample(&self) -> bool {
+        self.sampled_bytes.is_some()
+    }
+
+    /// The estimated bytes of the value that a key had before the log.
+    pub(crate) fn sampled_bytes(&self, database: u32, name: &[u8]) -> Option<u64> {
+        let bytes = self.sampled_bytes.as_ref()?[self.log.keys.find(database, name)? as usize];
+        (bytes > 0).then_some(bytes)
+    }
 }

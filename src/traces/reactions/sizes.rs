@@ -2,7 +2,6 @@
 
 use std::collections::HashMap;
 
-use super::Reactions;
 use super::uses::Log;
 use cachebench_model::server_memory::ServerMemory;
 
@@ -19,7 +18,7 @@ pub struct SampledSizes {
 
 impl SampledSizes {
     /// For each key, the bytes of its value; 0 if the sample lacks both the key and its pattern.
-    fn value_bytes(&self, log: &Log) -> Vec<u64> {
+    pub(super) fn value_bytes(&self, log: &Log) -> Vec<u64> {
         let means: Vec<u64> = (log.patterns.iter())
             .map(|pattern| self.of_patterns.get(pattern).copied().unwrap_or(0))
             .collect();
@@ -48,22 +47,5 @@ impl SampledSizes {
             *bytes = bytes.saturating_sub(overhead).max(1);
         }
         sizes
-    }
-}
-
-impl Reactions {
-    pub(crate) fn with_sizes(mut self, sample: Option<&SampledSizes>) -> Self {
-        self.sampled_bytes = sample.map(|sample| sample.value_bytes(&self.log));
-        self
-    }
-
-    pub(crate) fn has_sample(&self) -> bool {
-        self.sampled_bytes.is_some()
-    }
-
-    /// The estimated bytes of the value that a key had before the log.
-    pub(crate) fn sampled_bytes(&self, database: u32, name: &[u8]) -> Option<u64> {
-        let bytes = self.sampled_bytes.as_ref()?[self.log.keys.find(database, name)? as usize];
-        (bytes > 0).then_some(bytes)
     }
 }
