@@ -170,13 +170,13 @@ fn of_own_key(log: &Log, lookup: u32) -> impl Iterator<Item = u32> {
         .filter(move |one| log[*one].key == log[lookup].key)
 }
 
-/// Whether a lookup reads what its connection has just written on its own accord, as ZCARD does after ZADD.
+/// Whether a lookup reads what its connection has just written without missing it, as ZCARD does after ZADD.
 fn reads_back(log: &Log, lookup: u32) -> bool {
     log[lookup].act == Act::Lookup
         && log.before(lookup).next().is_some_and(|write| {
             log[write].key == log[lookup].key
                 && matches!(log[write].act, Act::Store | Act::Change)
-                && some(log[write].cause).is_none()
+                && some(log[write].cause).is_none_or(|cause| log[cause].key != log[write].key)
                 && log.delay_ns(write, lookup) <= AT_ONCE_NS
         })
 }
