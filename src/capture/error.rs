@@ -6,7 +6,7 @@ use cachebench_runner::targets::TargetError;
 use cachebench_support::words::monitor_risk;
 
 /// The rights that an ACL user needs for a capture.
-const RIGHTS: &str = "ACL SETUSER USER ~* +ping +info +select +randomkey +object +memory +pttl +type +monitor +cluster|slots +cluster|shards +readonly";
+const RIGHTS: &str = "ACL SETUSER USER ~* +ping +info +select +randomkey +scan +object +memory +pttl +type +monitor +cluster|slots +cluster|shards +cluster|getkeysinslot +readonly";
 
 /// The reasons why the keys of a server cannot be sampled.
 #[derive(Debug, thiserror::Error)]

@@ -18,5 +18,6 @@ mod read_counts;
 mod replica;
 pub mod server;
 pub mod topology;
+pub mod watch;
 
 pub use error::CaptureError;

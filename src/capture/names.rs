@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
-use cachebench_sizing::capture::KeyKind;
+use cachebench_sizing::capture::{Capture, KeyKind};
 use cachebench_traffic::slot::{self, SLOTS};
 
 /// Keys in fewer hash slots do not show which slots their server has.
@@ -68,6 +68,31 @@ fn most_frequent<'a>(words: impl Iterator<Item = &'a str>) -> String {
     usual.map_or("", |(word, _)| word).to_owned()
 }
 
+/// In the pattern of a sample, only `*` and `?` stand for other characters.
+pub fn as_glob(pattern: &str) -> Vec<u8> {
+    pattern
+        .replace('\\', "\\\\")
+        .replace('[', "\\[")
+        .into_bytes()
+}
+
+/// The largest patterns of a sample, in the order in which names are compared with them. The last one is `*`.
+pub(crate) fn most_specific_first(capture: &Capture) -> Vec<String> {
+    let mut shares = Vec::from_iter(
+        capture
+            .shares()
+            .into_iter()
+            .filter(|(pattern, _)| pattern != "*"),
+    );
+    shares.sort_by(|(_, a), (_, b)| b.total_cmp(a));
+    shares.truncate(u8::MAX.into());
+    shares.sort_by_key(|(pattern, _)| std::cmp::Reverse(pattern.len()));
+    shares
+        .into_iter()
+        .map(|(pattern, _)| pattern)
+        .chain(["*".to_owned()])
+        .collect()
+}
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -8,6 +8,7 @@ use std::time::Instant;
 use super::error::missing_rights;
 use super::names::Content;
 use super::read_counts::ReadCounts;
+use super::topology::Server;
 use super::{CaptureError, key_memory};
 use cachebench_loadgen::resp::value::Value;
 use cachebench_model::server_memory;
@@ -49,6 +50,18 @@ pub(super) enum Question {
 }
 
 impl Question {
+    fn about(self, name: &[u8]) -> Vec<&[u8]> {
+        let options = THOROUGH
+            .into_iter()
+            .filter(|_| self == Self::ThoroughMemory);
+        self.command()
+            .iter()
+            .copied()
+            .chain([name])
+            .chain(options)
+            .collect()
+    }
+
     fn command(self) -> &'static [&'static [u8]] {
         match self {
             Self::IdleTime => &[b"OBJECT", b"IDLETIME"],
@@ -59,6 +72,9 @@ impl Question {
         }
     }
 }
+
+/// A question with the reply for each key, which is `None` if the key is gone.
+pub(super) type Replies = (Question, Vec<Option<i64>>);
 
 /// A sampled key with what the server tells about it. A field is `None` if the server does not tell it.
 #[derive(Debug, Clone, Default)]
@@ -120,6 +136,64 @@ pub(super) struct Node {
 }
 
 impl Node {
+    pub(super) fn connect(server: &Server) -> Result<Self, CaptureError> {
+        Ok(Self {
+            name: server.name(),
+            control: server.connect()?,
+            questions: vec![
+                Question::IdleTime,
+                Question::References,
+                Question::ThoroughMemory,
+                Question::Ttl,
+            ],
+            rejected: Vec::new(),
+            cursors: BTreeMap::new(),
+            selects: false,
+            reads: ReadCounts::default(),
+            asked_keys: 0,
+            peak_bytes: 0,
+        })
+    }
+
+    /// Asks about each key the one of the `alternatives` that the server answers. Returns `None` if it answers none of them.
+    pub(super) fn ask_each(
+        &mut self,
+        database: u32,
+        alternatives: &[Question],
+        names: &[&[u8]],
+    ) -> Result<Option<Replies>, CaptureError> {
+        let database = database.to_string();
+        'questions: for _ in alternatives.iter().filter(|_| !names.is_empty()) {
+            let Some(&question) = self
+                .questions
+                .iter()
+                .find(|asked| alternatives.contains(asked))
+            else {
+                break;
+            };
+            let commands = names.iter().map(|name| question.about(name)).collect();
+            let mut numbers = Vec::new();
+            for reply in self.ask(&database, commands, "OBJECT")? {
+                numbers.push(match &reply {
+                    Value::Integer(number) => Some(*number),
+                    Value::Error(text)
+                        if text.contains("no such key") || text.starts_with("ASK ") =>
+                    {
+                        None
+                    }
+                    Value::Error(text) if text.starts_with("ERR") || text.starts_with("NOPERM") => {
+                        self.reject(question, text);
+                        continue 'questions;
+                    }
+                    // Other errors, such as LOADING and MOVED, are about the state of the server.
+                    _ => self.accept(&reply, "OBJECT").map(|()| None)?,
+                });
+            }
+            return Ok(Some((question, numbers)));
+        }
+        Ok(None)
+    }
+
     /// Samples up to `count` keys of `database`. With `counts_reads`, also returns the reads that the server has counted for these
     /// commands, since it counts OBJECT and PTTL as reads of the key.
     pub(super) fn sample(
@@ -135,13 +209,7 @@ impl Node {
         let info = counts_reads.then(|| vec![&b"INFO"[..], b"stats"]);
         let mut commands: Vec<_> = info.clone().into_iter().collect();
         for name in &names {
-            for question in &self.questions {
-                let words = question.command().iter().copied();
-                let options = THOROUGH
-                    .into_iter()
-                    .filter(|_| *question == Question::ThoroughMemory);
-                commands.push(words.chain([name.as_slice()]).chain(options).collect());
-            }
+            commands.extend(self.questions.iter().map(|question| question.about(name)));
         }
         commands.extend(info);
         let mut replies = self.ask(&database, commands, "OBJECT")?.into_iter();
@@ -236,22 +304,29 @@ impl Node {
             .cursors
             .get(&database)
             .map_or(b"0".to_vec(), Vec::clone);
+        let (next, names) = self.scan_step(database, &cursor, count)?;
+        self.cursors.insert(database, next);
+        Ok(names)
+    }
+
+    /// Sends one SCAN. Returns the next cursor and the names.
+    pub(super) fn scan_step(
+        &mut self,
+        database: u32,
+        cursor: &[u8],
+        count: usize,
+    ) -> Result<(Vec<u8>, Vec<Vec<u8>>), CaptureError> {
         let count = count.to_string();
-        let command = vec![&b"SCAN"[..], &cursor, b"COUNT", count.as_bytes()];
-        let mut names = Vec::new();
+        let command = vec![&b"SCAN"[..], cursor, b"COUNT", count.as_bytes()];
         for reply in self.ask(&database.to_string(), vec![command], "SCAN")? {
             self.accept(&reply, "SCAN")?;
             if let Value::List(parts) = reply
                 && let [Value::Text(next), Value::List(keys)] = parts.as_slice()
             {
-                self.cursors.insert(database, next.clone());
-                names.extend(keys.iter().filter_map(|key| match key {
-                    Value::Text(name) => Some(name.clone()),
-                    _ => None,
-                }));
+                return Ok((next.clone(), names(keys).collect()));
             }
         }
-        Ok(names)
+        Ok((b"0".to_vec(), Vec::new()))
     }
 
     pub(super) fn lacks_sizes(&self) -> bool {
@@ -283,7 +358,7 @@ impl Node {
     }
 
     /// Sends `commands` to a database. SELECT is repeated each time, because the connection may have been replaced by a new one.
-    fn ask<'a>(
+    pub(super) fn ask<'a>(
         &mut self,
         database: &'a str,
         mut commands: Vec<Vec<&'a [u8]>>,
@@ -298,7 +373,7 @@ impl Node {
         Ok(replies)
     }
 
-    fn accept(&self, reply: &Value, command: &'static str) -> Result<(), CaptureError> {
+    pub(super) fn accept(&self, reply: &Value, command: &'static str) -> Result<(), CaptureError> {
         match reply {
             Value::Error(reply) => Err(CaptureError::Rejected {
                 server: self.name.clone(),
@@ -395,4 +470,11 @@ impl Node {
 
 fn reads(reply: Option<&Value>) -> Option<Reads> {
     Reads::of(&Info::parse(reply?.text()?))
+}
+
+pub(super) fn names(keys: &[Value]) -> impl Iterator<Item = Vec<u8>> {
+    keys.iter().filter_map(|key| match key {
+        Value::Text(name) => Some(name.clone()),
+        _ => None,
+    })
 }

@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use super::bandwidth::Meter;
-use super::node::{Answers, Node, Question, Reads};
-use super::read_counts::ReadCounts;
+use super::node::{Answers, Node, Reads};
+
 use super::replica::Replica;
 use super::topology::{Server, Topology};
 use super::{CaptureError, info, key_memory, names};
@@ -189,22 +189,7 @@ impl<'a> Sampler<'a> {
     }
 
     fn add(&mut self, server: &'a Server, database: u32) -> Result<(), CaptureError> {
-        let mut node = Node {
-            name: server.name(),
-            control: server.connect()?,
-            questions: vec![
-                Question::IdleTime,
-                Question::References,
-                Question::ThoroughMemory,
-                Question::Ttl,
-            ],
-            rejected: Vec::new(),
-            cursors: BTreeMap::new(),
-            selects: false,
-            reads: ReadCounts::default(),
-            asked_keys: 0,
-            peak_bytes: 0,
-        };
+        let mut node = Node::connect(server)?;
         let histogram_bytes = node.histogram_bytes();
         let info = node.control.info()?;
         self.meters.push(Meter::start(server, info.clone()));

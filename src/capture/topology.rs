@@ -74,7 +74,38 @@ pub struct Topology {
 
 impl Topology {
     pub fn of(endpoint: &Endpoint) -> Result<Self, CaptureError> {
-        let (access, mut control) = external::connect_to_redis(endpoint, "`cachebench capture`")?;
+        Self::around(
+            endpoint,
+            external::connect_to_redis(endpoint, "`cachebench capture`")?,
+        )
+    }
+
+    /// Finds the servers again. If `endpoint` is gone or has become a replica, one of the known servers may be the master now.
+    pub(super) fn after_failure(&self, endpoint: &Endpoint) -> Result<Self, CaptureError> {
+        let is_master = |control: &mut Control| {
+            control
+                .info()
+                .is_ok_and(|info| info.text("role") != "slave")
+        };
+        let mut given = external::connect(endpoint);
+        if !given.as_mut().is_ok_and(|(_, control)| is_master(control))
+            && endpoint.each_server().len() == 1
+        {
+            for Server { access, .. } in &self.servers {
+                if let Ok(mut control) = Control::open(access)
+                    && is_master(&mut control)
+                {
+                    return Self::around(endpoint, (access.clone(), control));
+                }
+            }
+        }
+        Self::around(endpoint, given?)
+    }
+
+    fn around(
+        endpoint: &Endpoint,
+        (access, mut control): (Access, Control),
+    ) -> Result<Self, CaptureError> {
         let masters = if control.info()?.is_cluster_node() {
             external::connect_to_masters(&access, &mut control)?
         } else {

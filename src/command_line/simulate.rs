@@ -28,6 +28,7 @@ use cachebench_report::outlook::Prediction;
 use cachebench_report::simulation::{RangedCache, Simulation};
 use cachebench_runner::needs;
 use cachebench_simulator::{self as simulate, CacheSetting, CacheSize, Policy, variants};
+use cachebench_sizing::outlook::Observation;
 use cachebench_support::input::BadInput;
 use cachebench_traces::usage::table::KeyTable;
 use cachebench_workload::{self as workload, Overrides};
@@ -59,6 +60,9 @@ pub(super) struct SimulationOutput {
     files: Vec<String>,
     /// The table by key pattern of each trace or log of MONITOR that was simulated.
     key_patterns: Vec<KeyTable>,
+    /// What `capture --watch` has observed; absent for other sources.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    watch: Option<Observation>,
 }
 
 #[derive(Debug, clap::Args)]
@@ -204,6 +208,7 @@ fn of_capture(arguments: &Arguments, sources: &SourceArgs) -> anyhow::Result<Exi
         schema: SCHEMA,
         answer: prediction.answer(),
         memory_note: None,
+        watch: outlook.watch.clone(),
         requests: outlook.reads,
         caches: prediction.results(),
         expectations: simulate_capture::verdicts(&prediction, &arguments.objective, &goals),
@@ -263,6 +268,7 @@ fn save_and_print(recording: &Recording, arguments: &Arguments) -> anyhow::Resul
     let report = report::key_patterns::added_to(report, &key_patterns);
     let written = super::report::describe_files(folder, &files);
     let output = SimulationOutput {
+        watch: None,
         schema: SCHEMA,
         answer,
         memory_note,

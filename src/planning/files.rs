@@ -340,6 +340,7 @@ fn add_counters(dump: &mut Capture, live: Capture) {
     dump.hot_keys = live.hot_keys;
     dump.unreached_replicas = live.unreached_replicas;
     dump.log_cost = live.log_cost;
+    dump.watch = live.watch;
 }
 
 fn add_info(capture: &mut Capture, info: Saved) -> Result<(), BadInput> {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use embedded_server::text::glob;
 
+use cachebench_capture::names::as_glob;
 use cachebench_sizing::KeyGrowthExt as _;
 use cachebench_sizing::capture::{Capture, largest};
 use cachebench_sizing::evidence::PatternOptions;
@@ -263,14 +264,6 @@ impl Groups {
 pub(super) fn matcher(pattern: &str) -> impl Fn(&[u8]) -> bool + use<> {
     let pattern = as_glob(pattern);
     move |name| glob::matches(&pattern, name)
-}
-
-/// In the pattern of a sample, only `*` and `?` stand for other characters.
-fn as_glob(pattern: &str) -> Vec<u8> {
-    pattern
-        .replace('\\', "\\\\")
-        .replace('[', "\\[")
-        .into_bytes()
 }
 
 #[cfg(test)]

@@ -235,8 +235,13 @@ fn growth(contents: &Contents) -> Option<String> {
         }
         false => "",
     };
+    let finding = match growths.iter().filter(|growth| growth.is_observed).count() {
+        0 => "Judging by their idle times, keys without a TTL pile up",
+        observed if observed == growths.len() => "During the watch, keys without a TTL piled up",
+        _ => "Judging by the watch and by idle times, keys without a TTL pile up",
+    };
     Some(format!(
-        "Judging by their idle times, keys without a TTL pile up in {}.{full}{doubt}",
+        "{finding} in {}.{full}{doubt}",
         format::list(&names, 3)
     ))
 }
@@ -250,6 +255,9 @@ fn without_shown_growth(contents: &Contents) -> Option<String> {
     }
     let sentence = match sum(contents, |pattern| pattern.idle_hour_bytes) {
         _ if contents.patterns.is_empty() => return None,
+        _ if contents.watched_stores.is_some() && contents.keys_without_ttl != Some(0) => {
+            "The watch saw no keys without a TTL pile up."
+        }
         None => "There are no idle times, so unused memory and growth are unknown.",
         Some(_) if contents.keys_without_ttl == Some(0) => return None,
         Some(_) if contents.ages_show_growth => {
@@ -349,7 +357,7 @@ fn growing(contents: &Contents) -> Section {
         })
         .column("for", |(_, growth)| format::long_seconds(growth.since_s));
     Section::new("What grows without a TTL")
-        .caption("The idle times of these keys are spread evenly, as when keys are written and then abandoned. If the application no longer needs the old ones, give them a TTL, which deletes them for good.")
+        .caption("A watch has counted more and more of these keys, or their idle times are spread evenly, as when keys are written and then abandoned. If the application no longer needs the old ones, give them a TTL, which deletes them for good.")
         .with(table)
 }
 
@@ -387,7 +395,7 @@ fn misses(contents: &Contents, log: Option<&KeyTable>) -> Section {
         .map(|counters| hit_ratio(contents, &counters));
     let sentences = Vec::from_iter(counted.into_iter().chain(log.and_then(log_shares)));
     let section = with_sentences(Section::new("Why lookups miss"), &sentences);
-    let section = match contents.counters.and_then(|counters| counters.causes()) {
+    let section = match contents.counters.and_then(|counters| counters.causes()).filter(|_| contents.watched_stores.is_none()) {
         Some(_) => section.detail(Block::Sentence(
             Tone::Quiet,
             "These limits assume that a key is stored again after a miss, so that each eviction or expiry causes at most one.".into(),
@@ -425,6 +433,19 @@ fn hit_ratio(contents: &Contents, counters: &Counters) -> String {
         "The hit ratio {time} was {}.",
         format::percent(1.0 - miss_ratio)
     );
+    if let Some(stores) = contents.watched_stores.filter(|stores| stores.all() > 0.0) {
+        let [evicted, expired, deleted, unseen] = [
+            stores.after_eviction,
+            stores.after_expiry,
+            stores.after_deletion,
+            stores.unseen,
+        ]
+        .map(|keys| format::percent(keys / stores.all()));
+        return format!(
+            "{start} Of the keys that were stored in the second half of the watch, {evicted} had been evicted, {expired} had expired, \
+             {deleted} had been deleted, and {unseen} had not been seen before."
+        );
+    }
     let Some([evicted, expired, others]) = counters.causes() else {
         return start;
     };
@@ -514,7 +535,9 @@ fn next_step(contents: &Contents) -> Option<String> {
         Some(_) if contents.patterns.iter().filter(is_large).any(is_rough) => {
             "For smaller margins, give a dump.rdb, or capture with `--rate 1500`, which loads the server more.".to_owned()
         }
-        Some(counters) if counters.evicted_per_s > Some(0.0) => {
+        Some(counters) if counters.evicted_per_s > Some(0.0) && contents.watched_stores.is_none() => {
+"`cachebench simulate` of the same files predicts other sizes, and `capture --watch` observes them.".to_owned() }
+Some(counters) if counters.evicted_per_s > Some(0.0) => {
             "`cachebench simulate` of the same files predicts other sizes.".to_owned()
         }
         Some(_) => return None,

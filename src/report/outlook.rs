@@ -6,7 +6,8 @@ use super::simulation::{CacheResult, RangedCache};
 use cachebench_model::plan::Capacity;
 use cachebench_model::stats::format;
 use cachebench_plot::Plot;
-use cachebench_plot::plan::policies;
+use cachebench_plot::plan::{policies, watch};
+use cachebench_sizing::answer::CurvePoint;
 use cachebench_sizing::answer::Estimate;
 use cachebench_sizing::outlook::{Outlook, PolicyCurve};
 use cachebench_sizing::words;
@@ -15,6 +16,11 @@ const TITLE: &str = "Which policy and how much memory?";
 const METHOD: &str = "A model of the keys and their popularity is fitted to the sources, and calibrated to the hit ratio that the server measured. \
     Results are for the steady state with today's traffic, and with the default maxmemory-samples, lfu-log-factor and lfu-decay-time. \
     A range is meant to contain the true value nine times in ten.";
+
+const WATCH_METHOD: &str = "The accesses to a fixed random slice of the keys are replayed in caches that are smaller by the same share, and the difference \
+     from today's size is added to the misses that the server counted. A larger size counts as observed once the watch has filled it. \
+     Results are for the traffic of the watch, and for the default maxmemory-samples, lfu-log-factor and lfu-decay-time. A range is meant \
+     to contain the true value nine times in ten.";
 
 pub struct Prediction<'a> {
     outlook: &'a Outlook,
@@ -101,14 +107,14 @@ impl<'a> Prediction<'a> {
         let sentences = match self.goal {
             Some(goal) => [
                 self.for_goal(goal),
-                self.beyond_today(),
+                self.observed(),
                 self.today(),
                 self.ranking(),
             ],
             None => [
                 self.today(),
                 self.other_sizes(),
-                self.beyond_today(),
+                self.observed(),
                 self.ranking(),
             ],
         };
@@ -121,6 +127,7 @@ impl<'a> Prediction<'a> {
                 .caveat
                 .clone()
                 .into_iter()
+                .chain(self.unevictable())
                 .chain(sentences.into_iter().flatten())
                 .chain(cluster),
         )
@@ -151,14 +158,102 @@ impl<'a> Prediction<'a> {
         ))
     }
 
-    fn beyond_today(&self) -> Option<String> {
-        let today = self.outlook.today_bytes().filter(|_| self.outlook.evicts)? as f64;
-        let sentence =
-            "Larger sizes are extrapolated: the capture does not show when evicted keys come back.";
-        self.caches()
+    fn unevictable(&self) -> Option<String> {
+        Some(format!(
+            "{} evicts only keys with a TTL, but about {} of the keys' memory has none. If those keys fill the server, it refuses writes. An \
+             allkeys policy evicts them too, which is safe only if the application can rebuild them.",
+            self.outlook.policy.as_ref()?,
+            format::percent(self.outlook.unevictable_share?)
+        ))
+    }
+
+    /// Says which of the sizes were observed, and how to observe the others.
+    fn observed(&self) -> Option<String> {
+        let largest = self
+            .caches()
             .iter()
-            .any(|cache| cache.bytes > today)
-            .then(|| sentence.to_owned())
+            .map(|cache| cache.bytes)
+            .reduce(f64::max)?;
+        let decisive = self
+            .chosen()
+            .filter(|_| !self.are_given)
+            .map_or(largest, |cache| cache.bytes);
+        let command = self.outlook.advised_watch(decisive);
+        let Some(watch) = &self.outlook.watch else {
+            return Some(format!(
+                "Larger sizes are a guess, because the capture does not show whether evicted keys come back. To observe that, run {}.",
+                command?
+            ));
+        };
+        let [from, to] = [
+            Some(watch.smallest_observed_bytes),
+            watch.largest_observed_bytes,
+        ]
+        .map(|bytes| bytes.map(|bytes| format::bytes(bytes as f64)));
+        let sizes = match (from?, to) {
+            (from, Some(to)) if from == to => "only today's size".to_owned(),
+            (from, Some(to)) => format!("sizes from {from} to {to}"),
+            (from, None) => format!("all sizes from {from} on"),
+        };
+        let policies = match &watch.unobserved_policies[..] {
+            [] => String::new(),
+            names => format!(", but not {}", format::list(names, 3)),
+        };
+        let rest = command
+            .map(|command| format!(" Larger sizes are a guess; to observe them, run {command}."));
+        Some(format!(
+            "The watch of {} has observed {sizes}{policies}.{}",
+            format::long_seconds(watch.seconds.round()),
+            rest.unwrap_or_default()
+        ))
+    }
+
+    /// Where the figures of a cache come from.
+    fn basis(&self, cache: &Cache<'_>) -> &'static str {
+        let is_observed = self.outlook.watch.as_ref().is_some_and(|watch| {
+            let sizes =
+                watch.smallest_observed_bytes..=watch.largest_observed_bytes.unwrap_or(u64::MAX);
+            sizes.contains(&(cache.bytes as u64))
+                && !watch
+                    .unobserved_policies
+                    .iter()
+                    .any(|name| name == cache.policy)
+        });
+        match self.outlook.advised_watch(cache.bytes) {
+            Some(_) => "guess",
+            None if is_observed => "observed",
+            None => "model",
+        }
+    }
+
+    /// The answer for a goal that no observed size reaches.
+    fn undecided(&self, goal: f64, chosen: Cache<'_>) -> Option<String> {
+        let edge = self
+            .outlook
+            .unobserved_above()
+            .filter(|edge| !self.are_given && chosen.bytes > *edge as f64)?;
+        let smallest = |end: fn(&CurvePoint) -> f64| {
+            self.outlook
+                .curves
+                .iter()
+                .filter_map(|curve| curve.size_for(end, goal))
+                .min()
+        };
+        let shown = |bytes: u64| format::bytes(bytes as f64);
+        let range = match [
+            smallest(|point| point.hit_ratio.high),
+            smallest(|point| point.hit_ratio.low),
+        ] {
+            [Some(least), Some(most)] => format!("between {} and {}", shown(least), shown(most)),
+            [Some(least), None] => format!("{} or more", shown(least)),
+            [None, _] => format!("far more than {}", shown(edge)),
+        };
+        Some(format!(
+            "This capture cannot tell how much memory you need for {}, only that it is {range}. As a guess, {} would {}.",
+            needed_sizes::hits(goal),
+            chosen.label(),
+            chosen.outcome()
+        ))
     }
 
     fn other_sizes(&self) -> Option<String> {
@@ -238,6 +333,9 @@ impl<'a> Prediction<'a> {
 
     fn for_goal(&self, goal: f64) -> Option<String> {
         let (chosen, hits) = (self.chosen()?, needed_sizes::hits(goal));
+        if let Some(undecided) = self.undecided(goal, chosen) {
+            return Some(undecided);
+        }
         let result = format!("{} would {}", chosen.label(), chosen.outcome());
         let which = if self.are_given {
             "of these sizes"
@@ -269,7 +367,7 @@ impl<'a> Prediction<'a> {
             let least = shown(curve.size_for(|point| point.hit_ratio.high, goal)?);
             let range = match curve.size_for(|point| point.hit_ratio.low, goal) {
                 Some(most) => format!("{least} to {}", shown(most)),
-                None => format!("at least {least}, and possibly no size is enough"),
+                None => format!("{least} or more"),
             };
             let bytes = curve.size_for(|point| point.hit_ratio.value, goal)?;
             let policy = needed_sizes::policy(&curve.policy);
@@ -281,8 +379,16 @@ impl<'a> Prediction<'a> {
 
     pub fn plots(&self) -> Vec<Plot> {
         let sizes = Vec::from_iter(self.caches().iter().map(|cache| cache.bytes));
-        let name = "hit_ratio_by_memory";
-        Vec::from_iter(policies::draw(self.outlook, &sizes).map(|svg| Plot { name, svg }))
+        let all = [
+            ("hit_ratio_by_memory", policies::draw(self.outlook, &sizes)),
+            (
+                "hit_ratio_during_watch",
+                self.outlook.watch.as_ref().and_then(watch::draw),
+            ),
+        ];
+        all.into_iter()
+            .filter_map(|(name, svg)| Some(Plot { name, svg: svg? }))
+            .collect()
     }
 
     pub fn describe(&self, plots: &[Plot]) -> Document {
@@ -316,6 +422,9 @@ impl<'a> Prediction<'a> {
                     .map(|(hits, today)| format!("{:.2}x", (1.0 - hits.value) / today));
                 factor.unwrap_or_default()
             })
+            .column_if(outlook.watch.is_some(), "basis", |cache| {
+                self.basis(cache).to_owned()
+            })
             .styles(|cache| {
                 if today == Some((cache.size, cache.policy)) {
                     RowStyle::Chosen
@@ -336,8 +445,14 @@ impl<'a> Prediction<'a> {
                         .iter()
                         .map(|note| Notice::caution("note", note)),
                 ),
-                Section::background("Where the numbers come from")
-                    .with(Block::Sentence(Tone::Quiet, METHOD.into())),
+                Section::background("Where the numbers come from").with(Block::Sentence(
+                    Tone::Quiet,
+                    outlook
+                        .watch
+                        .as_ref()
+                        .map_or(METHOD, |_| WATCH_METHOD)
+                        .into(),
+                )),
             ],
             ..Document::default()
         }
@@ -413,7 +528,8 @@ impl<'a> Cache<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use cachebench_sizing::answer::{Curve, CurvePoint};
+    use cachebench_sizing::answer::Curve;
+    use cachebench_sizing::watch::length::Turnover;
 
     const MIB: f64 = 1_048_576.0;
 
@@ -445,7 +561,11 @@ mod tests {
             hit_ratio: Some(0.9),
             reads: 1000,
             masters: 1,
-            evicts: false,
+            empty_bytes: 0.0,
+            has_measured_traffic: true,
+            turnover: None,
+            watch: None,
+            unevictable_share: None,
             curves: vec![curve("allkeys-lru", 0.0), curve("allkeys-lfu", lead)],
             caveat: None,
             notes: Vec::new(),
@@ -473,14 +593,17 @@ mod tests {
     fn a_caveat_comes_first_and_leaves_the_policy_open() {
         let outlook = Outlook {
             caveat: Some("This is rough.".to_owned()),
-            evicts: true,
+            turnover: Some(Turnover {
+                seconds: 280.0,
+                watched_s: 0.0,
+            }),
             ..outlook(0.03)
         };
         let answer = answer(&outlook, None);
         assert!(answer.starts_with("This is rough. Today's"), "{answer}");
         assert!(
             answer.ends_with(
-                "evicted keys come back. These sources cannot tell which policy is better."
+                "--watch 20m --out keys.json`. These sources cannot tell which policy is better."
             ),
             "{answer}"
         );

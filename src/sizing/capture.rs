@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::key_sample::{KeySample, SampledKey};
 use super::reading::FIGURE_ERROR_MAX;
+use super::watch::record::Watch;
 use cachebench_model::server_memory::{ServerMemory, ServerVersion};
 use cachebench_model::stats::format;
 
@@ -39,6 +40,9 @@ pub struct Capture {
     /// The logs of `--with-log`. Absent for an RDB file, and in the files of older versions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub logs: Option<Vec<CapturedLog>>,
+    /// What `--watch` has seen after the sample.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub watch: Option<Watch>,
     /// Whether the server has rejected MEMORY USAGE. Each key then has the mean memory of all keys, or 0 if that is hidden too.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub lacks_sizes: bool,
@@ -247,6 +251,7 @@ impl From<KeySample> for Capture {
             unreached_replicas: Vec::new(),
             log_cost: None,
             logs: None,
+            watch: None,
             lacks_sizes: false,
             network_bytes_per_s: None,
             hot_keys: Vec::new(),
@@ -264,6 +269,12 @@ impl Capture {
         self.sample.maxmemory_bytes.is_none()
             && self.sample.reads_per_s.is_none()
             && !self.lacks_sizes
+    }
+
+    /// The time in which the server would evict as many keys as it has, if it has evicted any during the sample.
+    pub fn turnover_s(&self) -> Option<f64> {
+        Some(self.sample.keys as f64 / self.activity.as_ref()?.evicted_per_s)
+            .filter(|seconds| seconds.is_finite())
     }
 
     /// Whether the server has counted its hits, evictions and expiries during the sample.
@@ -306,6 +317,9 @@ impl Capture {
             .into_keys()
             .map(|old| (old.clone(), name(&old)))
             .collect();
+        for pattern in self.watch.iter_mut().flat_map(|watch| &mut watch.patterns) {
+            *pattern = name(pattern);
+        }
         for key in &mut self.sample.sampled {
             if let Some(new) = names.get(&key.pattern).filter(|new| **new != key.pattern) {
                 key.pattern.clone_from(new);
@@ -355,6 +369,9 @@ impl Capture {
             if !own.remarks.contains(&remark) {
                 own.remarks.push(remark);
             }
+        }
+        if self.watch.take().or(other.watch).is_some() {
+            own.remarks.push("The watch is not used, because the watches of several files cannot be joined. Give one file at a time, or watch all servers with one command.".to_owned());
         }
         self.lacks_sizes |= other.lacks_sizes;
         self.network_bytes_per_s = self

@@ -2,6 +2,7 @@
 //! lasts, and those that list the keys of a catalogue end with it.
 
 use super::chance::SIGMAS;
+use super::fitted::PASSING_MAX;
 use super::fitted::{Fitted, FittedPattern};
 use super::forecast::Scenario;
 use super::key_growth::KeyGrowth;
@@ -128,7 +129,7 @@ impl Fitted {
         };
         let mut used = Members::ZERO;
         for (class, keys) in population.grid.classes.iter().zip(&population.keys) {
-            let newcomers = if self.has_newcomers {
+            let newcomers = if self.passing > PASSING_MAX {
                 factor * class.deaths * oldest_s
             } else {
                 0.0

@@ -15,6 +15,8 @@ use super::key_sample::SampledKey;
 use super::leak::{HISTORY_MIN_S, Leak};
 use super::model::day::DAY_S;
 use super::policy::Policy;
+use super::watch::census::{Census, Stores};
+use super::watch::record::Lookups;
 
 /// What MEMORY USAGE leaves out for a key without a TTL, as measured on Redis 7.0.
 const TABLE_BYTES: f64 = 18.0;
@@ -55,6 +57,8 @@ pub struct Contents {
     pub full_on: Option<String>,
     /// What the server has counted; absent for a dump alone.
     pub counters: Option<Counters>,
+    /// The keys that were stored in the second half of a watch; absent without one.
+    pub watched_stores: Option<Stores>,
     /// What limits these figures, as complete sentences.
     pub notes: Vec<String>,
 }
@@ -96,6 +100,8 @@ pub struct Growth {
     pub since_s: f64,
     /// Whether the server counted no new keys while it was watched, although it should have.
     pub is_doubtful: bool,
+    /// Whether a watch has counted this growth. Otherwise it is inferred from idle times.
+    pub is_observed: bool,
 }
 
 /// One of the largest keys.
@@ -192,7 +198,51 @@ impl Contents {
             .or(lasting.reduce(u64::saturating_add));
         self.largest_keys = largest(capture);
         self.add_activity(activity);
+        self.add_watch(capture);
         self.add_full_date(&sample.taken_at);
+    }
+
+    /// Replaces what the sample suggests by what a watch has counted.
+    fn add_watch(&mut self, capture: &Capture) -> Option<()> {
+        let (watch, census) = (
+            capture.watch.as_ref()?,
+            Census::of(capture).filter(|census| census.reach().is_some())?,
+        );
+        let lookups = Lookups::of(watch.polls());
+        let [evicted_per_s, expired_per_s] = census.removed_per_s().map(Some);
+        let counted = Counters {
+            seconds: Some(watch.seconds()),
+            lookups_per_s: lookups.count() / lookups.seconds,
+            misses_per_s: lookups.misses / lookups.seconds,
+            evicted_per_s,
+            expired_per_s,
+        };
+        self.counters = (lookups.seconds > 0.0).then_some(counted).or(self.counters);
+        (self.watched_stores, self.new_without_ttl_per_s) = (Some(census.late_stores()), None);
+        let may_pile_up = !(self.evicts() && Policy(self.maxmemory_policy.clone()).evicts_all());
+        for pattern in &mut self.patterns {
+            let gain = census.gain(&pattern.pattern)?;
+            if !may_pile_up {
+                pattern.growth = None;
+            } else if gain.keys_per_s > 0.0 {
+                let bytes_per_s = if capture.lacks_sizes {
+                    gain.keys_per_s * pattern.memory_bytes as f64 / pattern.keys as f64
+                } else {
+                    gain.bytes_per_s
+                };
+                self.notes.extend(gain.slows_down.then(|| format!("The keys `{}` grew clearly more slowly in the second half of the watch, so their number may be bounded.", pattern.pattern)));
+                pattern.growth = Some(Growth {
+                    keys_per_day: gain.keys_per_s * DAY_S,
+                    bytes_per_day: (bytes_per_s + gain.keys_per_s * TABLE_BYTES) * DAY_S,
+                    since_s: watch.seconds(),
+                    is_doubtful: false,
+                    is_observed: true,
+                });
+            } else if let Some(growth) = &mut pattern.growth {
+                growth.is_doubtful |= growth.keys_per_day > gain.visible_per_s * DAY_S;
+            }
+        }
+        Some(())
     }
 
     /// The patterns cannot have more memory than all keys. An excess is taken from each in proportion to its variance.
@@ -375,6 +425,7 @@ fn growth(capture: &Capture, pattern: &str, keys: &[&WeightedKey]) -> Option<Gro
         bytes_per_day: leak.keys_per_s * DAY_S * (bytes / count + TABLE_BYTES),
         since_s: leak.since_s,
         is_doubtful: leak.is_doubtful,
+        is_observed: false,
     })
 }
 

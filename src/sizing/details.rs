@@ -4,6 +4,7 @@
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::answer::Estimate;
 use super::answer::{Answer, Curve, Order};
 use super::key_growth::KeyGrowth;
 
@@ -22,6 +23,10 @@ pub struct Details {
     pub caveat: Option<String>,
     /// Whether any available node size and count meets the goal.
     pub verdict: Option<Verdict>,
+    /// What today's server would do in the sale; absent if no source shows its `maxmemory`.
+    pub todays_server: Option<TodaysServer>,
+    /// The command that would observe the recommended size; absent unless that size is extrapolated.
+    pub advised_watch: Option<String>,
     /// Today's server next to the model of it.
     pub today_check: TodayCheck,
     /// The server that will be used, as `--memory-like` names it. In `question`, Redis 8.2 and 8.8 are both `redis-8.2`.
@@ -76,6 +81,23 @@ pub struct TodayCheck {
     pub network_mbit_per_s: Option<Compared>,
     /// The mean deviance of the counts of the pattern that the model describes worst. It is about 1 if only chance causes it.
     pub misfit: f64,
+}
+
+/// Today's server with the traffic, the TTLs and the policy of the sale.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct TodaysServer {
+    /// That of all masters together; 0 without a limit.
+    pub maxmemory_bytes: u64,
+    /// Whether that memory meets the goal.
+    pub memory: Verdict,
+    /// Whether it has room for the keys that must stay.
+    pub holds_keys: bool,
+    /// Whether its busiest master gets no more requests than `--node-rate`.
+    pub is_fast_enough: bool,
+    /// Share of the reads that find their key.
+    pub hit_ratio: Estimate,
+    /// Requests per second that reach the database.
+    pub database_per_s: Estimate,
 }
 
 /// A key space of a workload that was written from a model.

@@ -2,10 +2,12 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
+use std::rc::Rc;
 
 use super::anchor::Anchor;
 use super::answer::{Basis, SourceKind};
 use super::calibration::Calibration;
+use super::capture::Capture;
 use super::collections::Executed;
 use super::costs::Costs;
 use super::details::{Compared, TodayCheck};
@@ -28,18 +30,21 @@ use super::peak::burst_share;
 use super::periodic::{Periodic, counted_classes};
 use super::policy::Policy;
 use super::reading::{Attempt, FIGURE_ERROR_MAX, Reader, Reading};
+use super::reference::Reference;
 use super::sampled_keys::check_sample;
 use super::scaled_traffic::Replay;
 use super::sizes_by_use::SizesByUse;
-use super::source_notes::{caveat, peak_notes, source_notes};
+use super::source_notes::{caveats, peak_notes, source_notes};
 use super::today::{Disagreement, Today};
 use super::uncertainty::Uncertainty;
+use super::watch::length::Turnover;
+use super::watch::watched::Watched;
 use crate::SizingErrorExt as _;
 use cachebench_model::server_memory::ServerVersion;
 use cachebench_model::stats::format;
 
 /// If more than this share of a catalogue's touches goes to keys that are popular only for a while, it matters who repeats requests.
-const PASSING_MAX: f64 = 0.25;
+pub(super) const PASSING_MAX: f64 = 0.25;
 /// With a higher misfit, the traffic is clearly not that of the model.
 pub(super) const MISFIT_NOTED: f64 = 5.0;
 /// A sample is explained by writes only if at least this share of the stored keys follows a miss, or if the server was just filled.
@@ -111,8 +116,8 @@ pub struct Fitted {
     pub(super) clients: Option<u64>,
     /// By how much the memory of today's keys rose during the sample.
     pub(super) rise_bytes: f64,
-    /// Whether the catalogues clearly get new keys all the time.
-    pub(super) has_newcomers: bool,
+    /// See [`Attempt::passing`].
+    pub(super) passing: f64,
     /// The memory of large keys that the sample has missed, and of keys that the model lacks.
     pub(super) unsampled_bytes: f64,
     pub(super) policy: Option<Policy>,
@@ -140,6 +145,11 @@ pub struct Fitted {
     pub(super) tables: RefCell<Tables>,
     pub(super) masters: f64,
     pub(super) anchor: Option<Anchor>,
+    pub(super) watched: Option<Rc<Watched>>,
+    /// Present if today's server evicts.
+    pub(super) turnover: Option<Turnover>,
+    /// The references that were computed so far, by policy.
+    pub(super) references: RefCell<BTreeMap<String, Rc<Reference>>>,
     pub(super) replay: Replay,
     /// The comparisons of policies with LRU that were simulated so far.
     pub(super) policy_trials: RefCell<BTreeMap<String, Option<ExtraMisses>>>,
@@ -189,7 +199,26 @@ impl Fitted {
         if fitted.today.other_traffic(sources).is_none() && fitted.disagreement.is_none() {
             fitted.anchor = fitted.find_anchor();
         }
+        if fitted.disagreement.is_none() {
+            let counted = sources.capture.and_then(Capture::turnover_s);
+            fitted.turnover = fitted.reading.evicts.then_some(Turnover {
+                seconds: counted.unwrap_or(fitted.age_s),
+                watched_s: 0.0,
+            });
+            fitted.add_watch(sources);
+        }
+        for caveat in caveats(sources, &fitted) {
+            fitted.add_caveat(&caveat);
+        }
         Ok(fitted)
+    }
+
+    pub(super) fn add_caveat(&mut self, sentence: &str) {
+        self.caveat = Some(
+            self.caveat
+                .as_ref()
+                .map_or(sentence.to_owned(), |first| format!("{first} {sentence}")),
+        );
     }
 
     fn with_policy_factor(
@@ -287,7 +316,7 @@ impl Fitted {
             clients: activity.and_then(|one| one.clients),
             rise_bytes: activity.and_then(|one| one.rise_bytes).unwrap_or(0) as f64
                 / sources.coverage(),
-            has_newcomers: attempt.passing > PASSING_MAX,
+            passing: attempt.passing,
             unsampled_bytes: sources.capture.map_or(0.0, |one| {
                 Calibration::of(one).unsampled_bytes / sources.coverage()
             }),
@@ -306,13 +335,16 @@ impl Fitted {
             footprints: None,
             check: TodayCheck::default(),
             notes: Vec::new(),
-            caveat: caveat(sources),
+            caveat: None,
             disagreement: None,
             tables: RefCell::default(),
             peak_notes: Vec::new(),
             order_notes: Vec::new(),
             masters: sources.nodes(),
             anchor: None,
+            watched: None,
+            turnover: None,
+            references: RefCell::default(),
             replay: sources.replay,
             policy_trials: RefCell::default(),
             patterns,

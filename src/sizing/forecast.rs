@@ -152,7 +152,11 @@ impl Fitted {
             absent_is_query: None,
             least_bytes: 0.0,
             visitors_repeat: false,
-            policy: self.policy.clone().unwrap_or_else(Policy::all_keys),
+            policy: self
+                .policy
+                .clone()
+                .filter(|policy| self.can_simulate(policy))
+                .unwrap_or_else(Policy::all_keys),
             lasts_s: DAY_S,
             is_today: false,
             ttls_s: vec![None; self.patterns.len()],
@@ -623,8 +627,8 @@ impl Forecast {
         }
     }
 
-    /// Returns the misses of caches of all sizes.
-    pub(super) fn curve(&self, fitted: &Fitted) -> MissCurve {
+    /// Returns the misses of caches of all sizes by the model alone.
+    pub(super) fn modelled_curve(&self, fitted: &Fitted) -> MissCurve {
         let scenario = &self.scenario;
         let ([misses, reads], database) = (self.misses_and_reads(), self.database());
         let further =

@@ -43,6 +43,13 @@ pub enum SampleError {
     Json(#[from] serde_json::Error),
 }
 
+/// Writes the file of `cachebench capture`.
+pub fn write(capture: &Capture, file: &mut dyn io::Write) -> io::Result<()> {
+    let mut file = io::BufWriter::new(file);
+    serde_json::to_writer(&mut file, capture)?;
+    io::Write::flush(&mut file)
+}
+
 /// Reads the file of `cachebench capture`.
 pub fn read(file: impl Read) -> Result<Capture, SampleError> {
     #[derive(Deserialize)]

@@ -17,7 +17,7 @@ const MEMORY_MARGIN: f64 = 1.05;
 const CONSTANT_SHARE_MAX: f64 = 0.55;
 
 /// The load for which nodes are chosen. A wide interval shows that this plan is less exact than the usual one.
-fn cautious(load: Estimate) -> f64 {
+pub(super) fn cautious(load: Estimate) -> f64 {
     (LOAD_MARGIN * load.value).max(load.value.midpoint(load.high))
 }
 

@@ -7,6 +7,8 @@ use super::answer::{Curve, CurvePoint, Estimate};
 pub(super) struct MissCurve {
     /// The points in ascending order of memory and time, and descending order of misses.
     points: Vec<MissPoint>,
+    /// The most memory that the keys are expected to fill. Larger caches differ only in their ranges.
+    filled_bytes: f64,
 }
 
 /// A cache of one size, with its misses.
@@ -37,7 +39,7 @@ const EMPTY: MissPoint = MissPoint {
     database: ALL,
 };
 
-fn combined(a: Estimate, b: Estimate, combine: impl Fn(f64, f64) -> f64) -> Estimate {
+pub(super) fn combined(a: Estimate, b: Estimate, combine: impl Fn(f64, f64) -> f64) -> Estimate {
     Estimate {
         value: combine(a.value, b.value),
         low: combine(a.low, b.low),
@@ -50,6 +52,7 @@ impl MissCurve {
     pub(super) fn from_bytes(bytes: f64, keys: f64) -> Self {
         let mut curve = Self {
             points: vec![EMPTY],
+            filled_bytes: f64::INFINITY,
         };
         curve.push(MissPoint {
             keys: keys * 0.999,
@@ -74,6 +77,60 @@ impl MissCurve {
         } else if let [_, .., last] = self.points.as_mut_slice() {
             (last.misses, last.database) = (point.misses, point.database);
         }
+    }
+
+    pub(super) fn points(&self) -> &[MissPoint] {
+        &self.points
+    }
+
+    /// Notes that the keys fill `bytes`, or as much more as still avoids misses.
+    pub(super) fn filled_up_to(mut self, bytes: f64) -> Self {
+        let fewest = self.bytes_for(|point| point.misses.value, 1.001 * self.last().misses.value);
+        self.filled_bytes = fewest.unwrap_or(0.0).max(bytes);
+        self
+    }
+
+    /// The part of a cache with `bytes` of memory that the keys fill.
+    pub(super) fn used_bytes(&self, bytes: f64) -> f64 {
+        self.at(bytes).bytes.min(self.filled_bytes)
+    }
+
+    /// Lets caches below `today_bytes` evict the keys of unknown use that take `unknown_bytes` in each cache of this curve. They are
+    /// expected to keep their share of the memory, but may be the first or the last to go.
+    pub(super) fn with_evictable(&self, unknown_bytes: f64, today_bytes: f64) -> Self {
+        let mut curve = Self {
+            points: vec![EMPTY],
+            ..*self
+        };
+        let (smaller, larger): (Vec<_>, Vec<_>) = self
+            .points
+            .iter()
+            .partition(|point| point.bytes < today_bytes);
+        for point in smaller
+            .into_iter()
+            .filter(|point: &MissPoint| point.bytes > unknown_bytes)
+        {
+            let bytes = (point.bytes - unknown_bytes) * today_bytes / (today_bytes - unknown_bytes);
+            let [worst, best] =
+                [bytes, today_bytes.min(bytes + unknown_bytes)].map(|bytes| self.at(bytes));
+            let widened = |ratio: fn(MissPoint) -> Estimate| Estimate {
+                value: ratio(point).value,
+                low: ratio(best).low,
+                high: ratio(worst).high,
+            };
+            curve.push(MissPoint {
+                bytes,
+                misses: widened(|point| point.misses),
+                database: widened(|point| point.database),
+                ..point
+            });
+        }
+        curve.push(MissPoint {
+            bytes: today_bytes,
+            ..self.at(today_bytes)
+        });
+        larger.into_iter().for_each(|point| curve.push(point));
+        curve
     }
 
     /// The largest cache of the curve. More memory changes nothing, as far as the data tell.
@@ -108,6 +165,7 @@ impl MissCurve {
     pub(super) fn map(&self, changed: impl Fn(MissPoint) -> MissPoint) -> Self {
         Self {
             points: self.points.iter().copied().map(changed).collect(),
+            filled_bytes: self.filled_bytes,
         }
     }
 

@@ -256,19 +256,19 @@ fn too_short(situation: &Situation<'_>, outcome: &Outcome) -> Option<String> {
 
 /// Says why no order satisfies the goal.
 fn unsatisfied(situation: &Situation<'_>, outcome: &Outcome) -> String {
-    let (fitted, sale) = (situation.fitted, &outcome.sale);
+    let sale = &outcome.sale;
     let largest = sale.curve.last().database;
     let [fewest, at_best] = [largest.value, lowest(largest, outcome.scenario().factor)]
         .map(|misses| misses * sale.reads_per_s);
     let count = |per_s: f64| format::count(per_s.ceil() as u64);
-    let is_sample_of_full = fitted.basis.source == SourceKind::KeySample && fitted.reading.evicts;
+    let is_unobserved = situation.advised_watch(outcome, f64::INFINITY).is_some();
     match situation.goal {
-        Goal::DatabaseLimitPerS(limit) if fewest > limit && is_sample_of_full => {
+        Goal::DatabaseLimitPerS(limit) if fewest > limit && at_best <= limit && is_unobserved => {
             format!(
-                "The server evicts keys, and a sample contains only those that are left. It therefore cannot tell whether a larger \
-             cache keeps the database below {} requests per second. Record a log too (`cachebench capture redis://HOST \
-             --with-log`), and give both files.",
-                format::limit(limit)
+                "The sources do not show whether evicted keys come back, so with unlimited memory the database may get anything from {} to {} \
+             requests per second. If a part of the traffic will not grow, such as that of crawlers and jobs, give its share with `--constant`.",
+                count(at_best),
+                count(largest.high * sale.reads_per_s)
             )
         }
         Goal::DatabaseLimitPerS(limit) if at_best > limit => format!(

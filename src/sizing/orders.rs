@@ -18,7 +18,7 @@ const COMMON_SIZES_GIB: [u64; 10] = [1, 2, 4, 8, 16, 32, 64, 128, 256, 512];
 const COST_PER_NODE_GIB: f64 = 4.0;
 /// Requests per second that a node serves if the price list does not say it. Redis 7.0 and Valkey 9.1 need 6 microseconds of
 /// processor time for a request without pipelining; half of the time is kept free.
-const NODE_REQUESTS_PER_S: f64 = 80_000.0;
+pub(super) const NODE_REQUESTS_PER_S: f64 = 80_000.0;
 /// Any node serves this network traffic in Mbit/s.
 const USUAL_NETWORK_MBIT_PER_S: f64 = 1000.0;
 /// The fullest master has this number of times the mean number of keys.

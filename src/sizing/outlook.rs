@@ -4,6 +4,9 @@
 
 use super::answer::{Curve, CurvePoint, Estimate};
 use super::miss_curve::least_bytes;
+use super::watch::length::Turnover;
+use schemars::JsonSchema;
+use serde::Serialize;
 
 #[derive(Debug, Clone)]
 pub struct Outlook {
@@ -17,15 +20,59 @@ pub struct Outlook {
     pub hit_ratio: Option<f64>,
     pub reads: u64,
     pub masters: u64,
-    /// Whether it evicts, so that nothing shows what more memory would hold.
-    pub evicts: bool,
+    /// The memory that it uses without keys.
+    pub empty_bytes: f64,
+    /// Whether the curves are for the same traffic and the same memory per key as that hit ratio.
+    pub has_measured_traffic: bool,
+    /// Present if it evicts, so that only a watch shows what more memory would hold.
+    pub turnover: Option<Turnover>,
+    pub watch: Option<Observation>,
+    /// The share of the keys' memory that has no TTL, if today's policy is a volatile one and that share matters.
+    pub unevictable_share: Option<f64>,
     pub curves: Vec<PolicyCurve>,
     /// What must be said first, and what else the user should know.
     pub caveat: Option<String>,
     pub notes: Vec<String>,
 }
 
+/// What a watch has observed. Sizes are the `maxmemory` of all masters together.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct Observation {
+    /// The length of the watch.
+    pub seconds: f64,
+    /// Smaller sizes come from a model.
+    pub smallest_observed_bytes: u64,
+    /// Larger sizes are extrapolated; absent if all were observed.
+    pub largest_observed_bytes: Option<u64>,
+    /// The policies whose difference from today's comes from a model.
+    pub unobserved_policies: Vec<String>,
+    /// The seconds since the start with the server's hit ratio at that time, which is absent without lookups.
+    pub hit_ratios: Vec<(f64, Option<f64>)>,
+}
+
+impl Observation {
+    /// The lowest and the highest of the hit ratios.
+    pub fn extremes(&self) -> Option<[f64; 2]> {
+        let all = self.hit_ratios.iter().filter_map(|(_, hits)| *hits);
+        Some([all.clone().reduce(f64::min)?, all.reduce(f64::max)?])
+    }
+}
+
 impl Outlook {
+    /// The size above which nothing shows whether evicted keys come back.
+    pub fn unobserved_above(&self) -> Option<u64> {
+        let today = self.turnover.and(self.today_bytes())?;
+        self.watch.as_ref().map_or(Some(today), |watch| {
+            Some(watch.largest_observed_bytes?.max(today))
+        })
+    }
+
+    /// The command that would observe a size, unless the sources show it.
+    pub fn advised_watch(&self, bytes: f64) -> Option<String> {
+        let command = self.turnover?.command(bytes / self.today_bytes()? as f64);
+        (bytes > self.unobserved_above()? as f64).then_some(command)
+    }
+
     /// Today's limit, or else the memory in use.
     pub fn today_bytes(&self) -> Option<u64> {
         self.maxmemory_bytes

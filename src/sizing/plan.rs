@@ -107,6 +107,9 @@ pub fn plan_with(
     let details = Details {
         caveat: fitted.caveat.clone(),
         verdict: Some(outcome.verdict(situation.goal)),
+        todays_server: situation.todays_server(&outcome, wishes.node_requests_per_s),
+        advised_watch: situation
+            .advised_watch(&outcome, outcome.needed_bytes.unwrap_or(f64::INFINITY)),
         today_check: fitted.check.clone(),
         server_name: Some(fitted.server.name()),
         key_spaces: Vec::new(),
@@ -161,7 +164,7 @@ fn answer(
     let (sale, order, goal) = (&outcome.sale, &outcome.order, situation.goal);
     let loss = node_loss(sale, order);
     let overhead = sale.overhead(loss.request_share, 1.0 - order.hit_ratio.value);
-    let keys = sale.curve.at(order.cache_bytes as f64).bytes / f64::from(order.masters);
+    let keys = sale.curve.used_bytes(order.cache_bytes as f64) / f64::from(order.masters);
     let orders = || outcome.candidates.iter().map(|candidate| &candidate.order);
     let cautious = orders().find(|order| sale.surely_satisfies(goal, order.cache_bytes as f64));
     Answer {

@@ -28,7 +28,7 @@ impl Policy {
     }
 
     /// Whether it chooses keys in another way than the model, which evicts the least recently used one.
-    pub(super) fn differs_from_lru(&self) -> bool {
+    pub fn differs_from_lru(&self) -> bool {
         !self.evicts_nothing() && !self.0.ends_with("-lru")
     }
 

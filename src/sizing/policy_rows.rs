@@ -16,7 +16,7 @@ const EVICTED_SHARE_MIN: f64 = 0.001;
 const AGE_MIN_S: f64 = 1.0;
 
 impl Fitted {
-    /// Whether the simulator knows `policy`. If not, its forecast keeps the rows of LRU.
+    /// Whether the simulator knows `policy`.
     pub(super) fn can_simulate(&self, policy: &Policy) -> bool {
         let no_traffic = ScaledTraffic {
             touches: Vec::new(),

@@ -140,7 +140,26 @@ impl Reader<'_> {
         Some(self.attempt(other, STEPS))
             .filter(|other| !is_bad(other))
             .filter(|other| is_bad(&best) || 4.0 * other.misfit.0 < best.misfit.0)
+            .or_else(|| self.without_idle_times(&best))
             .unwrap_or(best)
+    }
+
+    /// Idle times that stand for far more misses than the server has counted come from an earlier time, such as that of a bulk load.
+    fn without_idle_times(&self, best: &Attempt) -> Option<Attempt> {
+        let is_outdated = |(figure, model): (&Figure, f64)| {
+            figure.quantity == Quantity::Misses
+                && figure.pattern.is_none()
+                && Attempt::error(figure, model) > 1.0
+        };
+        (self.log.is_some() && best.figures().any(is_outdated)).then(|| {
+            self.attempt(
+                Reading {
+                    uses_sample: false,
+                    ..best.reading
+                },
+                STEPS,
+            )
+        })
     }
 
     fn with_age(&self, reading: Reading) -> Reading {

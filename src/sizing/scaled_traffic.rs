@@ -37,6 +37,7 @@ pub struct Touch {
     pub renews: bool,
 }
 
+#[derive(Debug)]
 pub struct ScaledTraffic {
     pub touches: Vec<Touch>,
     pub patterns: usize,

@@ -13,7 +13,7 @@ use cachebench_model::stats::format;
 use cachebench_support::words::monitor_risk;
 
 /// Returns what must be said before any answer.
-pub(super) fn caveat(sources: &Sources<'_>) -> Option<String> {
+pub(super) fn caveats(sources: &Sources<'_>, fitted: &Fitted) -> Vec<String> {
     if sources.log.is_some_and(|log| {
         !log.is_of_server && !log.is_steady && log.keys.iter().all(|key| key.requests <= 1)
     }) {
@@ -23,17 +23,20 @@ pub(super) fn caveat(sources: &Sources<'_>) -> Option<String> {
             monitor_risk!(),
             "."
         );
-        return Some(caveat.to_owned());
+        return vec![caveat.to_owned()];
     }
-    let rough = (sources.log.is_none() && !sources.has_idle_times()).then(|| {
+    let rough = (sources.log.is_none() && !sources.has_idle_times() && fitted.watched.is_none()).then(|| {
         "This is a rough estimate: without idle times and without a log, nothing shows which keys are popular. Add a log from \
          `cachebench capture --with-log` or from `cachebench record`."
             .to_owned()
     });
-    let all = unreached_replicas(&sources.capture?.unreached_replicas)
+    let unreached = sources
+        .capture
+        .and_then(|capture| unreached_replicas(&capture.unreached_replicas));
+    [unreached, unknown_policy(fitted), rough]
         .into_iter()
-        .chain(rough);
-    all.reduce(|first, second| format!("{first} {second}"))
+        .flatten()
+        .collect()
 }
 
 pub(super) fn source_notes(reader: &Reader<'_>, attempt: &Attempt, fitted: &Fitted) -> Vec<String> {
@@ -43,7 +46,6 @@ pub(super) fn source_notes(reader: &Reader<'_>, attempt: &Attempt, fitted: &Fitt
         .iter()
         .flat_map(|one| one.sample.remarks.iter().cloned());
     let own = [
-        unknown_policy(fitted),
         part_of_cluster("RDB files contain", sources.coverage()),
         part_of_cluster("logs contain", reader.log.map_or(1.0, |log| log.coverage)),
         quiet_log(reader),
@@ -79,11 +81,8 @@ pub(super) fn peak_notes(fitted: &Fitted) -> Vec<String> {
 
 fn unknown_policy(fitted: &Fitted) -> Option<String> {
     let policy = fitted.policy.as_ref()?;
-    (policy.differs_from_lru() && !fitted.can_simulate(policy)).then(|| {
-        format!(
-            "cachebench cannot simulate the server's policy `{}` and treats it as LRU. The real hit ratio may differ if the \
-             cache evicts keys.",
-            policy.0
+    (!fitted.can_simulate(policy)).then(|| { format!(
+"cachebench does not know the server's policy `{}`, so it cannot tell what other sizes give with it. The figures are for the policies that they name.", policy.0
         )
     })
 }
@@ -349,9 +348,11 @@ fn only_sample(reader: &Reader<'_>, attempt: &Attempt) -> Option<String> {
         true => " It also says little about caches with more than twice today's keys.",
         false => "",
     };
-    reader.log.is_none().then(|| {
-        format!(
-            "A sample of keys does not show whether visitors repeat their own requests, which would lower the hit ratio. The \
+    let is_watched = reader
+        .sources
+        .capture
+        .is_some_and(|capture| capture.watch.is_some());
+    (reader.log.is_none() && !is_watched).then(|| { format!( "A sample of keys does not show whether visitors repeat their own requests, which would lower the hit ratio. The \
              most popular key is assumed to get {} of the requests.{larger} To measure both, add a log with `cachebench capture \
              redis://HOST --with-log`. {}.",
             format::percent(ASSUMED_HOTTEST),

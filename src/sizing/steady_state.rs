@@ -5,8 +5,10 @@ use super::answer::{Curve, CurvePoint};
 use super::fitted::{Fitted, FittedPattern};
 use super::forecast::{Forecast, Scenario};
 use super::model::members::{Between, Members};
+use super::outlook::Observation;
 use super::outlook::{Outlook, PolicyCurve};
 use super::policy::Policy;
+use super::reading::FIGURE_ERROR_MAX;
 use super::reading::FULL;
 use super::today::RECORD;
 
@@ -57,10 +59,10 @@ impl Fitted {
         })
     }
 
-    /// Today's policy, and LRU and LFU among the keys that it may evict.
+    /// Today's policy, and LRU and LFU among the keys that it may evict, or among all keys if it spares too many.
     pub fn usual_policies(&self) -> Vec<String> {
         let today = self.scenario(1.0).policy;
-        let scope = if today.evicts_only_with_ttl() {
+        let scope = if today.evicts_only_with_ttl() && self.unevictable_share().is_none() {
             "volatile"
         } else {
             "allkeys"
@@ -70,6 +72,19 @@ impl Fitted {
             .into_iter()
             .chain(others.into_iter().filter(|name| *name != today.0))
             .collect()
+    }
+
+    /// The share of the keys' memory that today's volatile policy cannot evict, if it is enough to matter.
+    fn unevictable_share(&self) -> Option<f64> {
+        let bytes = |pattern: &FittedPattern| pattern.keys_today * pattern.bytes_today;
+        let lasting: f64 = self
+            .patterns
+            .iter()
+            .filter(|pattern| !pattern.has_ttl())
+            .map(bytes)
+            .sum();
+        let share = lasting / self.patterns.iter().map(bytes).sum::<f64>();
+        (self.policy.as_ref()?.evicts_only_with_ttl() && share > FIGURE_ERROR_MAX).then_some(share)
     }
 
     /// Says why the sources cannot tell how other caches would do, if that is so.
@@ -89,8 +104,10 @@ impl Fitted {
             .today
             .misses_per_s()
             .is_some_and(|all| all > 0.0 && self.other_misses.median() > all / 2.0);
-        let why = if !self.reading.uses_sample {
-            format!("only the log shows how the keys are used; {RECORD}")
+        let why = if !self.reading.uses_sample && self.watched.is_none() {
+            match self.anchor.filter(|_| self.other_bytes.is_some()) {
+Some(_) => "only the log shows how the keys are used. `cachebench capture --watch` follows them for longer".to_owned(),
+None => format!("only the log shows how the keys are used; {RECORD}"), }
         } else if fills_limit && !self.reading.evicts && is_unexplained {
             "the server seems to be full and to refuse writes, so its keys do not show what the application would store".to_owned()
         } else if 2.0 * unshown > self.patterns.iter().map(bytes).sum() {
@@ -109,43 +126,80 @@ impl Fitted {
             forecast.scenario.policy.evicts_nothing(),
             self.check.memory_bytes,
         ) {
-            (false, _) => forecast.protected_bytes,
+            (false, _) => forecast.protected_bytes - self.unsampled_bytes,
             (true, Some(today)) if self.reading.uses_sample && !self.reading.evicts => today,
             (true, _) => forecast.least_bytes,
         }
     }
 
-    /// `on_progress` gets the share of the `policies` that is done.
-    pub fn outlook(&self, policies: &[String], on_progress: &dyn Fn(f64)) -> Outlook {
-        let doubt = self.doubt();
-        let limit = self.maxmemory_bytes.filter(|bytes| *bytes > 0);
+    /// Returns the memory of the masters without keys, the `maxmemory` that each byte of the keys takes, and the memory in use.
+    fn memory_use(&self, limit: Option<u64>) -> (f64, f64, Option<f64>) {
         let of_node = self.other_bytes.unwrap_or_else(|| {
             self.server
                 .memory()
                 .without_keys_bytes(self.clients.unwrap_or(1))
         });
         let fixed = of_node as f64 * self.masters;
-        let stored = self
+        let sampled: f64 = self
             .patterns
             .iter()
             .map(|pattern| pattern.keys_today * pattern.bytes_today)
-            .sum::<f64>()
-            + self.unsampled_bytes;
+            .sum();
+        let stored = (sampled + self.unsampled_bytes)
+            * self.watched.as_ref().map_or(1.0, |watched| watched.memory);
         // A server that evicts shows how much of its limit the keys really get, for example in a cluster with uneven nodes.
-        let full = limit.filter(|_| self.reading.evicts && stored > 0.0);
+        let full = limit.filter(|_| self.turnover.is_some() && stored > 0.0);
         let per_key_byte = full.map_or(1.0, |limit| {
             ((limit as f64 - fixed) / stored).clamp(0.5, 2.0)
         });
-        let used_bytes = (stored > 0.0).then_some(
-            (fixed + stored * per_key_byte)
-                .round()
-                .min(limit.unwrap_or(u64::MAX) as f64),
-        );
+        let used = (fixed + stored * per_key_byte)
+            .round()
+            .min(limit.unwrap_or(u64::MAX) as f64);
+        (fixed, per_key_byte, (stored > 0.0).then_some(used))
+    }
+
+    /// `maxmemory` converts the memory of keys.
+    fn observation(
+        &self,
+        policies: &[String],
+        maxmemory: impl Fn(f64) -> f64,
+    ) -> Option<Observation> {
+        let (watched, today) = (self.watched.as_ref()?, self.today_bytes()?);
+        let smallest = self.reference(&self.scenario(1.0).policy)?.smallest;
+        let largest = today + (watched.reach - 1.0) * (today - self.unsampled_bytes);
+        Some(Observation {
+            seconds: watched.seconds,
+            smallest_observed_bytes: maxmemory(smallest * today) as u64,
+            largest_observed_bytes: largest
+                .is_finite()
+                .then(|| maxmemory(largest).ceil() as u64),
+            unobserved_policies: policies
+                .iter()
+                .filter(|name| !self.is_observed(&Policy((*name).clone())))
+                .cloned()
+                .collect(),
+            hit_ratios: watched
+                .periods
+                .iter()
+                .map(|(at_s, lookups)| (*at_s, lookups.hit_ratio()))
+                .collect(),
+        })
+    }
+
+    /// `on_progress` gets the share of the `policies` that is done.
+    pub fn outlook(&self, policies: &[String], on_progress: &dyn Fn(f64)) -> Outlook {
+        let (doubt, watched) = (self.doubt(), self.watched.as_deref());
+        let limit = self.maxmemory_bytes.filter(|bytes| *bytes > 0);
+        let (fixed, per_key_byte, used_bytes) = self.memory_use(limit);
+        let maxmemory = |bytes: f64| fixed + bytes * per_key_byte;
+        let traffic = watched
+            .filter(|watched| !watched.is_rate_given)
+            .map_or(1.0, |_| self.observed_traffic());
         let curve = |(done, policy): (usize, &String)| {
             on_progress(done as f64 / policies.len() as f64);
             let scenario = Scenario {
                 policy: Policy(policy.clone()),
-                ..self.scenario_of_today(1.0)
+                ..self.scenario_of_today(traffic)
             };
             let forecast = self.forecast(&scenario);
             let mut curve = forecast.curve(self).shown();
@@ -159,32 +213,47 @@ impl Fitted {
                 );
             }
             for point in &mut curve.points {
-                point.memory_bytes = fixed + point.memory_bytes * per_key_byte;
+                point.memory_bytes = maxmemory(point.memory_bytes);
             }
-            let kept = self.kept_bytes(&forecast);
             PolicyCurve {
                 policy: policy.clone(),
                 curve,
-                least_bytes: (fixed + kept * per_key_byte).floor(),
+                least_bytes: maxmemory(self.kept_bytes(&forecast)).floor(),
             }
         };
-        Outlook {
+        let reads = watched.map(|watched| watched.observed.lookups_per_s * watched.seconds);
+        let mut outlook = Outlook {
             policy: self.policy.clone().map(|policy| policy.0),
             maxmemory_bytes: limit,
             used_bytes,
-            hit_ratio: self.today.hit_ratio,
-            reads: (self.today.reads_per_s * self.today.seconds).round() as u64,
+            empty_bytes: fixed,
+            hit_ratio: watched
+                .map(|watched| 1.0 - watched.observed.miss_ratio)
+                .or(self.today.hit_ratio),
+            has_measured_traffic: traffic == self.observed_traffic()
+                && self
+                    .patterns
+                    .iter()
+                    .all(|pattern| (pattern.shape.memory_bytes - pattern.bytes_today).abs() < 1.0),
+            reads: reads
+                .unwrap_or(self.today.reads_per_s * self.today.seconds)
+                .round() as u64,
             masters: self.masters.round() as u64,
             curves: policies.iter().enumerate().map(curve).collect(),
-            caveat: self
-                .caveat
-                .clone()
-                .into_iter()
-                .chain(doubt)
-                .reduce(|first, second| format!("{first} {second}")),
-            evicts: self.reading.evicts,
+            caveat: None,
+            turnover: self.turnover,
+            watch: self.observation(policies, maxmemory),
+            unevictable_share: self.unevictable_share(),
             notes: self.notes.clone(),
-        }
+        };
+        let contradiction = outlook
+            .contradiction()
+            .map(|what| format!("Do not rely on this prediction: {what}."));
+        outlook.caveat = [contradiction, self.caveat.clone(), doubt]
+            .into_iter()
+            .flatten()
+            .reduce(|first, second| format!("{first} {second}"));
+        outlook
     }
 }
 

@@ -128,7 +128,9 @@ impl Today {
                 )
             }
         };
-        if let (None, Some(capture)) = (log, sources.capture) {
+        if let (None, Some(capture)) = (log, sources.capture)
+            && capture.watch.is_none()
+        {
             let lowest = given.unwrap_or(reads_per_s).min(reads_per_s);
             check_rate(&capture.sample, sources.sampled_share(), lowest)?;
         }

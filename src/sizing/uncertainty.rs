@@ -13,15 +13,12 @@ const COUNTERS_ERROR: f64 = 0.25;
 /// The same if all reads are for keys that are popular only for a while.
 const PASSING_ERROR: f64 = 0.3;
 /// The share of a policy's simulated difference from LRU that may be wrong.
-const POLICY_EFFECT_ERROR: f64 = 0.4;
+pub(super) const POLICY_EFFECT_ERROR: f64 = 0.4;
 /// The same as [`LOG_ERROR`] for each factor of e by which a new TTL exceeds today's, because the rare keys that it keeps have not been seen.
 const LONGER_TTL_ERROR: f64 = 0.2;
 /// The added error of ln(misses) for a cache that is larger than the captured full server, per unit of ln(size / today's size).
 const LARGER_CACHE_ERROR: f64 = 0.1;
-/// Like [`LARGER_CACHE_ERROR`], but only towards fewer misses, because the working set may be just above today's `maxmemory`. On real
-/// servers with Zipf traffic, twice the memory had up to about 40% fewer misses than the model.
-const BEYOND_FULL_ERROR: f64 = 0.7;
-/// Also only towards fewer misses, per unit of ln(traffic factor), because a sample alone hardly shows where a catalogue ends. At three
+/// An error only towards fewer misses, per unit of ln(traffic factor), because a sample alone hardly shows where a catalogue ends. At three
 /// times the traffic, real applications had about 15% fewer misses than the model.
 const SAMPLE_GROWTH_ERROR: f64 = 0.15;
 /// OBJECT IDLETIME counts whole seconds, so it does not show how popular keys are if the server evicts them sooner than this. For a
@@ -144,7 +141,6 @@ impl Uncertainty {
                 (value
                     / factor(low)
                         .ln()
-                        .hypot(BEYOND_FULL_ERROR * cache.beyond_full)
                         .hypot(self.growth_error * cache.traffic_factor.max(1.0).ln())
                         .exp())
                 .min(1.0)

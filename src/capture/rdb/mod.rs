@@ -140,6 +140,7 @@ pub fn read(mut file: impl Read, is_weighted: bool) -> Result<Capture, RdbError>
     let sample = keys.finish()?;
     let described = sample.sampled.iter().zip(&names).zip(&contents);
     Ok(Capture {
+        watch: None,
         log_cost: None,
         logs: None,
         unreached_replicas: Vec::new(),

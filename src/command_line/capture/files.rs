@@ -1,7 +1,7 @@
 //! Saves what was captured. The busiest hour cannot be captured again that day, so a file that fails is saved elsewhere.
 
 use std::fs::{self, File, Permissions};
-use std::io::{self, BufWriter, ErrorKind, Read as _, Seek as _, Write as _};
+use std::io::{self, BufWriter, ErrorKind, Read as _, Seek as _};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
@@ -12,6 +12,7 @@ use cachebench_capture::monitor::Recorded;
 use cachebench_files::write::{Saved, WriteError, standard_stream, write_file};
 use cachebench_planning::stale_logs::is_named_after;
 use cachebench_sizing::capture::{Capture, CapturedLog, LogCost};
+use cachebench_sizing::key_sample;
 use cachebench_traces::trace::LogStart;
 
 /// A sampled key takes about half of this in the file.
@@ -20,11 +21,7 @@ const SAMPLED_KEY_BYTES: u64 = 200;
 /// Finds a wrong `path` before the capture begins. Until the result is dropped, it holds disk space for a sample of so many `keys`,
 /// which a log could otherwise take.
 pub(super) fn reserve(path: &Path, keys: u64) -> Result<Option<File>, WriteError> {
-    if path
-        .metadata()
-        .is_ok_and(|found| !found.is_file() && !found.is_dir())
-        || standard_stream(path).is_some()
-    {
+    if is_stream(path) {
         return Ok(None);
     }
     let folder = folder_of(path);
@@ -36,6 +33,23 @@ pub(super) fn reserve(path: &Path, keys: u64) -> Result<Option<File>, WriteError
     // Less may be enough, and there is still the temporary folder.
     let _ = io::copy(&mut io::repeat(0).take(keys * SAMPLED_KEY_BYTES), &mut file);
     Ok(Some(file))
+}
+
+fn is_stream(path: &Path) -> bool {
+    path.metadata()
+        .is_ok_and(|found| !found.is_file() && !found.is_dir())
+        || standard_stream(path).is_some()
+}
+
+/// Saves a watch that goes on. A stream can be written only once.
+pub(super) fn save_progress(path: &Path, capture: &Capture) {
+    if !is_stream(path)
+        && let Err(error) = write_private(path, |file| key_sample::write(capture, file))
+    {
+        terminal::warning(&format!(
+            "{error}. The watch goes on, and is saved again later."
+        ));
+    }
 }
 
 /// Whether there is a file at `path` that a capture would replace.
@@ -53,12 +67,13 @@ pub(super) fn folder_of(path: &Path) -> &Path {
 /// Writes the sample to `path`, or else to the temporary folder, or else to stdout.
 pub(super) fn save_sample(path: &Path, capture: &Capture) -> anyhow::Result<Saved> {
     warn_of_other_logs(path, capture);
-    let json = serde_json::to_vec(capture)?;
-    let content = |file: &mut File| file.write_all(&json);
+    let content = |file: &mut File| key_sample::write(capture, file);
     or_elsewhere(write_private(path, content), content).or_else(|error| {
         terminal::warning(
             "The sample cannot be saved anywhere, so it is printed. Copy it into a file.",
         );
+        let mut json = Vec::new();
+        key_sample::write(capture, &mut json)?;
         terminal::bytes(&[&json[..], b"\n"].concat())?;
         Err(error.into())
     })

@@ -2,6 +2,7 @@
 
 mod files;
 mod logs;
+mod watch;
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -12,6 +13,7 @@ use super::workload_source::is_server;
 use super::{Exit, password, signals, terminal};
 use cachebench_capture::server::{KEYS_MAX, Pace, capture_all};
 use cachebench_capture::topology::Topology;
+use cachebench_capture::watch::Watcher;
 use cachebench_capture::{CaptureError, monitor, rdb};
 use cachebench_files::write::Saved;
 use cachebench_model::plan::{Address, Endpoint, Timeouts};
@@ -37,7 +39,12 @@ pub(super) struct Arguments {
     /// rediss://…[?ca=FILE] (TLS), unix:///path or host:port. For a cluster, give any node to capture all masters and replicas
     #[arg(value_name = "URL|FILE")]
     source: String,
-    /// How long to capture [default: 60s]
+    /// After the sample, follow a fixed slice of the keys for this long, such as 30m, to see which evicted keys come back. `simulate`
+    /// then gives observed hit ratios for more memory. This needs no MONITOR, and stores no key names
+    #[arg(long, value_name = "TIME", value_parser = objectives::length, conflicts_with = "monitor")]
+    watch: Option<Duration>,
+
+    /// How long to sample keys and to log commands [default: 60s; less before a watch of under 5m]
     #[arg(long = "for", value_name = "TIME", value_parser = objectives::length)]
     length: Option<Duration>,
     /// Output file [default: capture-HOST-TIME.json]
@@ -61,13 +68,16 @@ pub(super) struct Arguments {
 
 impl Arguments {
     fn length(&self) -> Duration {
-        self.length.unwrap_or(Duration::from_secs(60))
+        let seconds = self
+            .watch
+            .map_or(60, |watch| (watch.as_secs() / 5).clamp(10, 60));
+        self.length.unwrap_or(Duration::from_secs(seconds))
     }
 
     /// The given options that have no effect on an RDB file.
     fn options_for_server(&self) -> impl Iterator<Item = &'static str> {
         #[rustfmt::skip]
-        let Self { length, rate, monitor, with_log: _, password, source: _, out: _ } = self;
+        let Self { length, rate, monitor, with_log: _, watch: _, password, source: _, out: _ } = self;
         let all = [
             monitor.then_some("--monitor"),
             length.map(|_| "--for"),
@@ -89,8 +99,12 @@ fn keys_per_second(text: &str) -> Result<u32, String> {
 pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     if !is_server(&arguments.source) {
         let why = "is for a running server; give its address, as in redis://HOST, or leave the option out";
-        if arguments.with_log {
-            return Err(BadInput(format!("--with-log {why}")).into());
+        if let Some(option) = arguments
+            .watch
+            .map(|_| "--watch")
+            .or(arguments.with_log.then_some("--with-log"))
+        {
+            return Err(BadInput(format!("{option} {why}")).into());
         }
         for option in arguments.options_for_server() {
             terminal::ignored(option, &format!("it {why}"));
@@ -132,12 +146,50 @@ fn convert(arguments: &Arguments, dump: &Path) -> anyhow::Result<Exit> {
     let name = dump.file_stem().unwrap_or_default().to_string_lossy();
     let path = out(arguments, &name, "json");
     let saved = files::save_sample(&path, &sample)?;
-    terminal::result(&summary(&sample.sample, &saved.path, &[]))?;
+    terminal::result(&summary(&sample, &saved.path, &[]))?;
     check_places([saved])?;
     Ok(Exit::Done)
 }
 
 fn sample(arguments: &Arguments, endpoint: &Endpoint, interrupt: &StopFlag) -> anyhow::Result<()> {
+    let path = out(arguments, &host(endpoint), "json");
+    let watcher = arguments
+        .watch
+        .map(|length| Watcher::prepare(endpoint, length, interrupt))
+        .transpose()?
+        .zip(arguments.watch);
+    if let Some((watcher, length)) = &watcher {
+        watch::announce(watcher, *length);
+    }
+    let (mut capture, logs) = take_sample(arguments, endpoint, &path, interrupt)?;
+    if let Some((watcher, length)) = watcher.filter(|_| !interrupt.is_stopped()) {
+        watch::run(watcher, length, &mut capture, &path, interrupt);
+    }
+    let saved = files::save_sample(&path, &capture)?;
+    let is_log_slowed = capture.log_cost.and_then(|cost| cost.slowdown()).is_some();
+    let text = match capture
+        .activity
+        .as_ref()
+        .and_then(|activity| activity.slowed_to)
+    {
+        Some(share) => format!(
+            "{}\nNo plan can be made from it: {}",
+            contents(&capture.sample, &saved.path),
+            Disagreement::SlowedDown { share }
+        ),
+        None if is_log_slowed => summary(&capture, &saved.path, &[]),
+        None => summary(&capture, &saved.path, &logs),
+    };
+    terminal::result(&text)?;
+    check_places([saved].into_iter().chain(logs))
+}
+
+fn take_sample(
+    arguments: &Arguments,
+    endpoint: &Endpoint,
+    path: &Path,
+    interrupt: &StopFlag,
+) -> anyhow::Result<(Capture, Vec<Saved>)> {
     let pace = Pace::new(arguments.length(), arguments.rate.unwrap_or(100));
     terminal::note(&format!(
         "Sampling {} keys per second of {endpoint} for {}, with {} read-only commands per second. Ctrl-C ends this early.",
@@ -145,9 +197,9 @@ fn sample(arguments: &Arguments, endpoint: &Endpoint, interrupt: &StopFlag) -> a
         format::seconds(arguments.length().as_secs_f64()),
         pace.commands_per_s(),
     ));
-    let path = out(arguments, &host(endpoint), "json");
+
     let keys = u64::from(pace.keys_per_s()) * (arguments.length().as_secs() + 1);
-    let reserved = files::reserve(&path, keys.min(KEYS_MAX))?;
+    let reserved = files::reserve(path, keys.min(KEYS_MAX))?;
     let topology = Topology::of(endpoint)?;
     let early_warning = unreached_replicas(&topology.unreached);
     topology
@@ -172,11 +224,11 @@ fn sample(arguments: &Arguments, endpoint: &Endpoint, interrupt: &StopFlag) -> a
     let mut sample = || {
         fit_to_replace(
             capture_all((endpoint, &topology), pace, interrupt, &mut show)?,
-            &path,
+            path,
         )
     };
     let (mut capture, logs) = match arguments.with_log {
-        true => logs::beside(&topology, (&path, arguments.length()), interrupt, sample)?,
+        true => logs::beside(&topology, (path, arguments.length()), interrupt, sample)?,
         false => (sample()?, Vec::new()),
     };
     let unreached = unreached_replicas(&capture.unreached_replicas)
@@ -191,19 +243,7 @@ fn sample(arguments: &Arguments, endpoint: &Endpoint, interrupt: &StopFlag) -> a
         .for_each(|cost| terminal::note(&logs::cost(cost)));
     drop(reserved);
     capture.logs = Some(logs.iter().filter_map(files::identify_log).collect());
-    let saved = files::save_sample(&path, &capture)?;
-    let is_log_slowed = capture.log_cost.and_then(|cost| cost.slowdown()).is_some();
-    let text = match capture.activity.and_then(|activity| activity.slowed_to) {
-        Some(share) => format!(
-            "{}\nNo plan can be made from it: {}",
-            contents(&capture.sample, &saved.path),
-            Disagreement::SlowedDown { share }
-        ),
-        None if is_log_slowed => summary(&capture.sample, &saved.path, &[]),
-        None => summary(&capture.sample, &saved.path, &logs),
-    };
-    terminal::result(&text)?;
-    check_places([saved].into_iter().chain(logs))
+    Ok((capture, logs))
 }
 
 fn warn_of_full(server: &str) {
@@ -251,8 +291,15 @@ fn contents(sample: &KeySample, path: &Path) -> String {
 }
 
 /// Returns the contents of the sample, and the next step.
-fn summary(sample: &KeySample, path: &Path, logs: &[Saved]) -> String {
+fn summary(capture: &Capture, path: &Path, logs: &[Saved]) -> String {
+    let sample = &capture.sample;
     let mut text = contents(sample, path);
+    if let Some((watch, observed)) = capture.watch.as_ref().zip(watch::observed(capture)) {
+        text.push_str(&format!(
+            "\nWatched for {}: {observed}",
+            format::long_seconds(watch.seconds().round())
+        ));
+    }
     if sample.sampled.is_empty() {
         text.push_str(
             "\nThe sample has no keys to base a plan on; capture a server with its usual data",
@@ -261,11 +308,11 @@ fn summary(sample: &KeySample, path: &Path, logs: &[Saved]) -> String {
     }
     let logs: Vec<_> = logs.iter().map(|log| shell::path(&log.path)).collect();
     let files = format!("{} {}", shell::path(path), logs.join(" "));
+    let files = files.trim_end();
     text.push_str(&format!(
-        "\nTo see what fills the cache: cachebench report {}",
-        files.trim_end()
+        "\nTo see what fills the cache: cachebench report {files}"
     ));
-    if !logs.is_empty() {
+    if !logs.is_empty() || capture.watch.is_some() {
         return format!(
             "{text}\nTo compare sizes and policies: cachebench simulate {files}\n\
              To see how much cache more traffic needs: cachebench plan {files} --traffic 2x"

@@ -18,6 +18,7 @@ mod self_test;
 mod start;
 #[cfg(test)]
 mod tests;
+pub mod watch;
 
 use super::Plot;
 use super::canvas::PlotError;

@@ -4,6 +4,7 @@ use super::curves::{self, Samples};
 use super::hit_ratio_by_memory::{HEIGHT, draw_today};
 use crate::axis::Axis;
 use crate::canvas::{self, Canvas, Rect};
+use crate::canvas::{Align, Text};
 use crate::labels::{self, Entry};
 use crate::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
 use crate::svg::Svg;
@@ -18,6 +19,7 @@ pub fn draw(outlook: &Outlook, sizes: &[f64]) -> Option<Svg> {
         .copied()
         .chain(today)
         .chain(outlook.used_bytes)
+        .chain(outlook.unobserved_above().map(|bytes| 0.75 * bytes as f64))
         .filter(|bytes| bytes.is_finite() && *bytes > 0.0);
     let (from, to) = (
         sizes.clone().reduce(f64::min)? / 3.0,
@@ -58,6 +60,7 @@ pub fn draw(outlook: &Outlook, sizes: &[f64]) -> Option<Svg> {
         for ((line, entry), curve) in lines.iter().zip(&entries).zip(&outlook.curves) {
             curves::draw_line(canvas, &panel, line, entry.ink, &curve.policy);
         }
+        draw_unobserved(canvas, &panel, outlook);
         draw_today(canvas, &panel, today.zip(outlook.hit_ratio));
         draw_y_axis_name(canvas, &area, "hit ratio");
         draw_x_axis_name(
@@ -72,7 +75,7 @@ pub fn draw(outlook: &Outlook, sizes: &[f64]) -> Option<Svg> {
         area.below_axis()
     };
     let how_to_read = "Each line is the steady state under one policy, and its band is the range of the prediction. Where bands overlap, \
-     the capture does not show which policy is better. Where a line is flat, more memory hardly helps.";
+     the capture does not show which policy is better. Sizes on a grey background were not observed.";
     Some(canvas::draw(
         "Hit ratio by memory and policy",
         how_to_read,
@@ -85,4 +88,44 @@ fn accepting_writes(curve: &PolicyCurve, axis: &Axis) -> Samples {
     samples
         .map(|(at, _)| (at, curve.hit_ratio(10_f64.powf(at))))
         .collect()
+}
+
+/// Shades the sizes that nothing has observed.
+fn draw_unobserved(canvas: &mut Canvas, panel: &Panel, outlook: &Outlook) {
+    let (area, watch) = (panel.area, outlook.watch.as_ref());
+    let x = |bytes: u64| panel.x((bytes as f64).log10()).clamp(area.left, area.right);
+    let largest = outlook
+        .unobserved_above()
+        .or(watch.and_then(|watch| watch.largest_observed_bytes));
+    let smaller = watch.map(|watch| Rect {
+        right: x(watch.smallest_observed_bytes),
+        ..area
+    });
+    let larger = largest.map(|bytes| Rect {
+        left: x(bytes),
+        ..area
+    });
+    for shaded in smaller
+        .into_iter()
+        .chain(larger)
+        .filter(|shaded| shaded.width() > 0.0)
+    {
+        canvas.rect(shaded, Ink::Text, 0.07);
+        let (x, align) = if shaded.left > area.left {
+            (area.right - 4.0, Align::End)
+        } else {
+            (area.left + 4.0, Align::Start)
+        };
+        let name = Text::new(
+            x,
+            area.bottom - 10.0,
+            "not observed",
+            theme::SMALL,
+            Ink::Text,
+        )
+        .align(align);
+        if name.ends().1 - name.ends().0 < shaded.width() {
+            canvas.text(name);
+        }
+    }
 }

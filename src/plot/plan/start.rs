@@ -49,10 +49,7 @@ fn shown(start: &Start) -> &[StartPoint] {
 fn lay_out(canvas: &mut Canvas, answer: &Answer, start: &Start) -> f64 {
     let (series, steady) = (shown(start), answer.order.database_per_s.value);
     let end_s = series.last().map_or(0.0, |last| last.at_s).max(1.0);
-    let mut units = [(3600.0, "hours"), (60.0, "minutes")].into_iter();
-    let (unit_s, unit) = units
-        .find(|(unit_s, _)| end_s > 5.0 * unit_s)
-        .unwrap_or((1.0, "seconds"));
+    let (unit_s, unit) = time_unit(end_s);
     let entries = [LOAD, STEADY].map(|(ink, name)| Entry::line(ink, name));
     let entries: Vec<Entry> = entries.into_iter().chain(limit_entry(answer)).collect();
     let top = labels::legend(canvas, 0.0, &entries) + 10.0;
@@ -98,4 +95,12 @@ fn lay_out(canvas: &mut Canvas, answer: &Answer, start: &Start) -> f64 {
         &format!("{unit} since the start of the sale"),
     );
     area.below_axis()
+}
+
+/// The length and the name of the unit for an axis that ends at `end_s`.
+pub(super) fn time_unit(end_s: f64) -> (f64, &'static str) {
+    let mut units = [(3600.0, "hours"), (60.0, "minutes")].into_iter();
+    units
+        .find(|(unit_s, _)| end_s > 5.0 * unit_s)
+        .unwrap_or((1.0, "seconds"))
 }

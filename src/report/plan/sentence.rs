@@ -67,7 +67,9 @@ pub(super) fn detailed_sentence(answer: &Answer, details: &Details) -> String {
     let start = super::start::sentence(answer, details);
     [
         details.caveat.clone(),
+        todays_server(answer, details),
         Some(main),
+        advised_watch(answer, details),
         start,
         change.or(uncertain),
     ]
@@ -75,6 +77,47 @@ pub(super) fn detailed_sentence(answer: &Answer, details: &Details) -> String {
     .flatten()
     .collect::<Vec<_>>()
     .join(" ")
+}
+
+fn todays_server(answer: &Answer, details: &Details) -> Option<String> {
+    let today = details.todays_server.as_ref()?;
+    let server = match today.maxmemory_bytes {
+        0 => "server".to_owned(),
+        bytes => format!("server ({})", format::redis_memory(bytes as f64)),
+    };
+    let result = match answer.question.goal {
+        _ if !today.holds_keys => "the keys that must stay would not fit".to_owned(),
+        Goal::DatabaseLimitPerS(_) => format!(
+            "{} requests/s for the database",
+            format::estimated_count(today.database_per_s.value)
+        ),
+        Goal::NearBestHitRatio(_) => {
+            format!("hit ratio {}", words::hit_ratio(today.hit_ratio.value))
+        }
+    };
+    let change = details
+        .changes
+        .iter()
+        .find(|change| change.is_planned && !change.options.is_empty());
+    let change = change
+        .map(|change| format!(" with `{}`", change.options))
+        .unwrap_or_default();
+    Some(match today.memory {
+_ if !today.is_fast_enough => format!("Today's {server} is not enough: a master would get more requests than `--node-rate`."),
+Verdict::NotEnough => format!("Today's {server} is not enough{change}: {result}."),
+_ if today.maxmemory_bytes == 0 => "Today's server has no `maxmemory`, so it is enough only if its machine is as large as follows.".to_owned(),
+Verdict::Enough => format!("Today's {server} is enough{change}: {result}."),
+Verdict::Undecided if today.holds_keys => format!("Today's {server} may not be enough{change}: {result}."),
+Verdict::Undecided => format!("Today's {server} may be too small for the keys that must stay{change}."),
+})
+}
+
+fn advised_watch(answer: &Answer, details: &Details) -> Option<String> {
+    let is_open = answer.order.satisfies_goal || details.verdict == Some(Verdict::Undecided);
+    let command = details.advised_watch.as_ref().filter(|_| is_open)?;
+    Some(format!(
+        "That size is extrapolated; to observe it, run {command}."
+    ))
 }
 
 /// Says that no order satisfies the goal, or that the data do not show whether one does. The best order follows.
@@ -85,19 +128,14 @@ fn unsatisfied(answer: &Answer, details: &Details) -> String {
         }
         Goal::NearBestHitRatio(_) => "comes close to the best hit ratio".to_owned(),
     };
-    // A sample does not show whether anybody asks again for the keys that were evicted.
-    let lacks_keys = answer.basis.source == SourceKind::KeySample
-        && answer.needed_cache_bytes.is_none()
-        && details
-            .patterns
-            .iter()
-            .any(|one| one.today.evicted_per_s > Some(0.0));
     match answer.basis.source {
-        _ if !lacks_keys
-            && details.verdict != Some(Verdict::Undecided)
+        _ if details.verdict != Some(Verdict::Undecided)
             && !is_undecided(answer, &answer.order) =>
         {
             format!("no available size {goal}. The best")
+        }
+        _ if details.advised_watch.is_some() => {
+            format!("the capture cannot tell whether any size {goal}. The best guess")
         }
         SourceKind::KeySample => format!(
             "the sample of keys cannot tell whether any size {goal}; a MONITOR log can. The best guess"

@@ -1,0 +1,58 @@
+//! How long a server must be watched.
+
+use std::time::Duration;
+
+use cachebench_support::words;
+
+/// On production traces, twice the memory is observed after 2 to 4 turnovers, and four times after 5 to 10.
+const TURNOVERS_PER_MULTIPLE: f64 = 3.0;
+
+/// A watch for a larger multiple is advised only after one that has seen this much.
+const ADVISED_MAX: f64 = 8.0;
+
+/// The time to judge a `multiple` of the memory of a server that evicts as many keys as it has in `turnover_s`.
+pub fn length_for(multiple: f64, turnover_s: f64) -> Duration {
+    rounded_up((1.0 + TURNOVERS_PER_MULTIPLE * (multiple - 1.0)) * turnover_s)
+}
+
+fn rounded_up(seconds: f64) -> Duration {
+    let unit = [86_400.0, 3600.0, 300.0]
+        .into_iter()
+        .find(|unit| seconds >= 2.0 * unit)
+        .unwrap_or(60.0);
+    Duration::from_secs(((seconds / unit).ceil().max(1.0) * unit) as u64)
+}
+
+/// What is needed to advise a watch of a server that evicts.
+#[derive(Debug, Clone, Copy)]
+pub struct Turnover {
+    /// The time in which it evicts as many keys as it has.
+    pub seconds: f64,
+    /// The length of the watch so far.
+    pub watched_s: f64,
+}
+
+impl Turnover {
+    /// The command that observes a `multiple` of today's memory.
+    pub fn command(self, multiple: f64) -> String {
+        let length = length_for(multiple.clamp(2.0, ADVISED_MAX), self.seconds)
+            .max(rounded_up(2.0 * self.watched_s));
+        format!(
+            "`cachebench capture redis://HOST --watch {} --out keys.json`",
+            words::time(length)
+        )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_advice_is_a_round_time_and_longer_than_a_watch_that_was_too_short() {
+        let advice = |seconds, watched_s| Turnover { seconds, watched_s }.command(2.0);
+        assert!(advice(280.0, 0.0).contains("--watch 20m "));
+        assert!(advice(5.0, 0.0).contains("--watch 1m "));
+        assert!(advice(280.0, 1800.0).contains("--watch 1h "));
+    }
+}
