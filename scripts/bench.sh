@@ -23,7 +23,7 @@
 #
 # `scripts/bench.sh replay` instead measures the errors of replays against applications on three real servers, for docs/replay.md.
 # `plan` and `start` measure those of plans on Redis, in the steady state and at the start of a sale, for docs/capacity-planning.md.
-# `warm` and `half` measure those of `simulate` for a capture, for docs/todays-cache.md.
+# `warm`, `half` and `watch` measure those of `simulate` for a capture, for docs/todays-cache.md.
 #
 # Further peers are taken from PATH, or from CACHEBENCH_MEMTIER (memtier_benchmark), CACHEBENCH_CACHECANNON (its program valkey-lab),
 # CACHEBENCH_REDIS_BENCHMARK, CACHEBENCH_VALKEY_BENCHMARK, CACHEBENCH_CACHESIM and CACHEBENCH_MRC_PROFILER.
@@ -36,6 +36,7 @@ replay) scorings=(redis:applications redis8:applications valkey:applications red
 plan) scorings=(redis:applications redis:further redis:held_out) ;;
 start) scorings=(redis:days) ;;
 warm) scorings=(redis:warm_applications) ;;
+watch) scorings=(redis:watch_applications) ;;
 half) scorings=(redis:high_hits valkey:high_hits) ;;
 *) scorings=() ;;
 esac

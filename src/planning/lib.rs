@@ -1,6 +1,8 @@
 //! Reads the sources of `cachebench plan` and `cachebench fit`, and fits a model to them.
 
 pub mod contents;
+#[cfg(test)]
+mod drawn_servers;
 pub mod files;
 pub mod loaded;
 pub mod log;

@@ -638,4 +638,46 @@ mod tests {
         let results = Prediction::new(&outlook, vec![Capacity::Keys(75_000)], None).results();
         assert_eq!(results[0].result.misses, 150);
     }
+
+    #[test]
+    fn a_goal_beyond_a_full_server_gets_a_range_and_the_line_that_observes_it() {
+        let outlook = Outlook {
+            turnover: Some(Turnover {
+                seconds: 280.0,
+                watched_s: 0.0,
+            }),
+            ..outlook(0.0)
+        };
+        for (goal, range) in [
+            (0.9201, "between 126 MiB and 176 MiB"),
+            (0.945, "188 MiB or more"),
+            (0.96, "far more than 100 MiB"),
+        ] {
+            let answer = answer(&outlook, Some(goal));
+            assert!(
+                answer.starts_with("This capture cannot tell how much memory")
+                    && answer.contains(range)
+                    && answer.contains("--watch"),
+                "{answer}"
+            );
+        }
+    }
+
+    #[test]
+    fn a_curve_that_contradicts_redis_or_the_server_is_found() {
+        let mut outlook = Outlook {
+            empty_bytes: 40.0 * MIB,
+            ..outlook(0.0)
+        };
+        assert_eq!(outlook.contradiction(), None);
+        outlook.hit_ratio = Some(0.95);
+        assert!(
+            outlook
+                .contradiction()
+                .unwrap()
+                .ends_with("which has measured 95%")
+        );
+        outlook.curves[0].least_bytes = 60.0 * MIB;
+        assert!(outlook.contradiction().unwrap().contains("refuse writes"));
+    }
 }

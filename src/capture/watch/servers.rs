@@ -185,11 +185,14 @@ impl Servers {
         let evicted_before = self.sum("evicted_keys").filter(|_| self.has_polled);
         let (mut keys, mut lookups) = (Keys::new(), self.has_polled.then(Lookups::default));
         for server in &mut self.all {
-            let before = Reads::of(&std::mem::replace(
-                &mut server.info,
-                server.node.control.info()?,
-            ));
-            let reads = before.and_then(|before| Reads::of(&server.info)?.since(before));
+            let before = std::mem::replace(&mut server.info, server.node.control.info()?);
+            let reads =
+                Reads::of(&before).and_then(|before| Reads::of(&server.info)?.since(before));
+            let stored = if server.is_master {
+                stored(&server.info).saturating_sub(stored(&before))
+            } else {
+                0
+            };
             let counted_s = server.info_at.elapsed().as_secs_f64();
             if let Some(selection) = selection.filter(|_| server.is_master) {
                 for database in server.node.databases(&server.info, self.database)? {
@@ -225,6 +228,7 @@ impl Servers {
                     seconds,
                     hits: sum.hits + scaled(reads.hits),
                     misses: sum.misses + scaled(reads.misses),
+                    stored: sum.stored + scaled(stored),
                 });
         }
         self.has_polled = true;
@@ -242,6 +246,14 @@ impl Servers {
             keys,
         })
     }
+}
+
+/// The keys that a server has stored since its start, without those that were deleted.
+fn stored(info: &Info) -> u64 {
+    ["evicted_keys", "expired_keys"]
+        .map(|field| info.count(field))
+        .into_iter()
+        .fold(info.keys(), u64::saturating_add)
 }
 
 fn now_s() -> f64 {

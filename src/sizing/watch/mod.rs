@@ -6,6 +6,7 @@
 
 pub mod census;
 pub mod length;
+mod miss_costs;
 pub(crate) mod observed;
 pub mod record;
 mod traffic;

@@ -5,7 +5,8 @@
 
 use std::cell::RefCell;
 
-use super::census::{Census, KNOWN_SHARE_MIN, Period};
+use super::census::{Census, Counted, KNOWN_SHARE_MIN, Period};
+use super::miss_costs::{MissCosts, misses_per_refill};
 use super::record::AccessSource;
 use super::traffic::{self, PATTERNS};
 use crate::answer::Estimate;
@@ -44,10 +45,9 @@ pub(crate) struct Observed {
     parts: Vec<Part>,
     periods: Vec<Period>,
     replay: Replay,
-    /// The misses that a server counts when a key is missing, for each pattern.
-    weights: Vec<f64>,
-    /// Whether these come from a log.
-    knows_weights: bool,
+    costs: MissCosts,
+    /// Without a log, how often a missing key is looked up.
+    repeats: f64,
     policy: Policy,
     /// The misses in each period with today's policy, for each size in ascending order.
     sizes: Vec<(f64, Vec<f64>)>,
@@ -67,7 +67,7 @@ impl Observed {
     pub(crate) fn new(
         census: &Census<'_>,
         policy: Policy,
-        weights: Option<Vec<f64>>,
+        costs: MissCosts,
         assumed: Option<[f64; 2]>,
         replay: Replay,
     ) -> Option<Self> {
@@ -100,8 +100,8 @@ impl Observed {
             parts: parts.collect(),
             periods: census.periods().cloned().collect(),
             replay,
-            knows_weights: weights.is_some(),
-            weights: weights.unwrap_or_default(),
+            costs,
+            repeats: 1.0,
             policy,
             sizes: Vec::new(),
             has_room_for_all: !census.evicts || reach.is_infinite(),
@@ -111,12 +111,29 @@ impl Observed {
             miss_ratio: (0.0..=1.0).contains(&miss_ratio).then_some(miss_ratio)?,
             lookups_per_s,
         };
+        observed.replay_sizes(segments, longest, reach)?;
+        let (polls, counted) = (
+            longest.segment.polls.iter().filter_map(|poll| poll.lookups),
+            observed.counted_per_replayed(),
+        );
+        observed.repeats =
+            misses_per_refill(&Vec::from_iter(polls), miss_ratio * lookups_per_s / counted)
+                .min(counted.clamp(1.0, REPEATS_MAX));
+        Some(observed)
+    }
+
+    fn replay_sizes(
+        &mut self,
+        segments: &[Counted<'_>],
+        longest: &Counted<'_>,
+        reach: f64,
+    ) -> Option<()> {
         let polls = &longest.segment.polls[1..];
         let used: usize = polls
             .iter()
             .map(|poll| poll.stored.len() + poll.accessed.len() + poll.rewritten.len())
             .sum();
-        let least = match observed.shows_accesses {
+        let least = match self.shows_accesses {
             true => {
                 (POLLS_KEPT_MIN * used as f64 / polls.len() as f64).max(KEYS_MIN) / longest.keys
             }
@@ -132,14 +149,14 @@ impl Observed {
             .filter(|multiple| (least.min(1.0)..most).contains(multiple))
             .chain([most])
         {
-            let has_all_keys = multiple == most && observed.has_room_for_all;
-            let misses = observed.misses(
-                &observed.policy,
+            let has_all_keys = multiple == most && self.has_room_for_all;
+            let misses = self.misses(
+                &self.policy,
                 if has_all_keys { 2.0 * peak } else { multiple },
             )?;
-            observed.sizes.push((multiple, misses));
+            self.sizes.push((multiple, misses));
         }
-        Some(observed)
+        Some(())
     }
 
     /// The misses on the whole server in each period.
@@ -149,7 +166,7 @@ impl Observed {
             let mut traffic = part.traffic.borrow_mut();
             traffic.cache_bytes = (multiple * part.today_bytes) as u64;
             for counts in (self.replay)(&traffic, &policy.0)?.chunks(PATTERNS) {
-                let weights = self.weights.iter().chain(std::iter::repeat(&1.0));
+                let weights = &self.costs.misses;
                 all.push(
                     counts
                         .iter()
@@ -285,14 +302,20 @@ impl Observed {
         let (counted, usual) = (self.counted_per_replayed(), self.known(1.0));
         let lookups = self.lookups_per_s * self.seconds(&usual);
         let replayed = (sum(self.today(), &usual) + self.sampling) / lookups;
+        // Each miss of the replay stands for `scale` misses, of which the share `extra` are no lookups after a hit.
         let ratio = |factor: f64, scale: f64| {
-            (self.miss_ratio + (factor - 1.0) * replayed * scale).clamp(0.0, 1.0)
+            let extra = self
+                .costs
+                .extra_lookups
+                .unwrap_or((1.0 - 1.0 / scale).max(0.0));
+            let more = (factor - 1.0) * replayed * scale;
+            ((self.miss_ratio + more) / (1.0 + extra * more).max(f64::MIN_POSITIVE)).clamp(0.0, 1.0)
         };
-        let likely = if factor < 1.0 { counted.min(1.0) } else { 1.0 };
-        let scales = if self.knows_weights {
-            [1.0, counted.min(1.0)]
-        } else {
-            [1.0, counted.min(REPEATS_MAX)]
+        let (likely, scales) = match self.costs.extra_lookups {
+            // Keys that are written without a miss today may well be read, and then miss in a smaller cache.
+            _ if counted < 1.0 => (counted.max(1.0 - (1.0 - counted) / factor), [counted, 1.0]),
+            Some(_) => (1.0, [1.0; 2]),
+            None => (self.repeats, [1.0, counted.min(REPEATS_MAX)]),
         };
         let ends =
             scales.map(|scale| [-error, error].map(|error| ratio(factor * error.exp(), scale)));

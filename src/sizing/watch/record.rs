@@ -69,6 +69,9 @@ pub struct Lookups {
     pub hits: f64,
     /// From `keyspace_misses`.
     pub misses: f64,
+    /// The new keys that were not deleted again: the evicted and the expired ones, plus the growth of all keys.
+    #[serde(default)]
+    pub stored: f64,
 }
 
 /// A key, the seconds since its last access, and the estimated number of its accesses.
@@ -94,6 +97,7 @@ impl Lookups {
             seconds: sum.seconds + more.seconds,
             hits: sum.hits + more.hits,
             misses: sum.misses + more.misses,
+            stored: sum.stored + more.stored,
         })
     }
 }

@@ -2,8 +2,9 @@
 
 use super::census::Census;
 use super::length::Turnover;
+use super::miss_costs::MissCosts;
 use super::observed::Observed;
-use super::record::{Lookups, Watch};
+use super::record::Lookups;
 use crate::evidence::{Sources, WITHOUT_TTL};
 use crate::fitted::Fitted;
 use crate::policy::Policy;
@@ -49,13 +50,16 @@ impl Fitted {
             }
         }
         let policy = self.replayed_policy(&self.scenario(1.0).policy);
-        let weights = sources.log.map(|_| self.misses_by_pattern(watch));
+        let costs = match sources.log {
+            Some(_) => MissCosts::of_log(watch, self),
+            None => MissCosts::of_sample(watch, capture),
+        };
         let assumed = self
             .today
             .hit_ratio
             .map(|hits| [self.today.reads_per_s, 1.0 - hits]);
         let Some((observed, reach)) =
-            Observed::new(&census, policy, weights, assumed, self.replay).zip(census.reach())
+            Observed::new(&census, policy, costs, assumed, self.replay).zip(census.reach())
         else {
             self.add_caveat("The watch is not used, because it has too few polls or no lookups.");
             return;
@@ -94,17 +98,6 @@ impl Fitted {
         } else {
             policy.clone()
         }
-    }
-
-    /// For each pattern of the watch, the misses that a server counts when one of its keys is missing.
-    fn misses_by_pattern(&self, watch: &Watch) -> Vec<f64> {
-        let misses = |name: &String| {
-            let pattern = self.patterns.iter().find(|pattern| pattern.name == *name);
-            pattern.map_or(1.0, |pattern| {
-                pattern.costs.misses * pattern.population.grid.usage.reads
-            })
-        };
-        watch.patterns.iter().map(misses).collect()
     }
 
     fn take_busiest_time(&mut self, watched: &Watched) {

@@ -128,6 +128,19 @@ fn tag_sets_end_with_their_catalogue() {
     must_be_near(&pattern(&answer, "tag:*")["sale"]["keys"], 2000.0, 0.25);
 }
 
+#[test]
+fn a_tag_set_whose_ttl_is_extended_costs_no_query() {
+    let mut stored = std::collections::HashSet::new();
+    let place = logged(|step| match drawn(step, 20_000) {
+        page if stored.insert(page) => format!(
+            "GET page:{page};SETEX page:{page} 100 x;SADD tag:{page} page:{page};TTL tag:{page};EXPIRE tag:{page} 200"
+        ),
+        page => format!("GET page:{page}"),
+    });
+    let answer = plan(&place, "today.monitor --traffic 3x --growth *=per_visitor");
+    assert_eq!(pattern(&answer, "tag:*")["sale"]["database_per_s"], 0.0);
+}
+
 fn sample(place: &Place, keys: impl Iterator<Item = Value>) {
     let keys: Vec<Value> = keys.collect();
     let sample = json!({

@@ -12,6 +12,7 @@ mod servers;
 mod shop;
 mod start;
 mod today;
+mod watch;
 
 use std::fs;
 

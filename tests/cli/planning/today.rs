@@ -115,3 +115,44 @@ fn another_policy_has_its_own_misses_in_simulate_and_in_plan() {
     );
     must_be_near(misses, 1.0 - hit_ratio, 0.02);
 }
+
+#[test]
+fn a_plan_says_first_whether_todays_server_is_enough() {
+    let (shop, place) = captured();
+    let load = 600.0 * true_miss_ratio(&shop, ROOM);
+    for (limit, verdict) in [
+        (1.4 * load, ") is enough: "),
+        (0.6 * load, ") is not enough: "),
+    ] {
+        let options = format!(
+            "keys.json today.monitor --traffic 2x --growth *=same --database-limit {limit:.0}/s"
+        );
+        let text = place.must_end(0, &super::line(&options)).stdout;
+        assert!(
+            text.starts_with("Today's server (") && text.contains(verdict),
+            "{text}"
+        );
+    }
+}
+
+#[test]
+fn the_idle_times_of_a_bulk_load_are_not_taken_for_traffic() {
+    let (shop, place) = captured();
+    let mut loaded = place.json("keys.json");
+    for (number, key) in loaded["sampled"]
+        .as_array_mut()
+        .unwrap()
+        .iter_mut()
+        .enumerate()
+    {
+        key["idle_s"] = json!(number % 4);
+    }
+    loaded["activity"]["evicted_per_s"] = json!(0.0);
+    save(&place, "keys.json", loaded.to_string());
+    let answer = simulate(&place, 0, "keys.json today.monitor --policy allkeys-lru");
+    must_be_near(
+        &answer["caches"][0]["miss_ratio"],
+        true_miss_ratio(&shop, ROOM / 2.0),
+        0.15,
+    );
+}
