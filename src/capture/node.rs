@@ -15,13 +15,14 @@ use cachebench_model::server_memory;
 use cachebench_runner::targets::{Control, Info, TargetError};
 
 /// The commands with which keys are sampled and logged.
-const SAMPLING: [&str; 7] = [
+const SAMPLING: [&str; 8] = [
     "dbsize",
     "memory",
     "monitor",
     "object",
     "pttl",
     "randomkey",
+    "scan",
     "type",
 ];
 
@@ -396,7 +397,7 @@ impl Node {
                 // Some servers reply with this error instead of nil if the key no longer exists.
                 Value::Error(reply) if reply.contains("no such key") => return None,
                 Value::Error(reply) => {
-                    self.reject(question, &reply);
+                    self.reject(question, &without_name(&reply, &key.name));
                     continue;
                 }
                 _ => return None,
@@ -477,4 +478,31 @@ pub(super) fn names(keys: &[Value]) -> impl Iterator<Item = Vec<u8>> {
         Value::Text(name) => Some(name.clone()),
         _ => None,
     })
+}
+
+/// An error reply can quote the arguments of its command, but a capture must not store the name of a key.
+fn without_name(reply: &str, name: &[u8]) -> String {
+    let reply = reply.split(", with args").next().unwrap_or_default();
+    reply.replace(&format!("'{}'", String::from_utf8_lossy(name)), "sampled")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_error_reply_loses_the_name_of_the_key() {
+        for (reply, kept) in [
+            (
+                "ERR unknown command 'OBJECT', with args beginning with: 'IDLETIME' 'user:7' ",
+                "ERR unknown command 'OBJECT'",
+            ),
+            (
+                "NOPERM User a has no permissions to access the 'user:7' key",
+                "NOPERM User a has no permissions to access the sampled key",
+            ),
+        ] {
+            assert_eq!(without_name(reply, b"user:7"), kept);
+        }
+    }
 }

@@ -235,7 +235,7 @@ impl<'a> Sampler<'a> {
                 Ok(()) => {}
                 Err(error) if !self.sampled.is_empty() => {
                     let remark =
-                        format!("The capture ended early, and the keys so far are kept: {error}");
+                        format!("Sampling ended early, and the keys so far are kept: {error}");
                     self.remarks.push(remark);
                     break;
                 }

@@ -200,6 +200,7 @@ impl Server {
         capture.watch = (watch_s > 0).then(|| Watch {
             patterns: vec!["page:*".to_owned()],
             segments: vec![segment],
+            own_bytes: 0,
         });
         capture
     }

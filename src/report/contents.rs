@@ -442,8 +442,8 @@ fn hit_ratio(contents: &Contents, counters: &Counters) -> String {
         ]
         .map(|keys| format::percent(keys / stores.all()));
         return format!(
-            "{start} Of the keys that were stored in the second half of the watch, {evicted} had been evicted, {expired} had expired, \
-             {deleted} had been deleted, and {unseen} had not been seen before."
+            "{start} In the second half of the watch, {evicted} of the new keys had come back after an eviction, {expired} after \
+             their expiry and {deleted} after a deletion, and {unseen} had not been seen before."
         );
     }
     let Some([evicted, expired, others]) = counters.causes() else {

@@ -221,7 +221,7 @@ impl<'a> Prediction<'a> {
         });
         match self.outlook.advised_watch(cache.bytes) {
             Some(_) => "guess",
-            None if is_observed => "observed",
+            None if is_observed => "watch",
             None => "model",
         }
     }

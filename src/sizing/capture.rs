@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::key_sample::{KeySample, SampledKey};
 use super::reading::FIGURE_ERROR_MAX;
-use super::watch::record::Watch;
+use super::watch::record::{Lookups, Watch};
 use cachebench_model::server_memory::{ServerMemory, ServerVersion};
 use cachebench_model::stats::format;
 
@@ -269,6 +269,16 @@ impl Capture {
         self.sample.maxmemory_bytes.is_none()
             && self.sample.reads_per_s.is_none()
             && !self.lacks_sizes
+    }
+
+    /// Takes the lookups of the watch if the sample has counted none.
+    pub(crate) fn with_watched_rates(mut self) -> Self {
+        let lookups = Lookups::of(self.watch.iter().flat_map(Watch::polls));
+        if self.sample.hit_ratio.is_none() && lookups.count() > 0.0 {
+            (self.sample.hit_ratio, self.sample.reads_per_s) =
+                (lookups.hit_ratio(), Some(lookups.count() / lookups.seconds));
+        }
+        self
     }
 
     /// The time in which the server would evict as many keys as it has, if it has evicted any during the sample.

@@ -220,13 +220,20 @@ impl Contents {
         self.counters = (lookups.seconds > 0.0).then_some(counted).or(self.counters);
         (self.watched_stores, self.new_without_ttl_per_s) = (Some(census.late_stores()), None);
         let may_pile_up = !(self.evicts() && Policy(self.maxmemory_policy.clone()).evicts_all());
+        // A pattern that began after the sample is among the others.
+        if may_pile_up
+            && census.gain("*")?.keys_per_s > 0.0
+            && self.patterns.iter().all(|row| row.pattern != "*")
+        {
+            self.patterns.push(PatternContents::of(capture, "*", &[]));
+        }
         for pattern in &mut self.patterns {
             let gain = census.gain(&pattern.pattern)?;
             if !may_pile_up {
                 pattern.growth = None;
             } else if gain.keys_per_s > 0.0 {
                 let bytes_per_s = if capture.lacks_sizes {
-                    gain.keys_per_s * pattern.memory_bytes as f64 / pattern.keys as f64
+                    gain.keys_per_s * pattern.memory_bytes as f64 / pattern.keys.max(1) as f64
                 } else {
                     gain.bytes_per_s
                 };
@@ -234,7 +241,7 @@ impl Contents {
                 pattern.growth = Some(Growth {
                     keys_per_day: gain.keys_per_s * DAY_S,
                     bytes_per_day: (bytes_per_s + gain.keys_per_s * TABLE_BYTES) * DAY_S,
-                    since_s: watch.seconds(),
+                    since_s: watch.seconds().round(),
                     is_doubtful: false,
                     is_observed: true,
                 });

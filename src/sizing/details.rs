@@ -92,6 +92,8 @@ pub struct TodaysServer {
     pub memory: Verdict,
     /// Whether it has room for the keys that must stay.
     pub holds_keys: bool,
+    /// Whether the figures are clearly better with other answers to the open questions.
+    pub is_worst_case: bool,
     /// Whether its busiest master gets no more requests than `--node-rate`.
     pub is_fast_enough: bool,
     /// Share of the reads that find their key.

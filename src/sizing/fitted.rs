@@ -92,7 +92,7 @@ pub(super) struct FittedPattern {
 }
 
 /// Keys that the server neither evicts nor fills after misses.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub(super) struct FixedKeys {
     pub(super) new_per_s: f64,
     /// The idle times of the sampled keys in ascending order.

@@ -123,6 +123,23 @@ impl Habits {
         (shown >= (1.0 - MISTAKEN) * all.reads()).then_some(all.missing.reads)
     }
 
+    /// The lookups that only read back what the refill of another key has written.
+    pub(super) fn read_back_in_refills(&self) -> f64 {
+        let Table {
+            fresh,
+            stale,
+            missing,
+            absent,
+            unknown,
+            ..
+        } = self.all;
+        let own: f64 = [fresh, stale, missing, absent, unknown]
+            .iter()
+            .map(|tally| tally.lookups)
+            .sum();
+        (self.lookups - own).clamp(0.0, self.causes.values().sum::<f64>().abs())
+    }
+
     /// Whether the log has no lookup that shows what a miss costs.
     pub(super) fn lacks_misses(&self) -> bool {
         self.all.missing.touches + self.all.absent.touches == 0.0 && self.all.unknown.touches > 0.0

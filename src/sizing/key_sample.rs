@@ -65,7 +65,9 @@ pub fn read(file: impl Read) -> Result<Capture, SampleError> {
     let text = decoded.as_deref().map_or(&bytes[..], str::as_bytes);
     let Head { schema } = Head::deserialize(&mut serde_json::Deserializer::from_slice(text))?;
     match schema.split('/').next() == SCHEMA.split('/').next() {
-        true if schema == SCHEMA => Ok(serde_json::from_slice(text)?),
+        true if schema == SCHEMA => {
+            Ok(serde_json::from_slice::<Capture>(text)?.with_watched_rates())
+        }
         true => Err(SampleError::Version(schema)),
         false => Err(SampleError::Other),
     }

@@ -87,6 +87,11 @@ impl MissCurve {
     pub(super) fn filled_up_to(mut self, bytes: f64) -> Self {
         let fewest = self.bytes_for(|point| point.misses.value, 1.001 * self.last().misses.value);
         self.filled_bytes = fewest.unwrap_or(0.0).max(bytes);
+        let lowest = 1.001 * self.last().misses.low;
+        let changing = self.points.partition_point(|point| {
+            point.bytes < 0.999 * self.filled_bytes || point.misses.low > lowest
+        });
+        self.points.truncate(changing + 1);
         self
     }
 

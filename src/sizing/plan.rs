@@ -90,8 +90,8 @@ pub fn plan_with(
     let usual = fitted.scenario(request.traffic_factor);
     let wished = wished(fitted, wishes, &usual);
     let requests_per_s = fitted.today.requests_per_s * request.traffic_factor;
-    let (outcome, open_questions) =
-        worst_case(&situation, wishes, wished).ok_or(SizingError::NoNodes { requests_per_s })?;
+    let (outcome, open_questions) = worst_case(&situation, wishes, wished.clone())
+        .ok_or(SizingError::NoNodes { requests_per_s })?;
     let unchanged_policy = match wishes.policy {
         Some(_) => usual.policy,
         None => outcome.scenario().policy.clone(),
@@ -107,7 +107,7 @@ pub fn plan_with(
     let details = Details {
         caveat: fitted.caveat.clone(),
         verdict: Some(outcome.verdict(situation.goal)),
-        todays_server: situation.todays_server(&outcome, wishes.node_requests_per_s),
+        todays_server: situation.todays_server(&outcome, &wished, wishes.node_requests_per_s),
         advised_watch: situation
             .advised_watch(&outcome, outcome.needed_bytes.unwrap_or(f64::INFINITY)),
         today_check: fitted.check.clone(),

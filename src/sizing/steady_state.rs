@@ -84,6 +84,10 @@ impl Fitted {
             .map(bytes)
             .sum();
         let share = lasting / self.patterns.iter().map(bytes).sum::<f64>();
+        let share = self
+            .watched
+            .as_ref()
+            .map_or(share, |watched| watched.lasting.min(1.0));
         (self.policy.as_ref()?.evicts_only_with_ttl() && share > FIGURE_ERROR_MAX).then_some(share)
     }
 
@@ -128,7 +132,18 @@ None => format!("only the log shows how the keys are used; {RECORD}"), }
             forecast.scenario.policy.evicts_nothing(),
             self.check.memory_bytes,
         ) {
-            (false, _) => forecast.protected_bytes - self.unsampled_bytes,
+            (false, _) => {
+                let watched = self
+                    .watched
+                    .as_ref()
+                    .filter(|_| forecast.scenario.policy.evicts_only_with_ttl());
+                let at_end = watched
+                    .zip(self.today_bytes())
+                    .map_or(0.0, |(watched, today)| {
+                        watched.lasting.min(1.0) * (today - self.unsampled_bytes)
+                    });
+                at_end.max(forecast.protected_bytes - self.unsampled_bytes)
+            }
             (true, Some(today)) if self.reading.uses_sample && !self.reading.evicts => today,
             (true, _) => forecast.least_bytes,
         }
@@ -141,7 +156,11 @@ None => format!("only the log shows how the keys are used; {RECORD}"), }
                 .memory()
                 .without_keys_bytes(self.clients.unwrap_or(1))
         });
-        let fixed = of_node as f64 * self.masters;
+        let fixed = of_node as f64 * self.masters
+            + self
+                .watched
+                .as_ref()
+                .map_or(0.0, |watched| watched.own_bytes);
         let sampled: f64 = self
             .patterns
             .iter()

@@ -2,18 +2,35 @@
 
 use super::answer::{Estimate, Goal};
 use super::details::{TodaysServer, Verdict};
+use super::forecast::Scenario;
 use super::margin::cautious;
 use super::miss_curve::hits;
 use super::orders::NODE_REQUESTS_PER_S;
-use super::situation::{Outcome, Situation};
+use super::situation::{ALIKE, Outcome, Situation};
 
 impl Situation<'_> {
-    /// Returns `None` if no source shows today's `maxmemory`.
+    /// Returns `None` if no source shows today's `maxmemory`. `hopeful` has the better answers to the open questions.
     pub(super) fn todays_server(
         &self,
         outcome: &Outcome,
+        hopeful: &Scenario,
         node_requests_per_s: Option<f64>,
     ) -> Option<TodaysServer> {
+        let mut server = self.judge(outcome, node_requests_per_s)?;
+        if hopeful != outcome.scenario()
+            && let Some(other) = self
+                .outcome(hopeful)
+                .and_then(|other| self.judge(&other, node_requests_per_s))
+        {
+            server.is_worst_case = server.database_per_s.value > ALIKE * other.database_per_s.value;
+            if other.memory != server.memory {
+                server.memory = Verdict::Undecided;
+            }
+        }
+        Some(server)
+    }
+
+    fn judge(&self, outcome: &Outcome, node_requests_per_s: Option<f64>) -> Option<TodaysServer> {
         let (fitted, sale, maxmemory_bytes) =
             (self.fitted, &outcome.sale, self.fitted.maxmemory_bytes?);
         let bytes = match fitted.today_bytes().filter(|_| fitted.turnover.is_some()) {
@@ -52,6 +69,7 @@ impl Situation<'_> {
         Some(TodaysServer {
             maxmemory_bytes,
             memory,
+            is_worst_case: false,
             holds_keys,
             is_fast_enough: busiest_per_s <= node_requests_per_s.unwrap_or(NODE_REQUESTS_PER_S),
             hit_ratio: hits(point.misses),

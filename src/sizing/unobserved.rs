@@ -97,7 +97,9 @@ impl Fitted {
             .iter()
             .map(|pattern| pattern.costs.absent_per_s)
             .sum();
+        // Chance gives steady traffic a few passing keys too, which should hardly count.
         let unsteady = (self.passing / PASSING_MAX)
+            .powi(2)
             .min(1.0)
             .max(unexplained(self.check.misfit));
         Continuation {

@@ -43,8 +43,8 @@ pub enum WatchError {
     #[error(transparent)]
     Capture(#[from] CaptureError),
     #[error(
-        "SCAN on {0} does not give a stable slice of the keys, so they cannot be watched. That is so behind some proxies, and if most \
-         keys are replaced within seconds; watch a server behind the proxy, or capture without --watch"
+        "{0} gives no stable and representative slice of its keys, so they cannot be watched. That happens if a proxy changes the cursors \
+         of SCAN, or if a cluster keeps its keys under a few hash tags; watch a server behind the proxy, or capture with --with-log instead"
     )]
     Unstable(String),
 }
@@ -175,12 +175,13 @@ impl Watcher {
         Err(failure)
     }
 
-    /// Adds a watch to `capture`. After each poll, `on_poll` gets the capture so far, and a warning if there is a new one.
+    /// Adds a watch to `capture`. After each poll, `on_poll` gets the capture so far, a new warning if there is one, and
+    /// whether the poll has succeeded.
     pub fn run(
         mut self,
         capture: &mut Capture,
         interrupt: &StopFlag,
-        on_poll: &mut dyn FnMut(&Capture, Option<&str>),
+        on_poll: &mut dyn FnMut(&Capture, Option<&str>, bool),
     ) {
         let patterns = names::most_specific_first(capture);
         self.naming.globs = patterns
@@ -189,45 +190,42 @@ impl Watcher {
             .collect();
         capture.watch = Some(Watch {
             patterns,
-            segments: Vec::new(),
+            ..Watch::default()
         });
-        let (began, mut is_failing) = (Instant::now(), false);
+        let (began, mut told) = (Instant::now(), Vec::new());
         loop {
             let polled_at = Instant::now();
             let result = self.poll(capture.watch.get_or_insert_default());
-            let was_failing = std::mem::replace(&mut is_failing, result.is_err());
-            let has_ended = matches!(result, Ok(Some(Incident::SettingsChanged)));
-            let remark = match result {
-                Ok(incident) => incident.map(|incident| incident.remark().to_owned()),
-                Err(_) if was_failing => None,
-                Err(error) => Some(format!(
-                    "a poll failed, and was repeated at each interval: {}",
-                    without_advice(&error)
-                )),
-            };
-            let time = format::long_seconds(began.elapsed().as_secs_f64().round());
-            let is_new = |remark: &String| {
-                !capture
-                    .sample
-                    .remarks
-                    .iter()
-                    .any(|old| old.contains(remark))
-            };
-            let remark = remark
-                .filter(is_new)
-                .map(|remark| format!("After {time} of the watch, {remark}."));
-            capture.sample.remarks.extend(remark.clone());
-            on_poll(capture, remark.as_deref());
             let (left_s, took_s) = (
                 self.length_s - began.elapsed().as_secs_f64(),
                 polled_at.elapsed().as_secs_f64(),
             );
             // A slow server gets fewer polls, and lookups are counted for at least half of the time.
             let pause_s = (self.interval_s() - took_s).max(took_s);
-            if has_ended
-                || left_s < pause_s / 2.0
-                || interrupt.wait(Duration::from_secs_f64(pause_s.min(left_s)))
-            {
+            let is_last =
+                left_s < pause_s / 2.0 || matches!(result, Ok(Some(Incident::SettingsChanged)));
+            let cause = result
+                .as_ref()
+                .err()
+                .map(|error| format!(": {}", without_advice(error)));
+            let incident = result.unwrap_or(Some(if is_last {
+                Incident::FailedAtEnd
+            } else {
+                Incident::Failed
+            }));
+            let incident = incident.filter(|incident| !told.contains(incident));
+            let time = format::long_seconds(began.elapsed().as_secs_f64().round());
+            let remark = incident.map(|incident| {
+                format!(
+                    "After {time} of the watch, {}{}.",
+                    incident.remark(),
+                    cause.as_deref().unwrap_or_default()
+                )
+            });
+            told.extend(incident);
+            capture.sample.remarks.extend(remark.clone());
+            on_poll(capture, remark.as_deref(), cause.is_none());
+            if is_last || interrupt.wait(Duration::from_secs_f64(pause_s.min(left_s))) {
                 return;
             }
         }
@@ -273,14 +271,23 @@ impl Watcher {
                 ..Segment::default()
             });
         }
+        let mut incident = has_restarted.then_some(Incident::Restarted);
         if let Some(segment) = watch.segments.last_mut() {
             segment.accesses = servers.access_source();
+            let keys = self.tracker.keys.len().max(THINNED_KEYS_MIN);
             self.record(found, segment);
+            if segment
+                .polls
+                .last()
+                .is_some_and(|poll| 2 * poll.deleted.len() > keys)
+            {
+                incident = Some(Incident::Emptied);
+            }
         }
+        let [all_bytes, others_bytes] = servers.histogram_bytes();
+        watch.own_bytes = watch.own_bytes.max(all_bytes - others_bytes);
         self.servers = (servers.replicas() == replicas).then_some(servers);
-        Ok(self
-            .limit_memory(watch)
-            .or(has_restarted.then_some(Incident::Restarted)))
+        Ok(self.limit_memory(watch).or(incident))
     }
 
     fn record(
@@ -321,8 +328,11 @@ impl Watcher {
     }
 }
 
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, PartialEq)]
 enum Incident {
+    Failed,
+    FailedAtEnd,
+    Emptied,
     Restarted,
     SettingsChanged,
     RecordFull,
@@ -331,6 +341,13 @@ enum Incident {
 impl Incident {
     fn remark(self) -> &'static str {
         match self {
+            Self::Failed => "a poll failed, and the watch kept trying",
+            Self::FailedAtEnd => {
+                "its time was up while polls were failing, so it ends with the last one that succeeded"
+            }
+            Self::Emptied => {
+                "most keys were deleted at once. The hit ratios include the misses that followed"
+            }
             Self::Restarted => {
                 "a master restarted or failed over. What was seen until then is kept, and the watch went on with a new slice"
             }

@@ -10,7 +10,7 @@ use crate::topology::Topology;
 use crate::{CaptureError, info, key_memory};
 use cachebench_loadgen::server_address::Peer;
 use cachebench_runner::InfoExt as _;
-use cachebench_runner::targets::Info;
+use cachebench_runner::targets::{Info, product};
 use cachebench_sizing::policy::Policy;
 use cachebench_sizing::watch::record::{AccessSource, Lookups, Poll};
 
@@ -56,6 +56,8 @@ struct Server {
     info: Info,
     info_at: Instant,
     lookups: f64,
+    /// See [`Node::histogram_bytes`].
+    histogram_bytes: [u64; 2],
 }
 
 /// What a poll has found.
@@ -76,8 +78,15 @@ impl Servers {
     pub(super) fn connect(topology: &Topology, database: u32) -> Result<Self, CaptureError> {
         let connect = |server| {
             let mut node = Node::connect(server)?;
+            let info = node.control.info()?;
+            let has_histograms = server.master.is_none() && product(&info).0 != "cachebench";
             Ok(Server {
-                info: node.control.info()?,
+                histogram_bytes: if has_histograms {
+                    node.histogram_bytes()
+                } else {
+                    [0; 2]
+                },
+                info,
                 info_at: Instant::now(),
                 peer: server.access.peer.clone(),
                 is_master: server.master.is_none(),
@@ -136,6 +145,16 @@ impl Servers {
             self.masters().map(info::limit_bytes).sum(),
             Policy(policy.to_owned()),
         )
+    }
+
+    /// See [`Node::histogram_bytes`].
+    pub(super) fn histogram_bytes(&self) -> [u64; 2] {
+        [0, 1].map(|kind| {
+            self.all
+                .iter()
+                .map(|server| server.histogram_bytes[kind])
+                .sum()
+        })
     }
 
     pub(super) fn is_cluster(&self) -> bool {
@@ -239,7 +258,12 @@ impl Servers {
             poll: Poll {
                 at_s: now_s(),
                 lookups,
-                dataset_bytes: self.masters().filter_map(key_memory::of_all_keys).sum(),
+                dataset_bytes: self
+                    .masters()
+                    .filter_map(key_memory::of_all_keys)
+                    .sum::<u64>()
+                    .saturating_sub(self.histogram_bytes()[0]),
+                evictions: evicted.unwrap_or(0),
                 ..Poll::default()
             },
             evictions: evicted.map(|count| Evictions { count, of_keys }),

@@ -40,7 +40,7 @@ pub(super) struct Arguments {
     #[arg(value_name = "URL|FILE")]
     source: String,
     /// After the sample, follow a fixed slice of the keys for this long, such as 30m, to see which evicted keys come back. `simulate`
-    /// then gives observed hit ratios for more memory. This needs no MONITOR, and stores no key names
+    /// then gives observed hit ratios for more memory. This needs no MONITOR, and stores patterns, but no key names
     #[arg(long, value_name = "TIME", value_parser = objectives::length, conflicts_with = "monitor")]
     watch: Option<Duration>,
 
@@ -161,9 +161,24 @@ fn sample(arguments: &Arguments, endpoint: &Endpoint, interrupt: &StopFlag) -> a
     if let Some((watcher, length)) = &watcher {
         watch::announce(watcher, *length);
     }
-    let (mut capture, logs) = take_sample(arguments, endpoint, &path, interrupt)?;
+    let (mut capture, mut logs) = take_sample(arguments, endpoint, &path, interrupt)?;
     if let Some((watcher, length)) = watcher.filter(|_| !interrupt.is_stopped()) {
+        let remarks = capture.sample.remarks.len();
         watch::run(watcher, length, &mut capture, &path, interrupt);
+        // Predictions need the sample too, which a restart may have cut short.
+        if (capture.activity.is_none() || capture.sample.sampled.len() < KEYS_MIN)
+            && arguments.length().as_secs() * u64::from(arguments.rate.unwrap_or(100))
+                > KEYS_MIN as u64
+            && !interrupt.is_stopped()
+            && let Ok((mut again, its_logs)) = take_sample(arguments, endpoint, &path, interrupt)
+        {
+            again.watch = capture.watch;
+            again
+                .sample
+                .remarks
+                .extend(capture.sample.remarks.drain(remarks..));
+            (capture, logs) = (again, its_logs);
+        }
     }
     let saved = files::save_sample(&path, &capture)?;
     let is_log_slowed = capture.log_cost.and_then(|cost| cost.slowdown()).is_some();

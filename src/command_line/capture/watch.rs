@@ -24,12 +24,14 @@ pub(super) fn announce(watcher: &Watcher, length: Duration) {
     let needed = match watcher.turnover_s {
         None => "The server does not count its evictions, so only the progress will show how long it must be watched.".to_owned(),
         Some(f64::INFINITY) => "The server has not evicted a key, so the watch can only judge less memory, and show what grows.".to_owned(),
-        Some(turnover_s) => format!("At the moment, the server evicts {}", advice(turnover_s)), };
+        Some(turnover_s) => format!("The server has been evicting {}", advice(turnover_s)), };
     terminal::note(&format!(
-        "{needed}\nAfter the sample, about {} keys are polled every {} for {}, with read-only commands.",
+        "{needed}\nAfter the sample, about {} keys are polled every {} for {}, with read-only commands. The server counts these as about \
+         {} hits per second. cachebench leaves them out, but your monitoring will not.",
         format::estimated_count(watcher.slice_keys()),
         format::seconds(watcher.interval_s()),
         words::time(length),
+        format::estimated_count(watcher.slice_keys() / watcher.interval_s()),
     ));
 }
 
@@ -59,7 +61,7 @@ pub(super) fn run(
     }
     let began = Instant::now();
     let (mut save_at, mut line_at, mut seen) = (Duration::ZERO, length / LINES, String::new());
-    watcher.run(capture, interrupt, &mut |capture, warning| {
+    watcher.run(capture, interrupt, &mut |capture, warning, has_polled| {
         warning.into_iter().for_each(terminal::warning);
         let elapsed = began.elapsed();
         let prints_line = !terminal::is_interactive() && elapsed >= line_at;
@@ -69,7 +71,12 @@ pub(super) fn run(
             seen = observed(capture).unwrap_or_default();
         }
         let left = format::long_seconds(length.saturating_sub(elapsed).as_secs_f64().round());
-        let line = format!("{left} left: {seen}");
+        let failure = if has_polled {
+            ""
+        } else {
+            "polls fail; until then "
+        };
+        let line = format!("{left} left: {failure}{seen}");
         if prints_line {
             line_at += length / LINES;
             terminal::note(&line);
@@ -84,6 +91,9 @@ pub(super) fn observed(capture: &Capture) -> Option<String> {
     let (watch, census) = (capture.watch.as_ref()?, Census::of(capture)?);
     let hits = match Lookups::of(watch.polls()).hit_ratio() {
         Some(hit_ratio) => format!("hit ratio {}", format::percent(hit_ratio)),
+        None if watch.polls().any(|poll| poll.lookups.is_some()) => {
+            return Some("no client has read from the server".to_owned());
+        }
         None => "no lookups counted".to_owned(),
     };
     Some(match census.largest_maxmemory(capture) {

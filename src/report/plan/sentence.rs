@@ -88,12 +88,20 @@ fn todays_server(answer: &Answer, details: &Details) -> Option<String> {
     let result = match answer.question.goal {
         _ if !today.holds_keys => "the keys that must stay would not fit".to_owned(),
         Goal::DatabaseLimitPerS(_) => format!(
-            "{} requests/s for the database",
+            "the database would get {} requests/s",
             format::estimated_count(today.database_per_s.value)
         ),
         Goal::NearBestHitRatio(_) => {
-            format!("hit ratio {}", words::hit_ratio(today.hit_ratio.value))
+            format!(
+                "the sale would get {} hits",
+                words::hit_ratio(today.hit_ratio.value)
+            )
         }
+    };
+    let result = if today.is_worst_case {
+        format!("in the worst case, {result}")
+    } else {
+        result
     };
     let change = details
         .changes
@@ -116,7 +124,7 @@ fn advised_watch(answer: &Answer, details: &Details) -> Option<String> {
     let is_open = answer.order.satisfies_goal || details.verdict == Some(Verdict::Undecided);
     let command = details.advised_watch.as_ref().filter(|_| is_open)?;
     Some(format!(
-        "That size is extrapolated; to observe it, run {command}."
+        "That is extrapolated; to observe larger sizes, run {command}."
     ))
 }
 

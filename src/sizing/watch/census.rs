@@ -350,6 +350,7 @@ impl<'a> Census<'a> {
         let other_bytes = capture.activity.as_ref().map_or(0.0, |nodes| {
             nodes.other_bytes as f64 * nodes.run_ids.len().max(1) as f64
         });
+        let other_bytes = other_bytes + capture.watch.as_ref()?.own_bytes as f64;
         let limit = capture
             .sample
             .maxmemory_bytes
@@ -380,6 +381,22 @@ impl<'a> Census<'a> {
             after_deletion: sum.after_deletion + stores.after_deletion,
             unseen: sum.unseen + stores.unseen,
         })
+    }
+
+    /// The memory of the keys without a TTL at the end, as a multiple of today's.
+    pub(super) fn lasting(&self) -> f64 {
+        let at_end = |counted: &Counted<'_>| {
+            Some(
+                counted
+                    .lasting
+                    .last()?
+                    .values()
+                    .map(|[_, bytes]| bytes)
+                    .sum::<f64>()
+                    / counted.today_bytes,
+            )
+        };
+        self.segments.last().and_then(at_end).unwrap_or(0.0)
     }
 
     /// The growth in the longest segment.
@@ -413,10 +430,7 @@ impl<'a> Census<'a> {
         let falls: f64 = (0..end)
             .map(|place| (stock(place, 0) - stock(place + 1, 0)).max(0.0))
             .sum();
-        let grows = early > 0.0
-            && late > 0.0
-            && is_more(early + late + falls, falls)
-            && early + late > falls;
+        let grows = late > 0.0 && is_more(early + late + falls, falls) && early + late > falls;
         let per_s = |count: f64| count / counted.segment.share / late_s;
         Some(Gain {
             keys_per_s: if grows { per_s(late) } else { 0.0 },

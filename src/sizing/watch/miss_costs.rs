@@ -2,7 +2,9 @@
 
 use super::record::{Lookups, Watch};
 use crate::capture::Capture;
+use crate::costs::Costs;
 use crate::fitted::Fitted;
+use crate::log::Log;
 
 #[derive(Debug, Clone)]
 pub(crate) struct MissCosts {
@@ -13,7 +15,7 @@ pub(crate) struct MissCosts {
 }
 
 impl MissCosts {
-    pub(super) fn of_log(watch: &Watch, fitted: &Fitted) -> Self {
+    pub(super) fn of_log(watch: &Watch, fitted: &Fitted, log: &Log) -> Self {
         let misses = |name: &String| {
             let pattern = fitted.patterns.iter().find(|pattern| pattern.name == *name);
             pattern.map_or(1.0, |pattern| {
@@ -21,10 +23,28 @@ impl MissCosts {
             })
         };
         let costs = fitted.patterns.iter().map(|pattern| pattern.costs);
-        let extra: f64 = costs
-            .clone()
-            .map(|costs| costs.missing_per_s * (costs.more_lookups + costs.more_further))
-            .sum();
+        let [repeated, further] = [
+            |costs: Costs| costs.more_lookups,
+            |costs: Costs| costs.more_further,
+        ]
+        .map(|more| {
+            costs
+                .clone()
+                .map(|costs| costs.missing_per_s * more(costs))
+                .sum::<f64>()
+        });
+        let read_back = log.per_s(
+            log.patterns
+                .iter()
+                .map(|pattern| pattern.habits.read_back_in_refills())
+                .sum(),
+        );
+        let extra = repeated
+            + if read_back > 0.0 {
+                further.max(read_back)
+            } else {
+                further
+            };
         let all: f64 = costs.map(|costs| costs.missing_per_s * costs.misses).sum();
         Self {
             misses: watch.patterns.iter().map(misses).collect(),

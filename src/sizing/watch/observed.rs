@@ -23,7 +23,7 @@ const KEYS_MIN: f64 = 100.0;
 /// A policy has shaped the contents of a cache when it has replaced this share of them.
 const SETTLED: f64 = 0.5;
 /// The share of a difference between two replays that is wrong nine times in ten, apart from chance.
-const REPLAY_ERROR: f64 = 0.15;
+const REPLAY_ERROR: f64 = 0.2;
 /// An application looks for a missing key at most so often before it stores it, as before and after taking a lock.
 const REPEATS_MAX: f64 = 3.0;
 /// The standard errors on each side of a 90% interval.
@@ -48,6 +48,8 @@ pub(crate) struct Observed {
     costs: MissCosts,
     /// Without a log, how often a missing key is looked up.
     repeats: f64,
+    /// All stored keys divided by those that were still there at the next poll.
+    brief: f64,
     policy: Policy,
     /// The misses in each period with today's policy, for each size in ascending order.
     sizes: Vec<(f64, Vec<f64>)>,
@@ -102,6 +104,7 @@ impl Observed {
             replay,
             costs,
             repeats: 1.0,
+            brief: 1.0,
             policy,
             sizes: Vec::new(),
             has_room_for_all: !census.evicts || reach.is_infinite(),
@@ -112,6 +115,7 @@ impl Observed {
             lookups_per_s,
         };
         observed.replay_sizes(segments, longest, reach)?;
+        observed.add_brief_stays(longest);
         let (polls, counted) = (
             longest.segment.polls.iter().filter_map(|poll| poll.lookups),
             observed.counted_per_replayed(),
@@ -157,6 +161,24 @@ impl Observed {
             self.sizes.push((multiple, misses));
         }
         Some(())
+    }
+
+    /// LFU and random eviction remove some new keys before any poll sees them. These are taken to be like the keys that were seen.
+    fn add_brief_stays(&mut self, counted: &Counted<'_>) {
+        let all: f64 = counted.segment.polls[1..]
+            .iter()
+            .map(|poll| poll.evictions as f64)
+            .sum();
+        let [evicted, stored] = counted.periods.iter().fold([0.0; 2], |sum, period| {
+            [sum[0] + period.evicted, sum[1] + period.stores.all()]
+        });
+        self.brief = (1.0 + (all - evicted) / stored.max(1.0))
+            .min(self.counted_per_replayed())
+            .max(1.0);
+        let sizes = self.sizes.iter_mut().flat_map(|(_, misses)| misses);
+        sizes
+            .chain(&mut self.costs.misses)
+            .for_each(|misses| *misses *= self.brief);
     }
 
     /// The misses on the whole server in each period.
@@ -262,6 +284,15 @@ impl Observed {
                 return Vec::new();
             };
             let method = REPLAY_ERROR * factor.ln().hypot(2.0 * effect.ln()).min(1.0);
+            // What the polls miss depends on today's policy, so it does not cancel against another one.
+            let method = method.hypot(
+                self.brief.ln()
+                    * if *policy == self.policy {
+                        factor.ln()
+                    } else {
+                        1.0
+                    },
+            );
             points.push((
                 *multiple,
                 self.miss_ratio_at(

@@ -10,6 +10,9 @@ pub struct Watch {
     pub patterns: Vec<String>,
     /// A restart or a failover changes the slice, so it begins a new segment.
     pub segments: Vec<Segment>,
+    /// The memory that the masters have allocated for the latency statistics of cachebench's own commands.
+    #[serde(default)]
+    pub own_bytes: u64,
 }
 
 /// Successive polls of the same slice.
@@ -46,6 +49,8 @@ pub struct Poll {
     pub lookups: Option<Lookups>,
     /// The memory of all keys on all masters; 0 if unknown.
     pub dataset_bytes: u64,
+    /// The evictions that all masters have counted; 0 if unknown.
+    pub evictions: u64,
     /// The keys that were not there before.
     pub stored: Vec<KeyState>,
     /// The keys that were accessed.

@@ -11,7 +11,7 @@ use crate::policy::Policy;
 use crate::reading::FIGURE_ERROR_MAX;
 use cachebench_model::stats::format;
 
-/// The hit ratio is shown for so many periods, and the busiest of them is taken for today's busiest time.
+/// The hit ratio is shown for so many periods, and the busiest of as many, each of at least a minute, is today's busiest time.
 const PERIODS: usize = 30;
 /// A period needs so many lookups for a hit ratio that is exact to a few points.
 const LOOKUPS_MIN: f64 = 1000.0;
@@ -26,6 +26,9 @@ pub(crate) struct Watched {
     /// The memory of the keys and the lookups during the watch, divided by those during the sample.
     pub(crate) memory: f64,
     pub(crate) traffic: f64,
+    /// The memory of the keys without a TTL at the end, divided by that of all keys during the watch.
+    pub(crate) lasting: f64,
+    pub(crate) own_bytes: f64,
     /// Whether `--rate` asks about other traffic than this.
     pub(crate) is_rate_given: bool,
     pub(crate) periods: Vec<(f64, Lookups)>,
@@ -39,19 +42,10 @@ impl Fitted {
         let Some((watch, census)) = capture.watch.as_ref().zip(Census::of(capture)) else {
             return;
         };
-        for pattern in &mut self.patterns {
-            let gain = census.gain(pattern.name.trim_end_matches(WITHOUT_TTL));
-            if let Some((fixed, gain)) = pattern
-                .fixed
-                .as_mut()
-                .zip(gain.filter(|gain| gain.keys_per_s > 0.0))
-            {
-                fixed.new_per_s = gain.keys_per_s;
-            }
-        }
+        self.add_growth(&census);
         let policy = self.replayed_policy(&self.scenario(1.0).policy);
         let costs = match sources.log {
-            Some(_) => MissCosts::of_log(watch, self),
+            Some(log) => MissCosts::of_log(watch, self, log),
             None => MissCosts::of_sample(watch, capture),
         };
         let assumed = self
@@ -61,7 +55,8 @@ impl Fitted {
         let Some((observed, reach)) =
             Observed::new(&census, policy, costs, assumed, self.replay).zip(census.reach())
         else {
-            self.add_caveat("The watch is not used, because it has too few polls or no lookups.");
+            let lack = census.reach().map_or("too few polls", |_| "no lookups");
+            self.add_caveat(&format!("The watch is not used, because it has {lack}."));
             return;
         };
         let lookups = Lookups::of(watch.polls()).count();
@@ -71,6 +66,8 @@ impl Fitted {
         let watched = Watched {
             seconds: watch.seconds(),
             evicts: census.evicts,
+            lasting: census.lasting(),
+            own_bytes: watch.own_bytes as f64,
             reach,
             memory: if is_unchanged {
                 1.0
@@ -86,9 +83,33 @@ impl Fitted {
             seconds: watched.observed.turnover_s(),
             watched_s: watched.seconds,
         });
-        self.take_busiest_time(&watched);
+        if !watched.is_rate_given {
+            self.take_busiest_time(
+                &watch.periods(periods.min(watch.seconds() as usize / 60).clamp(1, PERIODS)),
+            );
+        }
         self.notes.extend(watched.notes(sources));
         self.watched = Some(watched.into());
+    }
+
+    /// Keys without a TTL that today's policy cannot evict go on growing as the watch has counted, unless they are already slowing down.
+    fn add_growth(&mut self, census: &Census<'_>) {
+        let is_protected = self
+            .policy
+            .as_ref()
+            .is_some_and(|policy| !policy.evicts_all());
+        for pattern in self
+            .patterns
+            .iter_mut()
+            .filter(|pattern| !pattern.has_ttl())
+        {
+            let gain = census.gain(pattern.name.trim_end_matches(WITHOUT_TTL));
+            if let Some(gain) = gain.filter(|gain| gain.keys_per_s > 0.0)
+                && (pattern.fixed.is_some() || is_protected && !gain.slows_down)
+            {
+                pattern.fixed.get_or_insert_default().new_per_s = gain.keys_per_s;
+            }
+        }
     }
 
     /// A cache that evicts nothing has LRU's misses at the sizes at which it accepts all writes.
@@ -100,15 +121,15 @@ impl Fitted {
         }
     }
 
-    fn take_busiest_time(&mut self, watched: &Watched) {
-        let rates = watched
-            .periods
+    fn take_busiest_time(&mut self, periods: &[(f64, Lookups)]) {
+        let rates = periods
             .iter()
             .map(|(_, lookups)| lookups.count() / lookups.seconds);
         let more = rates.fold(0.0, f64::max) / (self.today.reads_per_s * self.today.busier);
-        if more > 1.0 + FIGURE_ERROR_MAX && more.is_finite() && !watched.is_rate_given {
+        if more > 1.0 + FIGURE_ERROR_MAX && more.is_finite() {
             self.today.requests_per_s *= more;
             self.today.busier *= more;
+            self.basis.requests_per_s *= more;
             // The rows of the model are stored by their multiple of the busiest traffic.
             self.tables.take();
             self.order_notes.push(format!(
@@ -130,7 +151,7 @@ impl Watched {
             let reason = if counted > 1.0 { "Some lookups store nothing or are repeated" } else { "Some keys are stored without a miss" };
             format!(
                 "The server counted {} misses for each key that the watch saw stored. {reason}, which widens the ranges. \
-                 `--with-log` shows which.",
+                 A log from `--with-log`, given as a second file, shows which.",
                 format::short(counted)
             )
         });

@@ -531,6 +531,10 @@ fn only_a_known_policy_is_said_to_be_simulated() {
         save(&place, "keys.json", capture.to_string());
         let answer = plan(&place, "keys.json --traffic 2x --growth *=same");
         assert_eq!(has_note(&answer, "from LRU in a simulation"), is_known);
-        assert_eq!(has_note(&answer, "treats it as LRU"), !is_known);
+        assert_eq!(
+            answer["caveat"].to_string().contains("does not know"),
+            !is_known
+        );
+        assert_eq!(answer["question"]["policy"] == policy, is_known);
     }
 }
