@@ -15,6 +15,8 @@ pub(super) struct Anchor {
     pub(super) measured: f64,
     /// The number of misses that the measurement has counted.
     pub(super) counted: f64,
+    /// By which share today's policy has more misses than LRU there.
+    pub(super) policy_effect: f64,
 }
 
 impl Anchor {
@@ -48,6 +50,7 @@ mod tests {
             model: Members::all(0.04),
             measured: 0.02,
             counted: 100.0,
+            policy_effect: 0.0,
         };
         let percent =
             |ratio, share| (100.0 * anchor.corrected(Members::all(ratio), share).median()).round();

@@ -75,7 +75,7 @@ impl Reader<'_> {
                 GUESSED_COUNT,
             ),
         };
-        let misses = row(misses_per_s / self.today.policy_factor, count, &|class| {
+        let misses = row(misses_per_s, count, &|class| {
             grid.effect(class, age).misses_per_s
         });
         let reads = row(share * self.today.reads_per_s, GUESSED_COUNT, &|class| {

@@ -158,8 +158,6 @@ pub(super) struct Known<'a> {
     pub(super) idle_s: Vec<f64>,
     pub(super) remaining_s: Vec<f64>,
     pub(super) sampled_ttls: SampledTtls,
-    /// Whether `ttls` come from the sample, because no log shows them.
-    pub(super) has_sampled_ttls: bool,
     /// Number of keys on today's server according to the sample, and the mean memory of each there.
     pub(super) keys: f64,
     pub(super) bytes_today: f64,
@@ -297,7 +295,6 @@ impl<'a> Known<'a> {
             idle_s: sorted(timed.iter().filter_map(|key| key.idle_s).map(plausible)),
             remaining_s,
             sampled_ttls,
-            has_sampled_ttls,
             keys: keys.len() as f64 / sources.sampled_share().max(f64::MIN_POSITIVE),
             bytes_today: 0.0,
             usage,

@@ -27,9 +27,9 @@ use super::network::Network;
 use super::other_policy::ExtraMisses;
 use super::pauses::{Observed, Pauses};
 use super::peak::burst_share;
-use super::periodic::{Periodic, counted_classes};
+use super::periodic::Periodic;
 use super::policy::Policy;
-use super::reading::{Attempt, FIGURE_ERROR_MAX, Reader, Reading};
+use super::reading::{Attempt, Reader, Reading};
 use super::reference::Reference;
 use super::sampled_keys::check_sample;
 use super::scaled_traffic::Replay;
@@ -49,8 +49,6 @@ pub(super) const PASSING_MAX: f64 = 0.25;
 pub(super) const MISFIT_NOTED: f64 = 5.0;
 /// A sample is explained by writes only if at least this share of the stored keys follows a miss, or if the server was just filled.
 const MISSED_MIN: f64 = 0.5;
-/// The misses of a cache that still fills keep falling. Up to this share of those that were counted is therefore already over.
-const FILLING_LAG: f64 = 0.2;
 
 /// The classes of a pattern with their keys.
 #[derive(Debug, Clone)]
@@ -118,7 +116,7 @@ pub struct Fitted {
     pub(super) rise_bytes: f64,
     /// See [`Attempt::passing`].
     pub(super) passing: f64,
-    /// The memory of large keys that the sample has missed, and of keys that the model lacks.
+    /// The memory of large keys that the sample has missed.
     pub(super) unsampled_bytes: f64,
     pub(super) policy: Option<Policy>,
     pub(super) maxmemory_bytes: Option<u64>,
@@ -189,13 +187,8 @@ impl Fitted {
         }
     }
 
-    /// The fit assumes LRU. If the server's eviction policy misses clearly more or less often, the fit is repeated with that factor.
     fn of_all(sources: &Sources<'_>, traffic_factor: f64) -> Result<Self, SizingError> {
-        let mut fitted = Self::with_policy_factor(sources, traffic_factor, 1.0)?;
-        let factor = fitted.policy_factor();
-        if factor.ln().abs() > PRECISION {
-            fitted = Self::with_policy_factor(sources, traffic_factor, factor)?;
-        }
+        let mut fitted = Self::fit(sources, traffic_factor)?;
         if fitted.today.other_traffic(sources).is_none() && fitted.disagreement.is_none() {
             fitted.anchor = fitted.find_anchor();
         }
@@ -221,11 +214,7 @@ impl Fitted {
         );
     }
 
-    fn with_policy_factor(
-        sources: &Sources<'_>,
-        traffic_factor: f64,
-        policy_factor: f64,
-    ) -> Result<Self, SizingError> {
+    fn fit(sources: &Sources<'_>, traffic_factor: f64) -> Result<Self, SizingError> {
         match (sources.log, sources.capture) {
             (Some(log), _) => log.check_length(traffic_factor)?,
             (None, Some(capture)) => check_sample(capture, &sources.given)?,
@@ -233,25 +222,9 @@ impl Fitted {
         }
         let stretched = at_given_rate(sources);
         let log = stretched.as_ref().or(sources.log);
-        let mut today = Today::new(sources, log)?.at_least_as_counted(sources);
-        today.policy_factor = policy_factor;
-        let mut patterns = evidence::patterns(sources)?;
-        if patterns
-            .iter()
-            .any(|one| one.has_sampled_ttls && one.sampled_ttls.peaks.len() > 1)
-        {
-            let reader = Reader {
-                sources,
-                log,
-                patterns: &patterns,
-                today: &today,
-            };
-            let ttls = reader.ttls_of_all_keys();
-            patterns
-                .iter_mut()
-                .zip(ttls)
-                .for_each(|(one, ttls)| one.ttls = ttls);
-        }
+        let today = Today::new(sources, log)?.at_least_as_counted(sources);
+
+        let patterns = evidence::patterns(sources)?;
         let reader = Reader {
             sources,
             log,
@@ -295,15 +268,10 @@ impl Fitted {
         let patterns = (0..reader.patterns.len())
             .map(|place| FittedPattern::new(reader, attempt, place, missed_share));
         let patterns: Vec<FittedPattern> = patterns.collect();
-        let mut ttls = reader.patterns.iter().flat_map(|one| &one.ttls);
-        let is_filling = !reading.evicts && ttls.all(|(ttl_s, _)| *ttl_s > attempt.fit.age);
         let activity = sources.capture.and_then(|one| one.activity.as_ref());
         Self {
             other_misses: match misses {
                 Some(misses) => Members::all((misses - stored).max(0.0)),
-                None if is_filling && attempt.fit.other_misses.median() < FILLING_LAG * stored => {
-                    Members::ZERO
-                }
                 None => beyond_chance(attempt.fit.other_misses, stored, today.seconds),
             },
             today: today.clone(),
@@ -436,21 +404,6 @@ impl Fitted {
             Quantity::Removed => "new keys per second",
         };
         self.admit(what, model, figure.value);
-        let lacking = self
-            .check
-            .keys
-            .as_ref()
-            .map_or(0.0, |keys| 1.0 - keys.model / keys.server);
-        if lacking > FIGURE_ERROR_MAX
-            && let Some(all) = self.check.memory_bytes
-        {
-            let bytes = lacking * (all - self.unsampled_bytes);
-            self.unsampled_bytes += bytes;
-            self.order_notes.push(format!(
-                "The recommended size includes {} for existing keys that the model does not explain.",
-                format::redis_memory(bytes)
-            ));
-        }
     }
 
     /// Widens the intervals by as much as the model misses a figure of the server, and says so.
@@ -566,7 +519,7 @@ impl FittedPattern {
         };
         let is_alone = reader.patterns.len() == 1;
         let (logged, grid) = (reader.log.zip(known.logged), &attempt.observed[place].grid);
-        let (pauses, periodic) = with_pauses(reader, known, grid, &mut keys).unwrap_or_default();
+        let (pauses, periodic) = with_pauses(reader, known, grid, &keys).unwrap_or_default();
         Self {
             pauses,
             periodic,
@@ -694,22 +647,15 @@ fn basis(reader: &Reader<'_>, patterns: &[FittedPattern]) -> Basis {
     }
 }
 
-/// Compares the fitted `keys` with the pauses in the log, and replaces them if they miss these and the log has shown all keys.
+/// Compares the fitted `keys` with the pauses in the log.
 fn with_pauses(
     reader: &Reader<'_>,
     known: &Known<'_>,
     grid: &Grid,
-    keys: &mut Vec<Members>,
+    keys: &[Members],
 ) -> Option<(Pauses, Option<Periodic>)> {
     let (log, logged) = reader.log.zip(known.logged)?;
     let observed = Observed::new(log, logged);
     let periodic = Periodic::find(&observed, &grid.classes, keys);
-    if periodic.is_some()
-        && logged.habits.firsts.touches() == 0.0
-        && known.keys < (1.0 + FIGURE_ERROR_MAX) * logged.keys / log.coverage
-        && let Some(counted) = counted_classes(&observed, &grid.classes)
-    {
-        *keys = counted;
-    }
     Some((Pauses::new(&observed, &grid.classes, keys), periodic))
 }

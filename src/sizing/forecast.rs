@@ -260,6 +260,16 @@ impl Fitted {
                 (row.quantile(0.05), row.quantile(0.95));
         }
         if forecast.scenario.policy.evicts_nothing() {
+            // Whatever the model explains, the keys that the server has today must fit.
+            let scenario = &forecast.scenario;
+            if self.reading.uses_sample
+                && scenario.factor >= 1.0
+                && scenario.ttls_s.iter().all(Option::is_none)
+            {
+                forecast.least_bytes = forecast
+                    .least_bytes
+                    .max(self.check.memory_bytes.unwrap_or(0.0));
+            }
             forecast.peak_bytes = self.peak_room(forecast);
             forecast.least_bytes += forecast.peak_bytes;
             forecast.least_at_best_bytes += forecast.peak_bytes;
@@ -612,7 +622,7 @@ impl Forecast {
             policy_effect: if is_own_policy {
                 effect * distance
             } else {
-                effect - fitted.today.policy_factor.ln()
+                effect.hypot(fitted.anchor.map_or(0.0, |anchor| anchor.policy_effect))
             },
             traffic_factor: self.scenario.factor,
             continues_footprint: false,
@@ -714,15 +724,6 @@ impl Forecast {
                 ));
             }
             curve.push(point(*age, keys, bytes));
-        }
-        // Half of the members need more memory for all their keys than the median one.
-        let (last, most) = (
-            curve.last(),
-            self.memory.last().map_or(0.0, |row| row.quantile(0.95)),
-        );
-        let largest = point(last.seconds, last.keys * most / last.bytes, most);
-        if largest.misses.value < 0.98 * last.misses.value {
-            curve.push(largest);
         }
         curve
     }

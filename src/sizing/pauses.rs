@@ -13,7 +13,7 @@ pub(super) struct Pauses(Vec<(f64, Members)>);
 pub(super) struct Observed {
     /// In ascending order.
     pub(super) pauses_s: Vec<f64>,
-    pub(super) touches_by_key: Vec<usize>,
+
     pub(super) seconds: f64,
     /// The number of keys for which each observed one stands.
     pub(super) each: f64,
@@ -27,10 +27,6 @@ impl Observed {
         pauses_s.sort_unstable_by(f64::total_cmp);
         Self {
             pauses_s,
-            touches_by_key: touches
-                .chunk_by(|a, b| a.0 == b.0)
-                .map(<[_]>::len)
-                .collect(),
             seconds: log.touches_s,
             each: logged.keys / logged.sampled_keys.max(1.0) / log.coverage,
         }

@@ -88,24 +88,6 @@ fn after_pause(pause_s: f64, age: f64, ttl_s: f64, is_sliding: bool) -> (f64, f6
     }
 }
 
-/// Puts each key of the log into the lasting classes nearest to its own rate. That replaces the fit where the log has shown all keys.
-pub(super) fn counted_classes(log: &Observed, classes: &[Rates]) -> Option<Vec<Members>> {
-    let lasting = &classes[..classes.partition_point(|class| class.deaths == 0.0)];
-    let last = lasting.len().checked_sub(2)? + 1;
-    let mut keys = vec![0.0; classes.len()];
-    for touches in &log.touches_by_key {
-        let per_s = *touches as f64 / log.seconds;
-        let above = lasting
-            .partition_point(|class| class.touches < per_s)
-            .clamp(1, last);
-        let (slower, faster) = (lasting[above - 1].touches, lasting[above].touches);
-        let share = ((per_s - slower) / (faster - slower)).clamp(0.0, 1.0);
-        keys[above] += log.each * share;
-        keys[above - 1] += log.each * (1.0 - share);
-    }
-    Some(keys.into_iter().map(Members::all).collect())
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -127,19 +127,16 @@ impl Reader<'_> {
         }
         let best = self.best_from(self.with_day(self.with_age(first)));
         let is_bad = |attempt: &Attempt| attempt.missed_figure().is_some();
-        // The fit can also reach a wrong hit ratio by explaining the idle times badly.
-        let is_doubted = self.log.is_none() && best.misfit.0 > MISFIT_DOUBTED;
-        let other = match self.log {
-            _ if !is_bad(&best) && !is_doubted => return best,
-            _ => Reading {
-                has_writes: true,
-                evicts: first.evicts,
-                ..best.reading
-            },
+        if !is_bad(&best) {
+            return best;
+        }
+        let other = Reading {
+            has_writes: true,
+            evicts: first.evicts,
+            ..best.reading
         };
         Some(self.attempt(other, STEPS))
             .filter(|other| !is_bad(other))
-            .filter(|other| is_bad(&best) || 4.0 * other.misfit.0 < best.misfit.0)
             .or_else(|| self.without_idle_times(&best))
             .unwrap_or(best)
     }
@@ -366,40 +363,6 @@ impl Reader<'_> {
             .fold(oldest_s, f64::max)
     }
 
-    /// Returns the TTLs of each pattern with their shares of all its keys. A sample shows the shares of the recent misses instead, in
-    /// which short TTLs are more frequent.
-    pub(super) fn ttls_of_all_keys(&self) -> Vec<Vec<(f64, f64)>> {
-        let reading = self.first_reading();
-        let (attempt, idle) = (self.attempt(reading, TRIAL_STEPS), self.idle_times(reading));
-        let fitted = attempt.observed.iter().zip(&attempt.fit.keys);
-        let patterns = self
-            .patterns
-            .iter()
-            .zip(fitted)
-            .map(|(pattern, (observed, keys))| {
-                if !pattern.has_sampled_ttls {
-                    return pattern.ttls.clone();
-                }
-                let (grid, until_s) = (
-                    &observed.grid,
-                    pattern.sampled_ttls.recent_s() + idle.rounding_s,
-                );
-                let mut recent = vec![Members::ZERO; grid.ttls.len()];
-                for (class, keys) in grid.classes.iter().zip(keys) {
-                    let by_ttl = grid.histories(&idle.day, *class, idle.age).zip(&grid.ttls);
-                    for (sum, ((_, cached), (ttl_s, _))) in recent.iter_mut().zip(by_ttl) {
-                        sum.add_scaled(cached.idle_with_ttl(0.0, until_s, ttl_s - 1.0), keys);
-                    }
-                }
-                let ttls = pattern.sampled_ttls.shares().into_iter().zip(recent);
-                let ttls =
-                    ttls.map(|((ttl_s, share), recent)| (ttl_s, share / recent.median().max(1e-9)));
-                let all: f64 = ttls.clone().map(|(_, weight)| weight).sum();
-                ttls.map(|(ttl_s, weight)| (ttl_s, weight / all)).collect()
-            });
-        patterns.collect()
-    }
-
     fn idle_times(&self, reading: Reading) -> IdleTimes {
         let oldest_s = self.oldest_s();
         let mut idle = IdleTimes {
@@ -555,7 +518,7 @@ impl Reader<'_> {
                 Limit::Time(self.oldest_s())
             },
             samples_keys: !reading.is_exact,
-            policy_factor: self.today.policy_factor,
+
             expired_kept: if self.counts_expired(reading) {
                 self.expired_kept()
             } else {

@@ -20,16 +20,6 @@ impl Fitted {
         self.forecast(&self.scenario_of_today(1.0 / self.today.busier))
     }
 
-    /// The misses of today's server divided by those that LRU would have there.
-    pub(super) fn policy_factor(&self) -> f64 {
-        let differs = self.policy.as_ref().is_some_and(Policy::differs_from_lru);
-        let bytes = self
-            .check
-            .memory_bytes
-            .filter(|_| differs && self.reading.uses_sample && self.reading.evicts);
-        1.0 + bytes.map_or(0.0, |bytes| self.as_recorded().policy_effect(bytes))
-    }
-
     pub(super) fn find_anchor(&self) -> Option<Anchor> {
         let measured = 1.0
             - self
@@ -52,6 +42,7 @@ impl Fitted {
                 },
             );
         Some(Anchor {
+            policy_effect: forecast.policy_effect(bytes),
             bytes,
             model: misses.over(&reads),
             measured,

@@ -89,8 +89,6 @@ pub(super) struct Today {
     pub(super) seconds: f64,
     /// Evicted and expired keys per second, if they were counted together with the hit ratio.
     pub(super) removed_per_s: Option<f64>,
-    /// The misses under today's policy divided by those that LRU would have.
-    pub(super) policy_factor: f64,
 }
 
 impl Today {
@@ -148,7 +146,7 @@ impl Today {
             reads_per_s,
             further_misses_per_s: log.map_or(0.0, further),
             burst: peaks.burst,
-            policy_factor: 1.0,
+
             requests_per_s,
             busier: requests_per_s / recorded,
             hit_ratio: sources.given.hit_ratio.or(counted_ratio),

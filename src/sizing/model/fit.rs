@@ -93,8 +93,6 @@ pub(crate) struct Server {
     pub(crate) limit: Limit,
     /// Whether it evicts the oldest of a few random keys, instead of the oldest of all.
     pub(crate) samples_keys: bool,
-    /// Its misses divided by those that it would have with LRU.
-    pub(crate) policy_factor: f64,
     /// The expired keys that its number of keys includes, for each key that will expire.
     pub(crate) expired_kept: f64,
     pub(crate) figures: Vec<Figure>,
@@ -125,13 +123,6 @@ impl Server {
                 sum.add(share, &history.effect());
             }
             sum.keys = sum.keys_with_expired(self.expired_kept);
-            for rate in [
-                &mut sum.misses_per_s,
-                &mut sum.evicted_per_s,
-                &mut sum.expired_per_s,
-            ] {
-                *rate *= self.policy_factor;
-            }
             // What would be evicted at this age is what the server still grows by.
             if filled.is_some() && self.growth_per_s.is_none() {
                 sum.evicted_per_s = 0.0;

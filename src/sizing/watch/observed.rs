@@ -26,6 +26,8 @@ const SETTLED: f64 = 0.5;
 const REPLAY_ERROR: f64 = 0.2;
 /// An application looks for a missing key at most so often before it stores it, as before and after taking a lock.
 const REPEATS_MAX: f64 = 3.0;
+/// If polls miss more of the stored keys, what they show is chosen by today's policy, and flatters every other.
+const BRIEF_MAX: f64 = 1.1;
 /// The standard errors on each side of a 90% interval.
 const Z_90: f64 = 1.645;
 
@@ -284,15 +286,7 @@ impl Observed {
                 return Vec::new();
             };
             let method = REPLAY_ERROR * factor.ln().hypot(2.0 * effect.ln()).min(1.0);
-            // What the polls miss depends on today's policy, so it does not cancel against another one.
-            let method = method.hypot(
-                self.brief.ln()
-                    * if *policy == self.policy {
-                        factor.ln()
-                    } else {
-                        1.0
-                    },
-            );
+            let method = method.hypot(self.brief.ln() * factor.ln());
             points.push((
                 *multiple,
                 self.miss_ratio_at(
@@ -313,8 +307,7 @@ impl Observed {
         if is_largest && self.has_room_for_all {
             return Some([1.0, 0.0]);
         }
-        let misses = self
-            .shows_accesses
+        let misses = (self.shows_accesses && self.brief < BRIEF_MAX)
             .then(|| self.misses(policy, multiple))??;
         let (mut periods, mut replaced) = (self.known(multiple), 0.0);
         periods.retain(|index| {
