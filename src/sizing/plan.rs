@@ -109,7 +109,8 @@ pub fn plan_with(
         verdict: Some(outcome.verdict(situation.goal)),
         todays_server: situation.todays_server(&outcome, &wished, wishes.node_requests_per_s),
         advised_watch: situation
-            .advised_watch(&outcome, outcome.needed_bytes.unwrap_or(f64::INFINITY)),
+            .advised_watch(&outcome, outcome.needed_bytes.unwrap_or(f64::INFINITY))
+            .or_else(|| situation.advised_watch(&outcome, outcome.order.cache_bytes as f64)),
         today_check: fitted.check.clone(),
         server_name: Some(fitted.server.name()),
         key_spaces: Vec::new(),

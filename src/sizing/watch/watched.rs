@@ -88,6 +88,11 @@ impl Fitted {
                 &watch.periods(periods.min(watch.seconds() as usize / 60).clamp(1, PERIODS)),
             );
         }
+        // What the fit has assumed now matters only for other traffic.
+        self.order_notes.extend(
+            self.notes
+                .extract_if(.., |note| !capture.sample.remarks.contains(note)),
+        );
         self.notes.extend(watched.notes(sources));
         self.watched = Some(watched.into());
     }
