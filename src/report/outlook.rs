@@ -160,9 +160,8 @@ impl<'a> Prediction<'a> {
 
     fn unevictable(&self) -> Option<String> {
         Some(format!(
-            "{} evicts only keys with a TTL, but about {} of the keys' memory has none. If those keys fill the server, it refuses writes. An \
+            "A volatile policy evicts only keys with a TTL, but about {} of the keys' memory has none. If those keys fill the server, it refuses writes. An \
              allkeys policy evicts them too, which is safe only if the application can rebuild them.",
-            self.outlook.policy.as_ref()?,
             format::percent(self.outlook.unevictable_share?)
         ))
     }
@@ -348,12 +347,17 @@ impl<'a> Prediction<'a> {
                     .hit_ratio
                     .is_some_and(|hit_ratio| hit_ratio.high >= goal)
             });
-            return Some(match may_reach {
-                true => {
-                    format!("The sources cannot tell whether any {which} reaches {hits}: {result}.")
-                }
-                false => format!("You do not get {hits} with any {which}: {result}."),
-            });
+            // Keys without a TTL are counted as they are today, but more of them would bring more hits.
+            return Some(
+                match may_reach || self.outlook.unevictable_share.is_some() && !self.are_given {
+                    true => {
+                        format!(
+                            "The sources cannot tell whether any {which} reaches {hits}: {result}."
+                        )
+                    }
+                    false => format!("You do not get {hits} with any {which}: {result}."),
+                },
+            );
         }
         if self.are_given {
             return Some(format!(

@@ -725,6 +725,15 @@ impl Forecast {
             }
             curve.push(point(*age, keys, bytes));
         }
+        // Half of the members need more memory for all their keys than the median one.
+        let (last, most) = (
+            curve.last(),
+            self.memory.last().map_or(0.0, |row| row.quantile(0.95)),
+        );
+        let largest = point(last.seconds, last.keys * most / last.bytes, most);
+        if largest.misses.value < 0.98 * last.misses.value {
+            curve.push(largest);
+        }
         curve
     }
 

@@ -27,7 +27,7 @@ pub struct Outlook {
     /// Present if it evicts, so that only a watch shows what more memory would hold.
     pub turnover: Option<Turnover>,
     pub watch: Option<Observation>,
-    /// The share of the keys' memory that has no TTL, if today's policy is a volatile one and that share matters.
+    /// The share of the keys' memory that has no TTL, if a volatile policy is in use or compared, and that share matters.
     pub unevictable_share: Option<f64>,
     pub curves: Vec<PolicyCurve>,
     /// What must be said first, and what else the user should know.

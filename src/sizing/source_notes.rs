@@ -33,7 +33,11 @@ pub(super) fn caveats(sources: &Sources<'_>, fitted: &Fitted) -> Vec<String> {
     let unreached = sources
         .capture
         .and_then(|capture| unreached_replicas(&capture.unreached_replicas));
-    [unreached, unknown_policy(fitted), rough]
+    let changed = sources.capture.filter(|_| fitted.watched.is_none()).and_then(|capture| {
+capture.log_cost?.slowdown()?;
+Some(format!("The traffic fell during the log, so today's hit ratio is only that of the {} after it, and may not be typical.", format::long_seconds(capture.activity.as_ref()?.seconds.round())))
+});
+    [unreached, unknown_policy(fitted), changed, rough]
         .into_iter()
         .flatten()
         .collect()

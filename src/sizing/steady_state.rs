@@ -53,7 +53,7 @@ impl Fitted {
     /// Today's policy, and LRU and LFU among the keys that it may evict, or among all keys if it spares too many.
     pub fn usual_policies(&self) -> Vec<String> {
         let today = self.scenario(1.0).policy;
-        let scope = if today.evicts_only_with_ttl() && self.unevictable_share().is_none() {
+        let scope = if today.evicts_only_with_ttl() && self.lasting_share().is_none() {
             "volatile"
         } else {
             "allkeys"
@@ -65,8 +65,8 @@ impl Fitted {
             .collect()
     }
 
-    /// The share of the keys' memory that today's volatile policy cannot evict, if it is enough to matter.
-    fn unevictable_share(&self) -> Option<f64> {
+    /// The share of the keys' memory that a volatile policy cannot evict, if it is enough to matter.
+    fn lasting_share(&self) -> Option<f64> {
         let bytes = |pattern: &FittedPattern| pattern.keys_today * pattern.bytes_today;
         let lasting: f64 = self
             .patterns
@@ -79,7 +79,7 @@ impl Fitted {
             .watched
             .as_ref()
             .map_or(share, |watched| watched.lasting.min(1.0));
-        (self.policy.as_ref()?.evicts_only_with_ttl() && share > FIGURE_ERROR_MAX).then_some(share)
+        (share > FIGURE_ERROR_MAX).then_some(share)
     }
 
     /// Says why the sources cannot tell how other caches would do, if that is so.
@@ -123,6 +123,19 @@ None => format!("only the log shows how the keys are used; {RECORD}"), }
             forecast.scenario.policy.evicts_nothing(),
             self.check.memory_bytes,
         ) {
+            // The keys without a TTL that today's server evicts would pile up.
+            (false, _)
+                if forecast.protected.contains(&true)
+                    && self.turnover.is_some()
+                    && self.policy.as_ref().is_some_and(Policy::evicts_all) =>
+            {
+                self.forecast(&Scenario {
+                    is_today: false,
+                    ..forecast.scenario.clone()
+                })
+                .protected_bytes
+                    - self.unsampled_bytes
+            }
             (false, _) => {
                 let watched = self
                     .watched
@@ -255,7 +268,13 @@ None => format!("only the log shows how the keys are used; {RECORD}"), }
             caveat: None,
             turnover: self.turnover,
             watch: self.observation(policies, maxmemory),
-            unevictable_share: self.unevictable_share(),
+            unevictable_share: self.lasting_share().filter(|_| {
+                policies
+                    .iter()
+                    .map(|name| Policy(name.clone()))
+                    .chain(self.policy.clone())
+                    .any(|policy| policy.evicts_only_with_ttl())
+            }),
             notes: self.notes.clone(),
         };
         let contradiction = outlook

@@ -84,6 +84,25 @@ fn unexplained(misfit: f64) -> f64 {
 impl Fitted {
     /// How the misses go on from today's server, which has the miss ratio `edge`.
     pub(super) fn continuation(&self, edge: Estimate) -> Continuation {
+        let absent: f64 = self
+            .patterns
+            .iter()
+            .map(|pattern| pattern.costs.absent_per_s)
+            .sum();
+        Continuation {
+            edge,
+            unavoidable: absent / self.today.reads_per_s,
+            exponent: USUAL_EXPONENT,
+            doubt: self.doubt_of_larger_caches(),
+        }
+    }
+
+    /// Whether a watch or the power law decides what more memory gives.
+    pub(super) fn overrules_model(&self) -> bool {
+        self.turnover.is_some() && (self.watched.is_some() || self.doubt_of_larger_caches() > 0.5)
+    }
+
+    fn doubt_of_larger_caches(&self) -> f64 {
         let keys: f64 = self.patterns.iter().map(|pattern| pattern.keys_today).sum();
         let long_lived = self.patterns.iter().map(|pattern| {
             let ages = pattern.population.grid.longest_ttl_s() / self.age_s;
@@ -92,22 +111,12 @@ impl Fitted {
                     .log(TTL_AGES[1] / TTL_AGES[0])
                     .clamp(0.0, 1.0)
         });
-        let absent: f64 = self
-            .patterns
-            .iter()
-            .map(|pattern| pattern.costs.absent_per_s)
-            .sum();
         // Chance gives steady traffic a few passing keys too, which should hardly count.
         let unsteady = (self.passing / PASSING_MAX)
             .powi(2)
             .min(1.0)
             .max(unexplained(self.check.misfit));
-        Continuation {
-            edge,
-            unavoidable: absent / self.today.reads_per_s,
-            exponent: USUAL_EXPONENT,
-            doubt: (unsteady * long_lived.sum::<f64>()).min(1.0),
-        }
+        (unsteady * long_lived.sum::<f64>()).min(1.0)
     }
 }
 

@@ -30,7 +30,15 @@ pub(super) fn detailed_sentence(answer: &Answer, details: &Details) -> String {
     let (order, policy) = (words::order(&answer.order), &answer.question.policy);
     let achieved = achieved(answer);
     let main = if answer.order.satisfies_goal {
-        format!("For {traffic}, use {order} with {policy}: {achieved}.")
+        let is_needless = details.todays_server.as_ref().is_some_and(|today| {
+            today.memory == Verdict::Enough && today.is_fast_enough && today.maxmemory_bytes > 0
+        });
+        let start = if is_needless {
+            "If you want new nodes for"
+        } else {
+            "For"
+        };
+        format!("{start} {traffic}, use {order} with {policy}: {achieved}.")
     } else {
         let unsatisfied = unsatisfied(answer, details);
         format!("For {traffic}, {unsatisfied} is {order} with {policy}: {achieved}.")

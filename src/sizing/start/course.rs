@@ -6,6 +6,7 @@ use super::room::Room;
 use super::timeline::{STEP_MAX_S, STEP_SHARE};
 use crate::fitted::Fitted;
 use crate::forecast::Forecast;
+use crate::forecast::Scenario;
 use crate::model::day::DAY_S;
 use crate::model::formulas::sampled_eviction_age;
 use crate::model::history::GENERATIONS;
@@ -167,7 +168,38 @@ impl<'a> Course<'a> {
     }
 
     pub(super) fn today(&self) -> Load {
-        self.corrected(self.today)
+        self.while_filling(
+            self.corrected(self.today),
+            captured(self.fitted) / self.outcome.scenario().factor,
+            0.0,
+        )
+    }
+
+    /// Where the gain of more memory does not come from the model, its classes do not show how slowly that gain arrives. A cache with
+    /// today's keys and so many more then misses at least as often as a full one of that size.
+    fn while_filling(&self, load: Load, level: f64, more_keys: f64) -> Load {
+        let (fitted, outcome) = (self.fitted, self.outcome);
+        let Some(today_bytes) = fitted.today_bytes().filter(|_| fitted.overrules_model()) else {
+            return load;
+        };
+        let (scenario, sale) = (outcome.scenario(), &outcome.sale);
+        let now = Scenario {
+            factor: scenario.factor * level,
+            ..scenario.clone()
+        };
+        let bytes =
+            (today_bytes + more_keys * sale.mean_key_bytes).min(outcome.order.cache_bytes as f64);
+        let full = sale
+            .curve
+            .at(bytes * fitted.copies(scenario) / fitted.copies(&now));
+        Load {
+            misses: load
+                .misses
+                .max(level * outcome.forecast.reads_per_s * full.misses.value),
+            database: load
+                .database
+                .max(level * sale.reads_per_s * full.database.value),
+        }
     }
 
     pub(super) fn length_s(&self) -> f64 {
@@ -217,6 +249,7 @@ impl<'a> Course<'a> {
             .for_each(|((_, class), (_, keys))| class.load(keys));
         let (sale, mut horizon_s) = (&self.outcome.forecast, -self.past.age_s);
         let length_s = self.length_s().max(way.rise_s);
+        let mut stored_keys = way.loaded_keys;
         steps(way.rise_s, self.first_step_s(), length_s).map(move |[from_s, to_s]| {
             let (middle_s, factor) = (from_s.midpoint(to_s), sale.scenario.factor);
             let level = captured(self.fitted)
@@ -251,7 +284,13 @@ impl<'a> Course<'a> {
                     step
                 });
             }
-            (times_s, self.corrected(self.load(&misses, level)))
+            let load = self.while_filling(
+                self.corrected(self.load(&misses, level)),
+                level,
+                stored_keys,
+            );
+            stored_keys += load.misses * (to_s - from_s);
+            (times_s, load)
         })
     }
 }

@@ -83,7 +83,13 @@ pub(super) fn start(
         if outcome.order.satisfies_goal
             && let Some(adviser) = Adviser::new(&course, fitted, &start, limit)
         {
-            (start.preload, start.slow_rise) = (adviser.preload(), adviser.slow_rise());
+            // Which keys are worth loading is known only to the model.
+            (start.preload, start.slow_rise) = (
+                adviser
+                    .preload()
+                    .filter(|keys| keys.relief.peak_per_s <= limit || !fitted.overrules_model()),
+                adviser.slow_rise(),
+            );
         }
     }
     let jump = if rise_s > 0.0 {

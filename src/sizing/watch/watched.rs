@@ -166,7 +166,8 @@ impl Watched {
                 .iter()
                 .any(|(_, lookups)| lookups.seconds > 0.0))
         .then(|| {
-            "The results use the hit ratio of the watch, and not that of `--hit-ratio`.".to_owned()
+            "The observed sizes use the hit ratio of the watch, and not that of `--hit-ratio`."
+                .to_owned()
         });
         [hidden, unexplained, ignored].into_iter().flatten()
     }
