@@ -34,7 +34,7 @@ const SLICE_KEYS: [f64; 2] = [2000.0, 4000.0];
 /// A slice that has grown to this many times its size is chosen again.
 const GROWTH_MAX: f64 = 4.0;
 /// When the polls take this much memory, half of the keys are dropped, as long as that leaves [`THINNED_KEYS_MIN`].
-const RECORD_BYTES_MAX: usize = 20 << 20;
+const RECORD_BYTES_MAX: usize = 14 << 20;
 const THINNED_KEYS_MIN: usize = 250;
 
 /// Why a server cannot be watched.

@@ -47,14 +47,21 @@ fn use_pages(connection: &mut redis::Connection, random: &mut u32, due: &mut Ins
 
 /// Captures `url` as in the README, while an application uses `server`.
 fn capture(server: &Server, url: &str) -> (Place, Ending) {
+    capture_with(
+        server,
+        url,
+        &readme_line("capture redis://HOST --for").replace("60s", "6s --rate 400"),
+    )
+}
+
+fn capture_with(server: &Server, url: &str, line: &str) -> (Place, Ending) {
     let (place, mut connection, mut random) = (Place::with(""), server.connect(), 1);
     for page in 0..PAGES {
         let () = connection
             .set_ex(format!("page:{page}"), "x".repeat(2000), 3600)
             .unwrap();
     }
-    let line = readme_line("capture").replace("redis://HOST", url);
-    let mut command = place.command(&line.replace("60s", "6s --rate 400"));
+    let mut command = place.command(&line.replace("redis://HOST", url));
     let mut capture = command
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
