@@ -58,8 +58,11 @@ impl Allowed {
 /// Writes the HTML page and prints the summary. Recordings that are not comparable are an error.
 pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     let mut recordings: Vec<(String, Recording)> = Vec::new();
+    let mut commits = Vec::new();
     for path in &arguments.recordings {
-        let mut recording = read::read(path).map_err(|error| BadInput(error.to_string()))?;
+        let (mut recording, provenance) =
+            read::with_provenance(path).map_err(|error| BadInput(error.to_string()))?;
+        commits.push(provenance);
         recording.sum_up_warnings();
         warn_if_incomplete(&mut recording);
         recordings.push((path.display().to_string(), recording));
@@ -68,14 +71,20 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     let mut figures = ComparisonFigures::new(&recordings);
     let name = format!("compare-{}", figures.workload);
     let folder = run::folder(arguments.out.as_deref(), &name);
-    let files = comparison::write(&recordings, &figures, &folder, arguments.png.wanted())?;
+    let files = comparison::write(
+        &recordings,
+        &commits,
+        &figures,
+        &folder,
+        arguments.png.wanted(),
+    )?;
     figures.files = files
         .iter()
         .map(|file| file.display().to_string())
         .collect();
     let written = super::report::describe_files(&folder, &files);
     let output = WithAnswer::of(&recordings, figures);
-    let report = output.figures.describe(&output.answer, &[]);
+    let report = output.figures.describe(&output.answer, &commits, &[]);
     arguments.format.print(&output, &report, Some(written))?;
     Ok(Exit::Done)
 }

@@ -6,6 +6,7 @@ use serde::Serialize;
 
 use super::terminal;
 use cachebench_report::document::one_screen::{self, Screen};
+use cachebench_report::document::terminal::SCREEN_LINES;
 use cachebench_report::document::{self, Document};
 
 /// The `--output-format` option, shared by the subcommands that print a result.
@@ -101,9 +102,6 @@ pub(super) struct ScreenFormat {
     #[arg(long)]
     verbose: bool,
 }
-
-/// A terminal has 24 lines, and the next prompt takes one.
-const SCREEN_LINES: usize = 23;
 
 impl ScreenFormat {
     pub(super) fn is_text(self) -> bool {

@@ -171,11 +171,41 @@ pub(super) enum Shape {
     Switch(Ink, Vec<Shape>),
 }
 
+/// The kind of shape that a legend entry stands for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Form {
+    Any,
+    Dashes,
+    Marker,
+}
+
+impl Shape {
+    fn is(&self, ink: Ink, form: Form) -> bool {
+        match (self, form) {
+            (Self::Line(_, stroke), Form::Any) => stroke.ink == ink,
+            (Self::Line(_, stroke), Form::Dashes) => stroke.ink == ink && stroke.dashed,
+            (Self::Area(_, own, _) | Self::Box(_, own, _), Form::Any) => *own == ink,
+            (Self::Area(_, own, opacity), Form::Marker) => *own == ink && *opacity >= 1.0,
+            _ => false,
+        }
+    }
+}
+
 /// Draws a plot as an SVG document. `lay_out` adds the shapes from the height 0 on, and returns the height at which they end.
 pub(super) fn draw(title: &str, how_to_read: &str, lay_out: impl Fn(&mut Canvas) -> f64) -> Svg {
     let [wide, narrow] = [false, true].map(|is_narrow| {
         let mut canvas = Canvas::new(is_narrow);
         canvas.height = lay_out(&mut canvas).ceil();
+        // A legend stands above the data, so only a second pass knows what to leave out of it.
+        let mut absent = std::mem::take(&mut canvas.announced);
+        absent.retain(|(ink, form)| !canvas.shapes.iter().any(|shape| shape.is(*ink, *form)));
+        if !absent.is_empty() {
+            canvas = Canvas {
+                absent,
+                ..Canvas::new(is_narrow)
+            };
+            canvas.height = lay_out(&mut canvas).ceil();
+        }
         canvas.thin_out_ticks();
         canvas
     });
@@ -192,6 +222,10 @@ pub(super) struct Canvas {
     /// `readings`, which only the wide one collects.
     pub(super) zones: Vec<Rect>,
     pub(super) readings: Vec<Readings>,
+    /// What the legends have asked about.
+    announced: Vec<(Ink, Form)>,
+    /// What an earlier pass has announced, but not drawn.
+    absent: Vec<(Ink, Form)>,
 }
 
 impl Canvas {
@@ -200,6 +234,12 @@ impl Canvas {
             is_narrow,
             ..Self::default()
         }
+    }
+
+    /// Whether the finished plot has such a shape outside its legends.
+    pub(super) fn will_draw(&mut self, ink: Ink, form: Form) -> bool {
+        self.announced.push((ink, form));
+        !self.absent.contains(&(ink, form))
     }
 
     /// Whether this is the layout for a phone.

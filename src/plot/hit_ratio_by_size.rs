@@ -2,6 +2,7 @@
 
 use super::axis::Axis;
 use super::canvas::{self, Canvas, PlotError, Stroke};
+use super::cited::{self, Cited};
 use super::labels;
 use super::labels::Entry;
 use super::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
@@ -16,6 +17,8 @@ use cachebench_model::stats::format;
 /// Minimum number of different sizes for which the plot is drawn.
 const SIZES_MIN: usize = 3;
 const HEIGHT: f64 = 290.0;
+/// The axis goes on by this factor at both ends, so that a ring has room there.
+const MARGIN: f64 = 1.1;
 
 /// The hit ratios of one eviction policy, each with the logarithm of the cache size.
 struct Line<'a> {
@@ -23,8 +26,8 @@ struct Line<'a> {
     points: Vec<(f64, Option<f64>)>,
 }
 
-/// A variant as a point of a line, with its colour.
-type Dot = (Ink, (f64, f64));
+/// A size that the answer recommends: its point on a line, and its name.
+type Ring<'a> = ((f64, f64), &'a str);
 
 /// Draws the plot. Returns `None` if the recording has fewer than three cache sizes.
 ///
@@ -33,13 +36,19 @@ type Dot = (Ink, (f64, f64));
 pub(super) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
     Ok(draw_of(
         recording,
-        "hit ratio",
-        Scope::ALL.metric(PhaseMeasure::HitRatio),
+        &Cited::new("hit ratio", Scope::ALL.metric(PhaseMeasure::HitRatio)),
+        &[],
     ))
 }
 
 /// Like [`draw`], for the hit ratio of a phase or a key space.
-pub fn draw_of(recording: &Recording, title: &str, hits: Selector<'_>) -> Option<Svg> {
+/// `chosen` has the indices and the names of the variants that the answer recommends.
+pub fn draw_of(
+    recording: &Recording,
+    metric: &Cited<'_>,
+    chosen: &[(usize, String)],
+) -> Option<Svg> {
+    let hits = metric.selector;
     // With different loads or targets, a line for each policy would mix them. `variant_curves` shows these.
     if recording.plan.has_own_plans() {
         return None;
@@ -70,35 +79,20 @@ pub fn draw_of(recording: &Recording, title: &str, hits: Selector<'_>) -> Option
     if most.is_none_or(|most| most < SIZES_MIN) {
         return None;
     }
-    let how_to_read = how_to_read(recording, &lines, left_out);
-    let dots = dots(recording, hits);
-    let lay_out = |canvas: &mut Canvas| lay_out(canvas, &lines, &dots, title, is_in_keys);
-    Some(canvas::draw(
-        "Hit ratio by cache size",
-        &how_to_read,
-        lay_out,
-    ))
-}
-
-/// Returns the variants if they have colours. The lines of the policies are then grey.
-fn dots(recording: &Recording, hits: Selector<'_>) -> Vec<Dot> {
-    let dot = |variant| {
-        let at = (size(variant)?.0.log10(), hits.value(variant)?);
-        Some((Ink::of_variant(recording, variant), at))
-    };
-    let dots = recording.variants.iter().filter_map(dot);
-    dots.filter(|(ink, _)| matches!(ink, Ink::Series(_)))
-        .collect()
-}
-
-fn lay_out(
-    canvas: &mut Canvas,
-    lines: &[Line<'_>],
-    dots: &[Dot],
-    title: &str,
-    is_in_keys: bool,
-) -> f64 {
-    let ink = if dots.is_empty() {
+    let mut how_to_read = how_to_read(recording, &lines, left_out);
+    let rings = chosen.iter().filter_map(|(index, name)| {
+        let variant = recording.variants.get(*index)?;
+        Some((
+            (size(variant)?.0.log10(), hits.value(variant)?),
+            name.as_str(),
+        ))
+    });
+    let rings: Vec<Ring<'_>> = rings.collect();
+    if !rings.is_empty() {
+        how_to_read += " A ring marks the smallest size that meets the goal.";
+    }
+    // Where the variants have colours of their own, lines do not reuse them.
+    let ink = if recording.variants.len() > theme::SERIES {
         Ink::Series
     } else {
         Ink::Shade
@@ -107,7 +101,24 @@ fn lay_out(
     let entries: Vec<Entry> = entries
         .map(|(number, line)| Entry::line(ink(number), line.policy))
         .collect();
-    let area = labels::area_for_lines(canvas, &entries, 10.0, HEIGHT);
+    let lay_out =
+        |canvas: &mut Canvas| lay_out(canvas, &lines, &entries, &rings, metric, is_in_keys);
+    Some(canvas::draw(
+        "Hit ratio by cache size",
+        &how_to_read,
+        lay_out,
+    ))
+}
+
+fn lay_out(
+    canvas: &mut Canvas,
+    lines: &[Line<'_>],
+    entries: &[Entry],
+    rings: &[Ring<'_>],
+    metric: &Cited<'_>,
+    is_in_keys: bool,
+) -> f64 {
+    let area = labels::area_for_lines(canvas, entries, 10.0, HEIGHT);
     let sizes = || {
         lines
             .iter()
@@ -115,8 +126,8 @@ fn lay_out(
             .map(|(size, _)| 10_f64.powf(*size))
     };
     let (from, to) = (
-        sizes().fold(f64::MAX, f64::min),
-        sizes().fold(0.0, f64::max),
+        sizes().fold(f64::MAX, f64::min) / MARGIN,
+        sizes().fold(0.0, f64::max) * MARGIN,
     );
     let panel = Panel {
         area,
@@ -129,22 +140,22 @@ fn lay_out(
     panel.draw_frame(canvas);
     panel.draw_x_ticks(canvas);
     panel.draw_y_ticks(canvas);
-    for (line, entry) in lines.iter().zip(&entries) {
+    for (line, entry) in lines.iter().zip(entries) {
         draw_line(canvas, &panel, line, entry.ink, is_in_keys);
     }
-    for (ink, (x, y)) in dots {
-        labels::marker(canvas, *ink, (panel.x(*x), panel.y(*y)));
-    }
+    cited::draw_goal(canvas, &panel, metric.goal);
+    cited::draw_rings(canvas, &panel, rings.iter().copied());
     let end = |line: &Line<'_>| line.points.last().and_then(|(x, y)| Some((*x, (*y)?)));
-    labels::beside_ends(canvas, &panel, &entries, lines.iter().map(end));
-    draw_y_axis_name(canvas, &area, title);
+    labels::beside_ends(canvas, &panel, entries, lines.iter().map(end));
+    draw_y_axis_name(canvas, &area, &metric.title);
     let name = if is_in_keys {
         "number of keys that fit (log)"
     } else {
         "maxmemory (log)"
     };
     draw_x_axis_name(canvas, &area, name);
-    area.below_axis()
+    let bottom = area.below_axis();
+    cited::goal_entry(&[metric]).map_or(bottom, |goal| labels::legend(canvas, bottom, &[goal]))
 }
 
 fn how_to_read(recording: &Recording, lines: &[Line<'_>], left_out: usize) -> String {
@@ -180,7 +191,7 @@ fn draw_line(canvas: &mut Canvas, panel: &Panel, line: &Line<'_>, ink: Ink, is_i
         (size, format::percent(hit_ratio))
     });
     for (x, y) in &line.points {
-        if let (Some(y), Ink::Series(_)) = (y, ink) {
+        if let Some(y) = y {
             labels::marker(canvas, ink, (panel.x(*x), panel.y(*y)));
         }
     }
@@ -228,4 +239,25 @@ fn size(variant: &VariantRecord) -> Option<(f64, bool)> {
     let bytes = Some(repetition.maxmemory_bytes).filter(|bytes| *bytes > 0);
     let keys = repetition.capacity_keys.map(|keys| (keys as f64, true));
     keys.or_else(|| Some((bytes? as f64, false)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_search_shows_its_goal_and_its_result() {
+        let mut recording = cachebench_model::recording::fixture::zipf_read();
+        recording.variants = vec![recording.variants[0].clone(); 3];
+        for (variant, keys) in recording.variants.iter_mut().zip([100, 200, 400]) {
+            variant.repetitions[0].capacity_keys = Some(keys);
+        }
+        let metric = Cited {
+            goal: Some(0.8),
+            ..Cited::new("hits", Scope::ALL.metric(PhaseMeasure::HitRatio))
+        };
+        let svg = draw_of(&recording, &metric, &[(1, "200 keys".to_owned())]).unwrap();
+        assert!(svg.contains(">goal: 80%<") && svg.contains(">200 keys<"));
+        crate::svg_checks::check_layouts("sizes", &svg);
+    }
 }

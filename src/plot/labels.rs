@@ -1,7 +1,7 @@
 //! Labels the lines of a plot, either next to their ends or in a legend above the plot. Each line also has a marker
 //! with a shape of its own, so that readers can identify it without colours.
 
-use super::canvas::{Canvas, Rect, Stroke, Text};
+use super::canvas::{Canvas, Form, Rect, Stroke, Text};
 use super::panel::Panel;
 use super::text_width;
 use super::theme;
@@ -150,6 +150,15 @@ impl Entry {
         let name = name.to_owned();
         Self { ink, swatch, name }
     }
+
+    fn is_used(&self, canvas: &mut Canvas) -> bool {
+        match self.swatch {
+            // Squares are the steps of a scale or the parts of a whole, which need each other.
+            Swatch::Square | Swatch::Shade(_) if self.ink != Ink::Bad => true,
+            Swatch::Dashed => canvas.will_draw(self.ink, Form::Dashes),
+            _ => canvas.will_draw(self.ink, Form::Any),
+        }
+    }
 }
 
 /// The symbol of a legend entry.
@@ -168,9 +177,13 @@ pub(super) enum Swatch {
     Shade(f64),
 }
 
-/// Draws the legend from the height `y` on. Returns the height at which it ends.
+/// Draws the legend from the height `y` on, with the entries that the plot uses. Returns the height at which it ends.
 pub(super) fn legend(canvas: &mut Canvas, y: f64, entries: &[Entry]) -> f64 {
     const SWATCH: f64 = 26.0;
+    let entries: Vec<&Entry> = entries
+        .iter()
+        .filter(|entry| entry.is_used(canvas))
+        .collect();
     // Fingers need more room than a mouse.
     let step = if canvas.is_narrow() { 24.0 } else { 18.0 };
     let (mut x, mut y) = (canvas.left(), y + step / 2.0);
@@ -218,7 +231,9 @@ fn draw_swatch(canvas: &mut Canvas, x: f64, y: f64, entry: &Entry) {
         ),
         Swatch::Line => {
             line_swatch(canvas, (x, y), entry.ink);
-            marker(canvas, entry.ink, (x + 10.0, y));
+            if canvas.will_draw(entry.ink, Form::Marker) {
+                marker(canvas, entry.ink, (x + 10.0, y));
+            }
         }
         Swatch::Bare => line_swatch(canvas, (x, y), entry.ink),
     }

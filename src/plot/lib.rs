@@ -7,11 +7,15 @@
 pub mod ab_pairs;
 mod application;
 mod axis;
+pub mod banner;
+pub mod baseline_changes;
 mod canvas;
+pub mod cited;
 mod clients;
 mod cluster_events;
 mod delivery_percentiles;
 mod errors;
+mod free_place;
 mod grid;
 pub mod hit_ratio_by_size;
 mod knee;

@@ -61,13 +61,31 @@ fn range(values: impl Iterator<Item = f64>) -> (f64, f64) {
     })
 }
 
-fn lay_out(canvas: &mut Canvas, all: &[Series]) -> f64 {
-    let entries: Vec<Entry> = all
+/// Names each search with its result, and the objective.
+fn entries(all: &[Series]) -> Vec<Entry> {
+    let entries = all.iter().map(|series| match series.search.highest_rate {
+        Some(rate) if rate > 0.0 => Entry::line(
+            series.ink,
+            &format!("{}: {}/s", series.name, format::short(rate)),
+        ),
+        _ => Entry::line(series.ink, &series.name),
+    });
+    let mut limits: Vec<String> = all
         .iter()
-        .map(|one| Entry::line(one.ink, &one.name))
+        .filter_map(|series| series.search.latency_limit_s.map(format::seconds))
         .collect();
+    limits.dedup();
+    let objective = Entry::new(
+        Ink::Limit,
+        labels::Swatch::Dashed,
+        &format!("objective {}", limits.join(", ")),
+    );
+    entries.chain([objective]).collect()
+}
+
+fn lay_out(canvas: &mut Canvas, all: &[Series]) -> f64 {
     let top = if all.len() > 1 {
-        labels::legend(canvas, 0.0, &entries)
+        labels::legend(canvas, 0.0, &entries(all))
     } else {
         0.0
     };

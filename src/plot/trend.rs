@@ -7,6 +7,7 @@ use super::labels::{self, Entry, Swatch};
 use super::panel::{Panel, draw_x_axis_name};
 use super::readings::Point;
 use super::svg::Svg;
+use super::text_width;
 use super::theme;
 use super::theme::Ink;
 use cachebench_model::stats::change_points::ChangePoint;
@@ -34,15 +35,46 @@ pub struct Trend<'a> {
 /// # Errors
 /// When the SVG cannot be written, which would be a bug.
 pub fn draw(trend: &Trend<'_>, say: impl Fn(f64) -> String) -> Result<Option<Svg>, PlotError> {
-    let values = trend.values;
-    if values.len() < 2 {
-        return Ok(None);
-    }
-    let lay_out = |canvas: &mut Canvas| lay_out(canvas, trend, &say);
-    Ok(Some(canvas::draw(trend.title, trend.how_to_read, lay_out)))
+    Ok(draw_named(trend, &[], say))
 }
 
-fn lay_out(canvas: &mut Canvas, trend: &Trend<'_>, say: impl Fn(f64) -> String) -> f64 {
+/// Like [`draw`], with the `names` of the runs instead of their numbers.
+pub fn draw_named(trend: &Trend<'_>, names: &[&str], say: impl Fn(f64) -> String) -> Option<Svg> {
+    let lay_out = |canvas: &mut Canvas| lay_out(canvas, trend, names, &say);
+    (trend.values.len() > 1).then(|| canvas::draw(trend.title, trend.how_to_read, lay_out))
+}
+
+/// Returns ticks for the newest run, and for as many others as fit into `room` pixels.
+fn named_ticks(names: &[&str], room: f64) -> Vec<(f64, String)> {
+    let widths = names
+        .iter()
+        .map(|name| text_width::width(name, theme::SMALL));
+    let widest = widths.fold(0.0, f64::max).min(room / 3.0) + 1.0;
+    // A label at an edge is moved inwards by up to half its width.
+    let step = (1.5 * (widest + 8.0) * names.len().saturating_sub(1) as f64 / room)
+        .ceil()
+        .max(1.0);
+    let (places, names): (Vec<usize>, Vec<&str>) = names
+        .iter()
+        .copied()
+        .enumerate()
+        .rev()
+        .step_by(step as usize)
+        .rev()
+        .unzip();
+    places
+        .into_iter()
+        .map(number)
+        .zip(text_width::truncate_distinct(&names, theme::SMALL, widest))
+        .collect()
+}
+
+fn lay_out(
+    canvas: &mut Canvas,
+    trend: &Trend<'_>,
+    names: &[&str],
+    say: impl Fn(f64) -> String,
+) -> f64 {
     let values = trend.values;
     let mut entries = vec![Entry::new(Ink::Series(0), Swatch::Dot, "run")];
     if !trend.changes.is_empty() {
@@ -66,6 +98,9 @@ fn lay_out(canvas: &mut Canvas, trend: &Trend<'_>, say: impl Fn(f64) -> String) 
     // With few runs, ticks would fall between them and repeat their numbers.
     let ticks = &mut panel.x.ticks;
     ticks.retain(|(at, _)| (at - at.round()).abs() < 1e-9);
+    if !names.is_empty() {
+        *ticks = named_ticks(names, area.width());
+    }
     panel.draw_frame(canvas);
     panel.draw_x_ticks(canvas);
     panel.draw_y_ticks(canvas);
@@ -80,7 +115,10 @@ fn lay_out(canvas: &mut Canvas, trend: &Trend<'_>, say: impl Fn(f64) -> String) 
     }
     let points = values.iter().enumerate().map(|(at, value)| Point {
         pixels: (panel.x(number(at)), y(&panel, *value)),
-        title: format!("run {}", at + 1),
+        title: names.get(at).map_or_else(
+            || format!("run {}", at + 1),
+            |name| format!("run {}: {name}", at + 1),
+        ),
         value: say(*value),
     });
     canvas.read_line(Ink::Series(0), trend.title, points);
@@ -151,6 +189,12 @@ fn level(canvas: &mut Canvas, panel: &Panel, (from, to): (f64, f64), value: f64)
 mod tests {
     use super::*;
     use cachebench_model::stats::change_points::change_points;
+
+    #[test]
+    fn the_newest_run_is_always_named() {
+        let ticks = named_ticks(&["a", "b", "c", "d"], 60.0);
+        assert_eq!(ticks, [(2.0, "b".to_owned()), (4.0, "d".to_owned())]);
+    }
 
     #[test]
     fn a_change_is_drawn_with_its_levels() {

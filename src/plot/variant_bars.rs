@@ -1,69 +1,98 @@
 //! Plots a few metrics of every variant as bars.
 
 use super::canvas::{self, Canvas, Rect, Stroke, Text};
+use super::cited::{self, Cited};
+use super::labels;
 use super::theme::{self, Ink};
 use super::variant_rows::VariantRows;
 use crate::svg::Svg;
-use cachebench_model::plan::Unit;
-use cachebench_model::recording::metric::Selector;
 use cachebench_model::recording::records::Recording;
 use cachebench_model::stats::Summary;
 
-const PANELS_MAX: usize = 3;
+/// Opacity of bars that differ only by noise.
+const NOISE: f64 = 0.35;
 /// Width in pixels of the value behind the longest bar.
 const VALUE_ROOM: f64 = 66.0;
 
 /// A metric with its value for each variant.
 struct Bars<'a> {
-    name: &'a str,
-    unit: Unit,
+    metric: &'a Cited<'a>,
     values: Vec<Option<Summary>>,
 }
 
 /// Draws the first of the named `metrics` in which the variants differ. Returns `None` if there is none.
-pub fn draw(recording: &Recording, metrics: &[(String, Selector<'_>)]) -> Option<Svg> {
-    let panels = metrics.iter().map(|(name, selector)| Bars {
-        name,
-        unit: selector.definition().unit,
-        values: recording
-            .variants
+pub fn draw(recording: &Recording, metrics: &[Cited<'_>]) -> Option<Svg> {
+    let metrics = cited::panels(
+        metrics
             .iter()
-            .map(|variant| selector.summary(variant))
-            .collect(),
-    });
-    let panels: Vec<Bars<'_>> = panels.filter(Bars::differs).take(PANELS_MAX).collect();
+            .filter(|metric| Bars::of(recording, metric).differs()),
+    );
+    let panels: Vec<Bars<'_>> = metrics
+        .iter()
+        .map(|metric| Bars::of(recording, metric))
+        .collect();
     let repeats = match super::repetitions::is_repeated(recording) {
         true => " The thin lines show the range over all repetitions.",
         false => "",
     };
-    let how_to_read = format!("{}: each bar is one variant.{repeats}", recording.plan.name);
+    let how_to_read = format!(
+        "{}: each bar is one variant.{repeats}{}",
+        recording.plan.name,
+        cited::noise_note(&metrics)
+    );
     (!panels.is_empty()).then(|| {
         canvas::draw("Results by variant", &how_to_read, |canvas| {
             let sheet = VariantRows::new(canvas, recording, panels.len());
             for (index, bars) in panels.iter().enumerate() {
-                let area = sheet.begin_panel(canvas, index, bars.name);
-                bars.draw(canvas, &sheet, area);
+                let area = sheet.begin_panel(canvas, index, &bars.metric.title);
+                let alike = panels
+                    .iter()
+                    .filter(|other| other.metric.unit() == bars.metric.unit());
+                bars.draw(
+                    canvas,
+                    &sheet,
+                    area,
+                    alike.map(Bars::largest).fold(0.0, f64::max),
+                );
             }
-            sheet.bottom() - theme::TICK_ROOM
+            let bottom = sheet.bottom() - theme::TICK_ROOM;
+            cited::goal_entry(&metrics)
+                .map_or(bottom, |goal| labels::legend(canvas, bottom, &[goal]))
         })
     })
 }
 
-impl Bars<'_> {
+impl<'a> Bars<'a> {
+    fn of(recording: &Recording, metric: &'a Cited<'a>) -> Self {
+        let values = recording
+            .variants
+            .iter()
+            .map(|variant| metric.selector.summary(variant));
+        Self {
+            metric,
+            values: values.collect(),
+        }
+    }
+
     fn differs(&self) -> bool {
         let means = || self.values.iter().map(|one| one.map(|one| one.mean));
         means().zip(means().skip(1)).any(|(a, b)| a != b)
     }
 
-    fn draw(&self, canvas: &mut Canvas, sheet: &VariantRows<'_>, area: Rect) {
+    fn largest(&self) -> f64 {
         let ends = self
             .values
             .iter()
             .flatten()
             .flat_map(|one| [one.mean, one.max]);
-        let largest = ends
+        ends.chain(self.metric.goal)
             .filter(|end| end.is_finite())
-            .fold(f64::MIN_POSITIVE, f64::max);
+            .fold(f64::MIN_POSITIVE, f64::max)
+    }
+
+    /// `largest` is the value of a bar of full length.
+    fn draw(&self, canvas: &mut Canvas, sheet: &VariantRows<'_>, area: Rect, largest: f64) {
+        let opacity = if self.metric.is_noise { NOISE } else { 1.0 };
         let x = |value: f64| {
             area.left + (value / largest).clamp(0.0, 1.0) * (area.width() - VALUE_ROOM)
         };
@@ -75,7 +104,7 @@ impl Bars<'_> {
         for ((variant, ink, row), value) in sheet.rows(area).zip(&self.values) {
             let Some(value) = value else { continue };
             let (y, say) = (f64::midpoint(row.top, row.bottom), |value| {
-                self.unit.format(value)
+                self.metric.unit().format(value)
             });
             let half = row.height() * 0.32;
             canvas.rect(
@@ -86,9 +115,9 @@ impl Bars<'_> {
                     ..row
                 },
                 ink,
-                1.0,
+                opacity,
             );
-            let mut values = vec![(self.name, say(value.mean))];
+            let mut values = vec![(self.metric.title.as_str(), say(value.mean))];
             if value.max > value.min {
                 canvas.line(
                     vec![(x(value.min), y), (x(value.max), y)],
@@ -100,8 +129,54 @@ impl Bars<'_> {
                 ));
             }
             let end = x(value.max.max(value.mean)) + 6.0;
-            canvas.text(Text::new(end, y, say(value.mean), theme::BODY, Ink::Text));
+            let mut text = Text::new(end, y, say(value.mean), theme::BODY, Ink::Text);
+            // The line of the goal must not cross the figure.
+            if let Some(goal) = self.metric.goal.map(x)
+                && (end - 6.0..text.ends().1).contains(&goal)
+            {
+                text.at.0 = goal + 6.0;
+            }
+            canvas.text(text);
             canvas.read_spot(ink, row, &variant.label, &values);
         }
+        if let Some(goal) = self.metric.goal.map(x) {
+            canvas.line(
+                vec![(goal, area.top), (goal, area.bottom)],
+                cited::goal_stroke(),
+            );
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::canvas::Shape;
+    use cachebench_model::plan::metric::RunMeasure;
+    use cachebench_model::recording::{fixture, metric::Selector};
+
+    #[test]
+    fn panels_of_one_unit_share_a_scale_that_includes_the_goal() {
+        let recording = fixture::lru_flood();
+        let plain = Cited::new("read", Selector::Run(RunMeasure::GroupSurvival(0)));
+        let with_goal = Cited {
+            goal: Some(2.0),
+            ..plain.clone()
+        };
+        let svg = draw(&recording, &[plain, with_goal]).unwrap();
+        let widths = svg
+            .picture
+            .as_ref()
+            .unwrap()
+            .shapes
+            .iter()
+            .filter_map(|shape| match shape {
+                Shape::Box(bar, Ink::Series(0), _) => Some(bar.width()),
+                _ => None,
+            });
+        let widths: Vec<f64> = widths.collect();
+        assert!((widths[0] - widths[1]).abs() < 1e-6, "{widths:?}");
+        assert!(svg.contains("goal: 200%"));
+        crate::svg_checks::check_layouts("bars", &svg);
     }
 }

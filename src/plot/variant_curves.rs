@@ -3,6 +3,7 @@
 
 use super::axis::Axis;
 use super::canvas::{self, Canvas, Rect, Stroke, Text};
+use super::cited::{self, Cited};
 use super::labels::{self, Entry};
 use super::latency_percentiles::latency_axis;
 use super::mean_and_band::Curve;
@@ -15,7 +16,6 @@ use cachebench_model::recording::metric::Selector;
 use cachebench_model::recording::records::{Recording, VariantRecord};
 use cachebench_model::stats::format;
 
-const PANELS_MAX: usize = 3;
 const HEAD: f64 = 24.0;
 const HEIGHT: f64 = 220.0;
 const NARROW_HEIGHT: f64 = 130.0;
@@ -33,26 +33,32 @@ struct Curves<'a> {
     recording: &'a Recording,
     x: Axis,
     x_name: String,
+    chosen: &'a [(usize, String)],
     lines: Vec<Line<'a>>,
 }
 
 /// Draws the first of the named `metrics` in which the variants differ. Returns `None` if `compare` has no numbers.
-pub fn draw(recording: &Recording, metrics: &[(String, Selector<'_>)]) -> Option<Svg> {
+/// `chosen` has the indices and the names of the variants that the answer recommends.
+pub fn draw(
+    recording: &Recording,
+    metrics: &[Cited<'_>],
+    chosen: &[(usize, String)],
+) -> Option<Svg> {
     let matrix = recording.plan.matrix();
     let numeric = matrix.dimensions.iter().filter(|one| one.numbers.len() > 1);
     let across = numeric
         .rev()
         .max_by_key(|one| (one.is_load(), one.numbers.len()))?;
-    let differs = |(_, selector): &&(String, Selector<'_>)| {
+    let differs = |metric: &&Cited<'_>| {
         let values = || {
             recording
                 .variants
                 .iter()
-                .filter_map(|one| selector.value(one))
+                .filter_map(|one| metric.selector.value(one))
         };
         values().zip(values().skip(1)).any(|(a, b)| a != b)
     };
-    let metrics: Vec<_> = metrics.iter().filter(differs).take(PANELS_MAX).collect();
+    let metrics = cited::panels(metrics.iter().filter(differs));
     metrics.first()?;
     let (x, places, scale) = axis(across);
     let mut lines = lines(recording, matrix, across, &places);
@@ -65,9 +71,10 @@ pub fn draw(recording: &Recording, metrics: &[(String, Selector<'_>)]) -> Option
     };
     lines.truncate(theme::SERIES);
     let how_to_read = format!(
-        "{}: each point is one variant.{left_out}{}",
+        "{}: each point is one variant.{left_out}{}{}",
         recording.plan.name,
-        super::repetitions::repeats(recording)
+        super::repetitions::repeats(recording),
+        cited::noise_note(&metrics)
     );
     let name = match across.name.as_str() {
         Dimension::VALUES => "value size",
@@ -77,6 +84,7 @@ pub fn draw(recording: &Recording, metrics: &[(String, Selector<'_>)]) -> Option
         recording,
         x,
         x_name: format!("{name}{scale}"),
+        chosen,
         lines,
     };
     let lay_out = |canvas: &mut Canvas| curves.lay_out(canvas, &metrics);
@@ -159,14 +167,17 @@ fn lines<'a>(
 }
 
 impl Curves<'_> {
-    fn lay_out(&self, canvas: &mut Canvas, metrics: &[&(String, Selector<'_>)]) -> f64 {
+    fn lay_out(&self, canvas: &mut Canvas, metrics: &[&Cited<'_>]) -> f64 {
         let entries = self
             .lines
             .iter()
             .map(|line| Entry::line(line.ink, &line.name));
-        let entries: Vec<Entry> = entries.collect();
+        let entries: Vec<Entry> = entries
+            .filter(|_| self.lines.len() > 1)
+            .chain(cited::goal_entry(metrics))
+            .collect();
         let top = match entries.len() {
-            1 => 0.0,
+            0 => 0.0,
             _ => labels::legend(canvas, 0.0, &entries),
         };
         let (columns, height) = match canvas.is_narrow() {
@@ -177,7 +188,7 @@ impl Curves<'_> {
         // Each panel has its own vertical axis.
         let step = (whole.width() + theme::AXIS_ROOM) / columns as f64;
         let mut bottom = top;
-        for (index, (name, selector)) in metrics.iter().enumerate() {
+        for (index, metric) in metrics.iter().enumerate() {
             let left = whole.left + step * (index % columns) as f64;
             let top = top + HEAD + (HEAD + height + theme::TICK_ROOM) * (index / columns) as f64;
             bottom = top + height;
@@ -190,8 +201,8 @@ impl Curves<'_> {
                     right,
                     bottom,
                 },
-                name,
-                *selector,
+                metric,
+                metrics,
             );
         }
         let whole = Rect { bottom, ..whole };
@@ -199,8 +210,8 @@ impl Curves<'_> {
         whole.below_axis()
     }
 
-    fn draw_panel(&self, canvas: &mut Canvas, area: Rect, name: &str, selector: Selector<'_>) {
-        let unit = selector.definition().unit;
+    fn draw_panel(&self, canvas: &mut Canvas, area: Rect, metric: &Cited<'_>, all: &[&Cited<'_>]) {
+        let (name, selector, unit) = (metric.title.as_str(), metric.selector, metric.unit());
         let curves: Vec<Curve> = self
             .lines
             .iter()
@@ -209,13 +220,18 @@ impl Curves<'_> {
         let panel = Panel {
             area,
             x: self.x.clone(),
-            y: y_axis(&curves, unit, area.height()),
+            y: y_axis(&self.lines, all, unit, area.height()),
         };
         let title = labels::fit_variant_names(&[name], area.width()).concat();
         canvas.text(Text::new(area.left, area.top - 11.0, title, theme::BODY, Ink::Text).bold());
         panel.draw_frame(canvas);
         panel.draw_x_ticks(canvas);
         panel.draw_y_ticks(canvas);
+        cited::draw_goal(
+            canvas,
+            &panel,
+            metric.goal.and_then(|goal| place(unit, goal)),
+        );
         let say = |x: f64, y: f64| {
             let tick = self.x.ticks.iter().find(|(at, _)| *at == x);
             let value = if unit == Unit::Seconds {
@@ -248,14 +264,28 @@ impl Curves<'_> {
                 }
             }
         }
+        let results = self.chosen.iter().filter_map(|(index, name)| {
+            let variant = self.recording.variants.get(*index)?;
+            let mut points = self.lines.iter().flat_map(|line| &line.points);
+            let (x, _) = points.find(|(_, other)| std::ptr::eq(*other, variant))?;
+            Some(((*x, place(unit, selector.value(variant)?)?), name.as_str()))
+        });
+        cited::draw_rings(canvas, &panel, results.filter(|_| metric.goal.is_some()));
     }
 }
 
 /// Times are logarithms, because an overloaded server multiplies them.
+fn place(unit: Unit, value: f64) -> Option<f64> {
+    Some(if unit == Unit::Seconds {
+        value.log10()
+    } else {
+        value
+    })
+    .filter(|place| place.is_finite())
+}
+
 fn curve(line: &Line<'_>, selector: Selector<'_>) -> Curve {
-    let is_log = selector.definition().unit == Unit::Seconds;
-    let place =
-        |value: f64| Some(if is_log { value.log10() } else { value }).filter(|one| one.is_finite());
+    let place = |value: f64| place(selector.definition().unit, value);
     let mut curve = Curve::default();
     for (x, variant) in &line.points {
         let summary = selector.summary(variant);
@@ -272,7 +302,12 @@ fn curve(line: &Line<'_>, selector: Selector<'_>) -> Curve {
     curve
 }
 
-fn y_axis(curves: &[Curve], unit: Unit, room: f64) -> Axis {
+/// Returns the axis that all `metrics` with this `unit` share.
+fn y_axis(lines: &[Line<'_>], metrics: &[&Cited<'_>], unit: Unit, room: f64) -> Axis {
+    let alike = || metrics.iter().filter(|metric| metric.unit() == unit);
+    let curves: Vec<Curve> = alike()
+        .flat_map(|metric| lines.iter().map(|line| curve(line, metric.selector)))
+        .collect();
     let means = curves
         .iter()
         .flat_map(|one| &one.mean)
@@ -283,6 +318,7 @@ fn y_axis(curves: &[Curve], unit: Unit, room: f64) -> Axis {
         .filter_map(|(_, y)| *y);
     let values: Vec<f64> = means
         .chain(spreads.flat_map(|(low, high)| [low, high]))
+        .chain(alike().filter_map(|metric| place(unit, metric.goal?)))
         .collect();
     let low = values.iter().copied().reduce(f64::min).unwrap_or(0.0);
     let high = values.iter().copied().reduce(f64::max).unwrap_or(0.0);

@@ -87,7 +87,7 @@ pub(super) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
         |canvas| {
             let sheet = VariantRows::new(canvas, recording, shown.len());
             for (index, one) in shown.iter().enumerate() {
-                draw_panel(canvas, &sheet, index, one);
+                draw_panel(canvas, &sheet, index, one, &shown);
             }
             sheet.bottom()
         },
@@ -98,7 +98,7 @@ fn how_to_read(recording: &Recording, first: &VariantRecord) -> String {
     let intervals = if first.repetitions.len() > 1 {
         "the lines are 95% confidence intervals"
     } else {
-        "there are no confidence intervals, because each variant ran only once"
+        "there are no confidence intervals, because each variant ran only once, so a difference in speed may be noise"
     };
     format!(
         "{}: each mark is the difference between a variant and {}; {intervals}. Differences within the grey area \
@@ -177,11 +177,17 @@ fn shown<'a>(
     })
 }
 
-fn draw_panel(canvas: &mut Canvas, sheet: &VariantRows<'_>, index: usize, shown: &Shown<'_>) {
+fn draw_panel(
+    canvas: &mut Canvas,
+    sheet: &VariantRows<'_>,
+    index: usize,
+    shown: &Shown<'_>,
+    all: &[Shown<'_>],
+) {
     let area = sheet.begin_panel(canvas, index, &shown.figure.name);
     let panel = Panel {
         area,
-        x: axis(shown, area.width()),
+        x: axis(shown, all, area.width()),
         y: Axis::blank(),
     };
     let floor = Rect {
@@ -217,9 +223,14 @@ fn draw_panel(canvas: &mut Canvas, sheet: &VariantRows<'_>, index: usize, shown:
 /// Creates an axis that covers all differences, zero and the area of negligible differences. Confidence intervals from
 /// few repetitions can be very wide, so they extend the axis by at most half of its length on each side, and are cut
 /// off there.
-fn axis(shown: &Shown<'_>, room: f64) -> Axis {
-    let known = || shown.differences.iter().flatten();
-    let floor = shown.figure.floor;
+/// Panels with the same unit share it.
+fn axis(shown: &Shown<'_>, all: &[Shown<'_>], room: f64) -> Axis {
+    let alike = || {
+        all.iter()
+            .filter(|other| other.figure.is_share() == shown.figure.is_share())
+    };
+    let known = || alike().flat_map(|other| &other.differences).flatten();
+    let floor = alike().map(|other| other.figure.floor).fold(0.0, f64::max);
     let least = known().map(|one| one.by).fold(-floor, f64::min);
     let most = known().map(|one| one.by).fold(floor, f64::max);
     let slack = 0.5 * (most - least);

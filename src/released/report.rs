@@ -32,7 +32,7 @@ pub mod comparison {
         figures: &ComparisonFigures,
         folder: &Path,
     ) -> Result<Vec<PathBuf>, ReportError> {
-        cachebench_report::comparison::write(&named(recordings), figures, folder, Pngs::Answer)
+        cachebench_report::comparison::write(&named(recordings), &[], figures, folder, Pngs::Answer)
     }
 
     pub mod text {

@@ -1,10 +1,10 @@
 //! The first table of a run, with the figures that its answer cites.
 
 use super::document::{Cell, Column, Section, TableOf, literal};
+use super::headline::subject::Subject;
 use super::headline::{Headline, Series, Topic, phases};
 use super::survival_strip;
 use cachebench_model::plan::metric::PhaseMeasure;
-use cachebench_model::recording::metric::Scope;
 use cachebench_model::recording::records::Recording;
 use cachebench_model::stats::format;
 
@@ -51,7 +51,24 @@ pub(super) fn section(recording: &Recording, headline: &Headline) -> Section {
     if headline.topic == Topic::Survival && !is_turned {
         table = with_survival(table, recording);
     }
-    Section::default().with(table)
+    let subjects = headline
+        .series
+        .iter()
+        .filter_map(|series| Subject::of(&recording.plan, series.metric?));
+    let noisy = subjects.filter(|subject| subject.is_noise(&recording.variants));
+    let noisy: Vec<String> = noisy.map(|subject| subject.title()).collect();
+    noise_note(&noisy)
+        .into_iter()
+        .fold(Section::default().with(table), Section::caption)
+}
+
+fn noise_note(names: &[String]) -> Option<String> {
+    (!names.is_empty()).then(|| {
+        format!(
+            "Noise can explain the differences in {}.",
+            format::list(names, 4)
+        )
+    })
 }
 
 /// Adds which keys survived in each variant, and the latency of the last measured phase.
@@ -75,9 +92,15 @@ fn with_survival<'a>(table: TableOf<&'a str>, recording: &Recording) -> TableOf<
     });
     let mut legend = survival_strip::LEGEND.to_owned();
     if let Some(phase) = phases::measured(&recording.plan).pop() {
+        let mut noisy = Vec::new();
         for percentile in [50.0, 99.0] {
-            let latency =
-                Scope::phase(&phase.name).metric(PhaseMeasure::LatencyPercentile(percentile));
+            let subject = Subject::of_phase(
+                &recording.plan,
+                &phase.name,
+                PhaseMeasure::LatencyPercentile(percentile),
+            );
+            noisy.extend(subject.is_noise(variants).then(|| format!("p{percentile}")));
+            let latency = subject.selector;
             table = table.column_if(
                 variants
                     .iter()
@@ -97,6 +120,8 @@ fn with_survival<'a>(table: TableOf<&'a str>, recording: &Recording) -> TableOf<
             .any(|variant| recording.starved(variant, Some(&phase.name)).is_some())
         {
             legend += " The machine was busy, so the latencies are unreliable.";
+        } else if let Some(note) = noise_note(&noisy) {
+            legend += &format!(" {note}");
         }
     }
     table.legend(legend)

@@ -94,7 +94,7 @@ fn read_everything(recording: &Recording, whole: &Recording) {
         let both = [first, other].map(|one| ("a name".to_owned(), one.clone()));
         let figures = ComparisonFigures::new(&both);
         assert!(!comparison::text::summary(&figures, 80).is_empty());
-        comparison::overlays(&both).unwrap();
+        comparison::overlays(&both, &[]).unwrap();
         let figures = GateFigures::new(&Parts {
             recording: Some(other),
             baseline: Some(first),

@@ -1,11 +1,13 @@
 //! Chooses what the page of a run shows first: the tiles and the plots that belong to its answer.
 
 use super::document::{Block, Section, Tile};
+use super::headline::subject::Subject;
 use super::headline::{Headline, Rating, Topic};
 use cachebench_model::SurvivalExt as _;
 use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
 use cachebench_model::recording::metric::Selector;
 use cachebench_model::recording::records::Recording;
+use cachebench_plot::cited::Cited;
 use cachebench_plot::{self as plot, Plot, PlotError};
 
 /// The name of the plot with the metrics of the answer for every variant.
@@ -23,18 +25,24 @@ const HEIGHT_MAX: f64 = 520.0;
 pub(super) fn plots(recording: &Recording, headline: &Headline) -> Result<Vec<Plot>, PlotError> {
     let metrics = metrics(recording, headline);
     let own = [
-        (CURVES, plot::variant_curves::draw(recording, &metrics)),
+        (
+            CURVES,
+            plot::variant_curves::draw(recording, &metrics, &headline.chosen),
+        ),
         (SIDE_BY_SIDE, plot::variant_bars::draw(recording, &metrics)),
     ];
     let own = own
         .into_iter()
         .filter_map(|(name, svg)| Some(Plot { name, svg: svg? }));
     let mut plots: Vec<Plot> = own.chain(plot::all(recording)?).collect();
-    let hits = metrics
-        .iter()
-        .find(|(_, one)| matches!(one, Selector::Requests(_, PhaseMeasure::HitRatio)));
+    let hits = metrics.iter().find(|metric| {
+        matches!(
+            metric.selector,
+            Selector::Requests(_, PhaseMeasure::HitRatio)
+        )
+    });
     let by_size =
-        hits.and_then(|(title, hits)| plot::hit_ratio_by_size::draw_of(recording, title, *hits));
+        hits.and_then(|hits| plot::hit_ratio_by_size::draw_of(recording, hits, &headline.chosen));
     if let Some((plot, svg)) = plots
         .iter_mut()
         .find(|one| one.name == BY_SIZE)
@@ -53,10 +61,11 @@ pub(super) fn is_plot_name(name: &str) -> bool {
 }
 
 /// Returns the metrics that the answer cites, each with its title.
-fn metrics<'a>(recording: &'a Recording, headline: &Headline) -> Vec<(String, Selector<'a>)> {
+fn metrics<'a>(recording: &'a Recording, headline: &Headline) -> Vec<Cited<'a>> {
     let groups = recording.plan.survival.group_names();
     let titled = headline.series.iter().filter_map(|one| {
-        let title = match one.metric? {
+        let metric = one.metric?;
+        let title = match metric {
             AnyMetric::Run(measure) => measure.title(&groups),
             AnyMetric::Phase(_, _, measure) => {
                 let place = format!("{} {}", one.phase, one.part);
@@ -67,7 +76,15 @@ fn metrics<'a>(recording: &'a Recording, headline: &Headline) -> Vec<(String, Se
                 )
             }
         };
-        Some((title, Selector::of(&recording.plan, one.metric?)?))
+        let subject = Subject::of(&recording.plan, metric)?;
+        let goal = headline.goals.iter().find(|(other, _)| *other == metric);
+        Some(Cited {
+            title,
+            selector: subject.selector,
+            phase: metric.phase(),
+            goal: goal.map(|(_, limit)| *limit),
+            is_noise: subject.is_noise(&recording.variants),
+        })
     });
     titled.collect()
 }

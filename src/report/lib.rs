@@ -73,6 +73,7 @@ use self::plot_files::Pngs;
 use cachebench_files::own_files::finish_report;
 use cachebench_files::tables::write_tables_with_progress;
 use cachebench_files::write::{WriteError, write_file};
+use cachebench_model::recording::provenance::Provenance;
 use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_plot::{Plot, PlotError};
 use cachebench_traces::usage::table::KeyTable;
@@ -150,6 +151,13 @@ fn title(question: &str, workload: &str) -> Text {
         question
     }
     .into()
+}
+
+/// Such as ` at 1a2b3c4 (main)`. Empty if the commit is unknown.
+fn at_commit(provenance: Option<&Provenance>) -> String {
+    provenance
+        .and_then(Provenance::revision)
+        .map_or_else(String::new, |revision| format!(" at {revision}"))
 }
 
 fn caveat(outcome: &Outcome) -> Option<Notice> {

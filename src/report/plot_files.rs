@@ -3,12 +3,12 @@
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
-use super::document::Document;
+use super::document::{Document, picture};
 use cachebench_files::own_files::{self, PLOTS_FOLDER};
 use cachebench_files::write::{WriteError, write_file};
-use cachebench_plot::Svg;
+use cachebench_plot::{Svg, banner};
 
-/// The file name of the first plot of a report.
+/// The file name of the picture with the answer and the first plot of a report.
 pub const ANSWER_FILE: &str = "answer.png";
 
 /// Which plots are written as PNG files.
@@ -37,16 +37,25 @@ pub(super) fn write(
     Ok(files)
 }
 
-/// Writes the first plot of `report` as [`ANSWER_FILE`]. Without a plot, it removes the picture of an earlier report.
+/// Writes the answer and the first plot of `report` as [`ANSWER_FILE`]. Without a plot, it removes the picture of an earlier report.
 pub(super) fn write_answer(
     report: &Document,
     folder: &Path,
 ) -> Result<Option<PathBuf>, WriteError> {
-    let path = folder.join(ANSWER_FILE);
     match report.first_plot() {
-        Some(svg) => write_png(svg, &path),
-        None => own_files::remove_stale(&path).map(|()| None),
+        Some(svg) => write_answer_above(report, Some(svg), folder).map(Some),
+        None => own_files::remove_stale(&folder.join(ANSWER_FILE)).map(|()| None),
     }
+}
+
+/// Like [`write_answer`], with a `plot` that the page need not have.
+pub(super) fn write_answer_above(
+    report: &Document,
+    plot: Option<&Svg>,
+    folder: &Path,
+) -> Result<PathBuf, WriteError> {
+    let picture = banner::above(&picture::paragraphs(report), plot);
+    write_file(&folder.join(ANSWER_FILE), |out| picture.write_png(out))
 }
 
 pub(super) fn write_png(svg: &Svg, path: &Path) -> Result<Option<PathBuf>, WriteError> {

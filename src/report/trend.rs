@@ -9,8 +9,8 @@ use serde::Serialize;
 
 use super::ReportError;
 use super::document::{
-    Block, Cell, Column, Document, MISSING, Section, TableOf, Text, Tone, html, literal, prose,
-    terminal, time,
+    Block, Cell, Column, Document, MISSING, Section, TableOf, Text, Tone, detail, html, literal,
+    prose, terminal, time,
 };
 use super::plot_files::{self, Pngs};
 use cachebench_files::own_files;
@@ -25,6 +25,7 @@ use cachebench_model::stats::change_points::{ChangePoint, MEASUREMENTS_MIN, chan
 use cachebench_plot as plot;
 use cachebench_plot::PlotError;
 use cachebench_plot::Svg;
+use cachebench_stored::read::RECORDING_FILE;
 use cachebench_verdicts::gate::comparable::{matching_variants, plan_differences};
 use cachebench_verdicts::gate::exact::nondeterminism_reason_of_pair;
 
@@ -129,8 +130,31 @@ impl History {
         }
     }
 
+    /// Names the oldest and the newest run.
+    fn span(&self) -> Option<String> {
+        let points = &self.figures.points;
+        Some(format!(
+            "From {}{} to {}{}",
+            points.first()?.place(),
+            crate::at_commit(self.commits.first()),
+            points.last()?.place(),
+            crate::at_commit(self.commits.last())
+        ))
+    }
+
     fn without_commits(figures: &TrendFigures) -> Self {
         Self::of(figures.clone(), |_| None)
+    }
+}
+
+impl Point {
+    /// The folder of the recording, or its file if that has a name of its own.
+    fn place(&self) -> &str {
+        let folder = self
+            .path
+            .strip_suffix(RECORDING_FILE)
+            .and_then(|rest| rest.strip_suffix('/'));
+        folder.unwrap_or(&self.path)
     }
 }
 
@@ -176,13 +200,33 @@ impl TrendFigures {
     /// # Errors
     /// When the plot cannot be drawn, which would be a bug.
     pub(crate) fn plot(&self) -> Result<Option<Svg>, PlotError> {
+        Ok(self.plot_with(&[]))
+    }
+
+    /// Names each run by its commit, or else by its folder.
+    fn plot_with(&self, commits: &[Provenance]) -> Option<Svg> {
+        let names = self.points.iter().enumerate().map(|(index, point)| {
+            commits
+                .get(index)
+                .and_then(Provenance::short_commit)
+                .unwrap_or_else(|| {
+                    let place = point.place();
+                    place.rsplit('/').next().unwrap_or(place)
+                })
+        });
+        let names: Vec<&str> = names.collect();
+        let means = if self.changes.is_empty() {
+            ""
+        } else {
+            " The orange lines are the means between significant changes (p < 0.001)."
+        };
         let values = values(&self.points);
         let never = match values.contains(&f64::INFINITY) {
             true => " Dots at the upper edge mean \u{201c}never\u{201d}.",
             false => "",
         };
         let how_to_read = format!(
-            "{}, {}: each dot is one run. The orange lines are the means between significant changes (p < 0.001).{never}",
+            "{}, {}: each dot is one run.{means}{never}",
             self.workload, self.variant
         );
         let trend = plot::trend::Trend {
@@ -191,7 +235,7 @@ impl TrendFigures {
             values: &values,
             changes: &change_points(&values),
         };
-        plot::trend::draw(&trend, |value| self.say(finite(value)))
+        plot::trend::draw_named(&trend, &names, |value| self.say(finite(value)))
     }
 
     /// Formats a measurement or a mean.
@@ -271,17 +315,20 @@ pub fn write_history(
     file: &Path,
     pngs: Pngs,
 ) -> Result<Vec<PathBuf>, ReportError> {
-    let Some(svg) = history.figures.plot()? else {
+    let Some(svg) = history.figures.plot_with(&history.commits) else {
         return Ok(Vec::new());
     };
     let page = file.with_file_name(PAGE_FILE);
-    let text = html::render(&describe(history, Some(svg.clone())));
+    let report = describe(history, Some(svg.clone()));
+    let text = html::render(&report);
     let mut files = vec![
         write_file(file, |out| out.write_all(svg.for_file().as_bytes()))?,
         write_file(&page, |out| out.write_all(text.as_bytes()))?,
     ];
-    let answer = file.with_file_name(plot_files::ANSWER_FILE);
-    files.extend(plot_files::write_png(&svg, &answer)?);
+    files.extend(plot_files::write_answer(
+        &report,
+        file.parent().unwrap_or(file),
+    )?);
     let png = file.with_extension("png");
     if pngs == Pngs::All || own_files::is_ours(&png) && !files.contains(&png) {
         files.extend(plot_files::write_png(&svg, &png)?);
@@ -336,6 +383,7 @@ pub fn describe(history: &History, svg: Option<Svg>) -> Document {
             figures.metric, figures.workload, figures.variant
         )
         .into(),
+        subject: detail(history.span().unwrap_or_default()),
         answer: (answer(figures) + &newest_change(history).unwrap_or_default()).into(),
         sections: vec![
             Section::default().with_all(plot),

@@ -47,3 +47,18 @@ pub(super) fn section(recording: &Recording, sentences: &[String], is_about_keys
         ..Notice::warning(one.told())
     }))
 }
+
+/// The verdict on a checked run depends on its speed only through its objectives.
+pub(super) fn of_gate(recording: &Recording) -> Section {
+    let mut metrics = recording
+        .plan
+        .expect
+        .iter()
+        .flat_map(|objective| objective.metrics());
+    let sentences: Vec<String> = recording.warnings.iter().map(Warning::to_string).collect();
+    section(
+        recording,
+        &sentences,
+        metrics.all(|metric| metric.definition().kind != FigureKind::Speed),
+    )
+}

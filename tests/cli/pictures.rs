@@ -33,10 +33,20 @@ fn the_first_plot_is_always_a_png_file_and_the_others_on_request() {
     assert_eq!(plots("png"), plots("svg"));
 
     // A later run without the option must not leave the pictures of the earlier one.
+    let latencies = || fs::read(place.out().join("plots/latency_by_percentile.png")).unwrap();
+    let earlier = (latencies(), answer());
     Ending::of(place.run().arg("--set=keys.count=200")).must_be(0, &[]);
-    let page = place.text("out/report.html");
-    let figure = page.split("<figure").nth(1).unwrap();
-    let id = figure.split(" id=\"").nth(1).unwrap();
-    let first = format!("plots/{}.png", id.split('"').next().unwrap());
-    assert!(fs::read(place.out().join(first)).unwrap() == answer());
+    assert!(latencies() != earlier.0 && answer() != earlier.1);
+}
+
+#[test]
+fn the_picture_of_a_gate_depends_on_its_verdict() {
+    let place = Place::with("{ keys: { count: 100 }, phases: [ save: { keys: all } ] }");
+    Ending::of(&mut place.run()).must_be(0, &[]);
+    let [passed, failed] = [0, 1].map(|code| {
+        let line = format!("gate . --objective save.errors=={code} --out gate");
+        Ending::of(&mut crate::screen::command(&place.out(), &line)).must_be(code, &[]);
+        fs::read(place.out().join("gate/answer.png")).unwrap()
+    });
+    assert!(passed != failed);
 }

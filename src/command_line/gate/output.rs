@@ -247,7 +247,7 @@ fn keep_gate(kept: &mut Kept, verdict: &mut Explained, folder: PathBuf, pngs: Pn
     };
     figures.files.extend(kept.note(written));
     let drawn = kept.note(gate::write_page(figures, context, &folder, pngs));
-    // The picture of an A/B test replaces that of the run.
+    // The picture of the gate replaces that of the run.
     figures.files.retain(|file| !drawn.contains(file));
     figures.files.extend(drawn);
     folder

@@ -54,6 +54,20 @@ fn name(answer: &Answer, hit_ratio: f64) -> String {
     }
 }
 
+/// States the goal in a sentence, because its line can be outside the axis.
+pub(super) fn how_to_read(answer: &Answer) -> String {
+    match (answer.question.goal, hit_ratio(answer)) {
+        (Goal::DatabaseLimitPerS(limit), 0.0) => format!(
+            "The database stays within its limit of {}/s at any hit ratio.",
+            format::limit(limit)
+        ),
+        (_, needed) => format!(
+            "A hit ratio below {} misses the goal.",
+            words::hit_ratio(needed)
+        ),
+    }
+}
+
 /// Shades the hit ratios that miss the goal.
 pub(super) fn shade(canvas: &mut Canvas, panel: &Panel, answer: &Answer) {
     let top = panel.y(hit_ratio(answer));
@@ -73,7 +87,7 @@ pub(super) fn entry(answer: &Answer) -> Entry {
 /// outside the axis.
 pub(super) fn draw(canvas: &mut Canvas, panel: &Panel, answer: &Answer) -> Option<f64> {
     let needed = hit_ratio(answer);
-    let is_visible = (panel.y.from..=panel.y.to).contains(&needed);
+    let is_visible = needed > 0.0 && (panel.y.from..=panel.y.to).contains(&needed);
     is_visible.then(|| {
         let (area, y) = (panel.area, panel.y(needed));
         canvas.line(

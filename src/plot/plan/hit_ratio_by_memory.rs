@@ -2,10 +2,10 @@
 //! Vertical lines mark the orders, and a ring marks today's server.
 
 use super::curves::{self, Samples};
-use super::free_place::Labels;
 use super::{goal, selection, words};
 use crate::axis::Axis;
 use crate::canvas::{self, Align, Canvas, PlotError, Rect, Stroke, Text};
+use crate::free_place::Labels;
 use crate::labels;
 use crate::labels::Entry;
 use crate::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
@@ -48,12 +48,15 @@ pub(super) fn draw(answer: &Answer, details: &Details) -> Result<Option<Svg>, Pl
     else {
         return Ok(None);
     };
-    let how_to_read = "A higher hit ratio means fewer requests to the database. The blue band is the 90% interval. Each vertical line is \
-     an available size (masters × memory per node). A size misses the goal if the blue line is in the shaded area there.";
+    let how_to_read = format!(
+        "A higher hit ratio means fewer requests to the database. The blue band is the 90% interval. Each vertical line is \
+     an available size (masters × memory per node). {}",
+        goal::how_to_read(answer)
+    );
     let lay_out = |canvas: &mut Canvas| lay_out(canvas, answer, details, (from, to));
     Ok(Some(canvas::draw(
         "How much memory the cache needs",
-        how_to_read,
+        &how_to_read,
         lay_out,
     )))
 }
@@ -231,28 +234,8 @@ fn today(check: &TodayCheck) -> Option<(f64, f64)> {
 }
 
 pub(super) fn draw_today(canvas: &mut Canvas, panel: &Panel, today: Option<(f64, f64)>) {
-    const RADIUS: f64 = 7.0;
-    let Some((bytes, hit_ratio)) = today else {
-        return;
-    };
-    let (x, y) = (panel.x(bytes.log10()), panel.y(hit_ratio));
-    let angles = (0..=24).map(|step| f64::from(step) * std::f64::consts::TAU / 24.0);
-    let ring = angles.map(|angle| (x + RADIUS * angle.cos(), y + RADIUS * angle.sin()));
-    canvas.line(ring.collect(), Stroke::new(Ink::Text, 2.0));
-    let text = Text::new(x, y, "today's server", theme::SMALL, Ink::Text).bold();
-    let places = [
-        (-10.0, -14.0, Align::End),
-        (0.0, -18.0, Align::Middle),
-        (10.0, 16.0, Align::Start),
-        (-10.0, 16.0, Align::End),
-        (10.0, -14.0, Align::Start),
-    ];
-    Labels::default().write(
-        canvas,
-        panel.area,
-        &text,
-        &places.map(|(right, down, align)| (x + right, y + down, align)),
-    );
+    let ring = today.map(|(bytes, hit_ratio)| ((bytes.log10(), hit_ratio), "today's server"));
+    crate::cited::draw_rings(canvas, panel, ring);
 }
 
 /// Draws a vertical line for each order, with its name above the panel. The recommended order is emphasized.

@@ -1,9 +1,9 @@
 //! Plots the hit ratio of the possible orders by their price.
 
-use super::free_place::Labels;
 use super::{curves, goal, selection, words};
 use crate::axis::Axis;
 use crate::canvas::{self, Align, Canvas, PlotError, Rect, Stroke, Text};
+use crate::free_place::Labels;
 use crate::labels::{self, Entry};
 use crate::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
 use crate::svg::Svg;
@@ -36,12 +36,15 @@ pub(super) fn draw(answer: &Answer) -> Result<Option<Svg>, PlotError> {
     if orders.len() < 2 {
         return Ok(None);
     }
-    let how_to_read = "Each dot is an available size (masters × memory per node), and its vertical line is the 90% interval of the hit \
-     ratio. Sizes in the shaded area miss the goal.";
+    let how_to_read = format!(
+        "Each dot is an available size (masters × memory per node), and its vertical line is the 90% interval of the hit \
+     ratio. {}",
+        goal::how_to_read(answer)
+    );
     let lay_out = |canvas: &mut Canvas| lay_out(canvas, answer, &orders, (cheapest, dearest));
     Ok(Some(canvas::draw(
         "What a better hit ratio costs",
-        how_to_read,
+        &how_to_read,
         lay_out,
     )))
 }

@@ -6,7 +6,6 @@
 
 mod assumptions;
 mod curves;
-mod free_place;
 mod goal;
 mod hit_ratio_by_memory;
 mod hit_ratio_by_price;

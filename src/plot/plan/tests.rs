@@ -85,3 +85,18 @@ fn the_recommended_order_and_the_limit_are_named() {
     assert!(text("assumptions").contains(&"recommended: 26 GB".to_owned()));
     assert!(text("node_loss").contains(&"limit of the database: 3,000/s".to_owned()));
 }
+
+#[test]
+fn a_limit_that_is_not_drawn_is_in_no_legend() {
+    let mut answer = fixture::answer();
+    answer.question.goal = cachebench_sizing::answer::Goal::DatabaseLimitPerS(1e9);
+    let plots = all(&answer).unwrap();
+    assert!(plots[0].svg.how_to_read.ends_with("at any hit ratio."));
+    for plot in plots {
+        assert!(
+            !plot.svg.contains(">goal: ") && !plot.svg.contains(">limit of the database: "),
+            "{}",
+            plot.name
+        );
+    }
+}

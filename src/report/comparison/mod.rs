@@ -28,6 +28,7 @@ use cachebench_files::own_files::finish_report;
 use cachebench_files::write::write_file;
 use cachebench_model::plan::Unit;
 use cachebench_model::plan::metric::AnyMetric;
+use cachebench_model::recording::provenance::Provenance;
 use cachebench_model::recording::records::{FigureKind, Recording, VariantRecord};
 use cachebench_model::recording::starved::suffers;
 use cachebench_model::stats::format;
@@ -154,6 +155,16 @@ impl Row {
     /// Returns the change from the first recording to the recording `other`, if both have measured the metric.
     fn change(&self, other: usize) -> Option<&Change> {
         self.changes.get(other.checked_sub(1)?)?.as_ref()
+    }
+
+    /// Whether a speed has changed, but neither surely nor by more than between two runs of one server.
+    fn is_noise(&self, other: usize) -> bool {
+        let mean = |index: usize| self.means.get(index).copied().flatten();
+        self.metric.definition().kind == FigureKind::Speed
+            && self.change(other).is_some_and(Change::may_be_chance)
+            && mean(0)
+                .zip(mean(other))
+                .is_some_and(|(a, b)| a.max(b) <= verdict::SPEED_FACTOR * a.min(b))
     }
 
     /// Whether the recording `index` has measured the metric.
@@ -388,11 +399,12 @@ pub struct Overlay {
 /// When a file cannot be written or a plot cannot be drawn.
 pub fn write(
     recordings: &[(String, Recording)],
+    commits: &[Provenance],
     figures: &ComparisonFigures,
     folder: &Path,
     pngs: Pngs,
 ) -> Result<Vec<PathBuf>, ReportError> {
-    let overlays = overlays(recordings)?;
+    let overlays = overlays(recordings, commits)?;
     let mut files = Vec::new();
     for (number, overlay) in overlays.iter().enumerate() {
         for plot in &overlay.plots {
@@ -400,7 +412,7 @@ pub fn write(
             files.extend(plot_files::write(&plot.svg, &name, folder, pngs)?);
         }
     }
-    let report = figures.describe(&verdict::verdict(recordings), &overlays);
+    let report = figures.describe(&verdict::verdict(recordings), commits, &overlays);
     let page = super::document::html::render(&report);
     let page = write_file(&folder.join(PAGE_FILE), |out| {
         out.write_all(page.as_bytes())
@@ -415,10 +427,15 @@ pub fn write(
     Ok(files)
 }
 
-pub(super) fn overlays(recordings: &[(String, Recording)]) -> Result<Vec<Overlay>, PlotError> {
-    let letters: Vec<String> = (0..recordings.len()).map(letter).collect();
+pub(super) fn overlays(
+    recordings: &[(String, Recording)],
+    commits: &[Provenance],
+) -> Result<Vec<Overlay>, PlotError> {
+    let names = (0..recordings.len())
+        .map(|index| verdict::side(recordings, index) + &crate::at_commit(commits.get(index)));
+    let names: Vec<String> = names.collect();
     let recorded = recordings.iter().map(|(_, one)| one);
-    let named: Vec<(&str, &Recording)> = letters.iter().map(String::as_str).zip(recorded).collect();
+    let named: Vec<(&str, &Recording)> = names.iter().map(String::as_str).zip(recorded).collect();
     let variants = named
         .first()
         .map_or(&[][..], |(_, first)| first.variants.as_slice());
@@ -486,7 +503,14 @@ fn change_texts(row: &Row, other: usize) -> ChangeTexts {
         interval: interval.map_or(String::new(), |(low, high)| {
             format!("{} to {}", say(low), say(high))
         }),
-        verdict: format!("{}{doubt}", change.verdict.name()),
+        verdict: format!(
+            "{}{doubt}",
+            if row.is_noise(other) {
+                "noise"
+            } else {
+                change.verdict.name()
+            }
+        ),
     }
 }
 
@@ -596,7 +620,7 @@ mod tests {
             "{plain}"
         );
         let folder = tempfile::tempdir().unwrap();
-        write(&recordings, &with, folder.path(), Pngs::Answer).unwrap();
+        write(&recordings, &[], &with, folder.path(), Pngs::Answer).unwrap();
         let page = std::fs::read_to_string(folder.path().join(PAGE_FILE)).unwrap();
         assert!(page.contains("the client was busy") && !page.contains("<b>+50%"));
         // Older recordings do not say which metrics a warning concerns. Their warnings concern all metrics.
@@ -708,7 +732,7 @@ events: [ { phase: mix, at: 10s, kill: master 1 } ]
     fn the_page_contains_the_plots_and_escapes_names() {
         let (recordings, figures) = compared(hostile(), hostile());
         let folder = tempfile::tempdir().unwrap();
-        let files = write(&recordings, &figures, folder.path(), Pngs::Answer).unwrap();
+        let files = write(&recordings, &[], &figures, folder.path(), Pngs::Answer).unwrap();
         assert!(files.len() > 3, "{files:?}");
         let page = std::fs::read_to_string(folder.path().join(PAGE_FILE)).unwrap();
         assert_eq!(page.matches("<script").count(), 1, "the page's own");

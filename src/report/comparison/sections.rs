@@ -7,6 +7,8 @@ use crate::document::{
     Block, Cell, Column, Document, Notice, Section, TableOf, Text, Tile, Tone, brief, detail,
     either, literal, prose, strong, time,
 };
+use cachebench_model::recording::provenance::Provenance;
+use cachebench_model::recording::records::FigureKind;
 use cachebench_verdicts::gate::comparable::Difference;
 
 /// Maximum number of rows for which the terminal shows all metrics. Of more rows, it shows only those with a significant change,
@@ -41,7 +43,7 @@ impl ComparisonFigures {
 
     fn has_changed(&self, row: &Row) -> bool {
         self.others()
-            .any(|other| row.change(other).is_some_and(Change::is_clear))
+            .any(|other| row.change(other).is_some_and(Change::is_clear) && !row.is_noise(other))
     }
 
     /// The significant changes, those for the worse first.
@@ -100,7 +102,10 @@ impl ComparisonFigures {
         };
         for other in self.others() {
             let rows = rows.iter().filter(|row| self.is_in_summary(row, other));
-            section = section.brief(self.table(label, rows, other..other + 1));
+            section = section.brief(
+                self.table(label, rows, other..other + 1)
+                    .stays_on_screen(|row| urgency(row, other)),
+            );
         }
         let overlay = overlays.iter().find(|overlay| overlay.variant == label);
         let plots = overlay.into_iter().flat_map(|overlay| &overlay.plots);
@@ -137,8 +142,17 @@ impl ComparisonFigures {
 
 #[easy_ext::ext(ComparisonFiguresSectionsExt)]
 pub impl ComparisonFigures {
-    fn describe(&self, answer: &str, overlays: &[Overlay]) -> Document {
-        let recordings = self.recordings.iter().flat_map(recording);
+    fn describe(&self, answer: &str, commits: &[Provenance], overlays: &[Overlay]) -> Document {
+        let runs = || {
+            self.recordings
+                .iter()
+                .enumerate()
+                .map(|(index, run)| (run, crate::at_commit(commits.get(index))))
+        };
+        let recordings = runs().flat_map(|(run, commit)| recording(run, &commit));
+        let names: Vec<String> = runs()
+            .map(|(run, commit)| format!("{} is {}{commit}", run.letter, run.path))
+            .collect();
         let variants = self.rows.chunk_by(|a, b| a.variant == b.variant);
         let omitted = self.others().filter_map(|other| self.omitted(other));
         let mut sections = vec![Section::default().detail(self.tiles()).with_all(recordings)];
@@ -150,12 +164,24 @@ pub impl ComparisonFigures {
         Document {
             name: format!("{}: comparison – cachebench", self.workload),
             title: crate::title(&self.question, &self.workload),
-            subject: detail(format!("{}, {} runs", self.workload, self.recordings.len())),
+            subject: detail(format!(
+                "{}, {} runs: {}",
+                self.workload,
+                names.len(),
+                names.join(", ")
+            )),
             answer: prose(answer),
             sections,
             ..Document::default()
         }
     }
+}
+
+/// Sure changes come first, then doubtful ones. Speeds follow the other metrics.
+fn urgency(row: &Row, other: usize) -> u8 {
+    let has_changed = row.change(other).is_some_and(Change::is_clear) && !row.is_noise(other);
+    let is_speed = row.metric.definition().kind == FigureKind::Speed;
+    4 * u8::from(!has_changed) + 2 * u8::from(!row.is_sure(other)) + u8::from(is_speed)
 }
 
 fn strong_if_sure(row: &Row, other: usize, words: String) -> Text {
@@ -175,9 +201,9 @@ fn change(row: &Row, other: usize) -> Cell {
     Cell::from(strong_if_sure(row, other, texts.change)).note(Some(interval))
 }
 
-fn recording(one: &Compared) -> Vec<Block> {
+fn recording(one: &Compared, commit: &str) -> Vec<Block> {
     let name = strong(&one.letter) + " " + literal(&one.path);
-    let head = name + format!(": {}, ", one.server) + time(&one.started_at);
+    let head = name + format!(": {}, ", one.server) + time(&one.started_at) + commit;
     let differences = Block::List(one.differences.iter().map(difference).collect());
     let warnings = one.warnings.iter().map(Notice::warning).map(Block::Notice);
     let below = std::iter::once(differences).chain(warnings);

@@ -7,5 +7,5 @@ use crate::document::terminal;
 /// Formats the comparison of recordings in lines of at most `columns` characters.
 #[must_use]
 pub fn summary(figures: &ComparisonFigures, columns: usize) -> String {
-    terminal::render(&figures.describe("", &[]), columns)
+    terminal::render(&figures.describe("", &[], &[]), columns)
 }

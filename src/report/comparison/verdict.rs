@@ -15,7 +15,7 @@ use cachebench_model::stats::format;
 use cachebench_verdicts::gate::comparable::matching_variants;
 
 /// Equal servers that are measured one after the other differ by about 15% in speed, however often each run repeats.
-const SPEED_FACTOR: f64 = 1.3;
+pub(super) const SPEED_FACTOR: f64 = 1.3;
 const OTHER_CORES: &str = "Speed is not comparable, because only some servers shared a core with the load generator; `clock: real` prevents that.";
 
 /// A metric that differs by more than chance between two variants.
@@ -112,7 +112,7 @@ pub(super) fn verdict(recordings: &[(String, Recording)]) -> String {
 }
 
 /// Names a recording by its letter, and by its server or else the part of its path that tells it from the others.
-fn side(recordings: &[(String, Recording)], index: usize) -> String {
+pub(super) fn side(recordings: &[(String, Recording)], index: usize) -> String {
     let servers = recordings
         .iter()
         .map(|(_, one)| one.of_all_servers(|server| server.product()));

@@ -244,10 +244,7 @@ fn table(table: &Table) -> Markup {
 }
 
 fn column_class(column: &super::table::Column) -> Option<&'static str> {
-    match column.is_pinned {
-        true => Some("word pinned"),
-        false => column.has_words.then_some("word"),
-    }
+    column.has_words.then_some("word")
 }
 
 /// The first row of a group gets the number of rows in the group.

@@ -11,6 +11,7 @@ pub mod markdown;
 mod model;
 pub mod one_screen;
 mod outline;
+pub(crate) mod picture;
 mod table;
 pub mod terminal;
 #[cfg(test)]

@@ -6,6 +6,8 @@ addEventListener("DOMContentLoaded", () => {
   // How far the pointer may be from a panel, or from a bar or a dot, in pixels.
   const REACH = 14;
   const PNG_SCALE = 2;
+  // The width of a common phone, and what the margins of the page and of a card take of it, in pixels.
+  const [PHONE, MARGINS] = [390, 38];
 
   const all = (root, selector) => [...root.querySelectorAll(selector)];
   const make = (tag, properties, ...children) => {
@@ -156,6 +158,20 @@ addEventListener("DOMContentLoaded", () => {
   }
   addEventListener("pointerdown", clear, true);
   addEventListener("resize", clear);
+
+  // The edge of a scrolling table cuts figures, which then read as other numbers. So on a phone, each row of a wide table
+  // becomes a block. Copies are measured, because folded tables have no width.
+  const tables = all(document, "table");
+  const gauge = document.body.appendChild(make("div", { className: "gauge" }, ...tables.map((table) => table.cloneNode(true))));
+  const tooWide = tables.filter((_, index) => gauge.children[index].offsetWidth > Math.min(document.documentElement.clientWidth, PHONE) - MARGINS);
+  gauge.remove();
+  for (const table of tooWide) {
+    const titles = all(table, "thead th").map((title) => title.textContent);
+    table.classList.add("stacked");
+    table.dataset.title = titles[0];
+    // Only the first row of a group has the first column.
+    for (const cell of all(table, "td")) cell.dataset.title = titles.at(cell.cellIndex - cell.parentNode.cells.length);
+  }
 
   // Browsers offer `navigator.clipboard` only to some addresses, and not to a CI server on plain HTTP.
   const copy = async (text) => {

@@ -21,6 +21,8 @@ pub(crate) struct Table {
 pub(super) struct Row {
     pub(super) group: String,
     pub(super) style: RowStyle,
+    /// If the row should stay on the screen: its rank, with the most important at 0.
+    pub(super) screen_rank: Option<u8>,
     pub(super) cells: Vec<Cell>,
 }
 
@@ -41,7 +43,6 @@ pub(crate) enum RowStyle {
 pub(crate) struct Column {
     pub(super) title: Text,
     pub(super) has_words: bool,
-    pub(super) is_pinned: bool,
     pub(super) importance: Importance,
     pub(super) notes_title: Option<&'static str>,
     meaning: Option<&'static str>,
@@ -70,14 +71,6 @@ impl Column {
         Self {
             has_words: true,
             ..Self::figures(title)
-        }
-    }
-
-    /// The last column of a gate's table. It stays in view while a narrow page scrolls the others.
-    pub(crate) fn verdict() -> Self {
-        Self {
-            is_pinned: true,
-            ..Self::words("verdict")
         }
     }
 
@@ -222,6 +215,11 @@ impl<T> TableOf<T> {
     pub(crate) fn legend(mut self, legend: impl Into<Text>) -> Self {
         self.table.legend = legend.into();
         self
+    }
+
+    /// Keeps the table on the screen with the answer. If it is too long for that, the rows with the lowest `rank` stay.
+    pub(crate) fn stays_on_screen(self, rank: impl Fn(&T) -> u8) -> Self {
+        self.each_row(&|row, item| row.screen_rank = Some(rank(item)))
     }
 
     pub(crate) fn styles(self, style: impl Fn(&T) -> RowStyle) -> Self {

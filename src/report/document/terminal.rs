@@ -28,11 +28,17 @@ const LINE_LENGTH_MAX: usize = 100;
 /// A narrower terminal breaks the lines itself.
 pub(super) const COLUMNS_MIN: usize = 40;
 
+/// A terminal has 24 lines, and the next prompt takes one.
+pub const SCREEN_LINES: usize = 23;
+
 /// Formats the summary of `document` in lines of at most `columns` characters, for a file or a log: the answer comes first.
 pub fn render(document: &Document, columns: usize) -> String {
     let columns = columns.max(COLUMNS_MIN);
     join(
-        [head(document, columns, false), body(document, columns)],
+        [
+            head(document, columns, false),
+            body(document.sections().collect(), columns),
+        ],
         "\n\n",
     )
 }
@@ -45,14 +51,71 @@ pub fn render_for_screen(document: &Document, written: &str, columns: usize) -> 
         let rule = styled(DIM, &"─".repeat(columns.min(LINE_LENGTH_MAX)));
         answer = join([rule, answer, reminder(document)], "\n");
     }
+    let room = SCREEN_LINES.saturating_sub(answer.lines().count() + 1);
+    let (staying, mut others): (Vec<_>, Vec<_>) = document
+        .sections()
+        .partition(|section| !staying_tables(section).is_empty());
+    let mut last = body(staying.clone(), columns);
+    if last.lines().count() > room {
+        let tables: Vec<&Table> = staying.into_iter().flat_map(staying_tables).collect();
+        let mut excerpts = (1..room).rev().map(|rows| excerpt(&tables, rows, columns));
+        last = excerpts
+            .find(|text| text.lines().count() <= room)
+            .unwrap_or_default();
+        others = document.sections().collect();
+    }
+    // Checks matter more than notes, so they leave the screen later.
+    others.sort_by_key(|section| {
+        section
+            .in_terminal()
+            .iter()
+            .any(|block| matches!(block, Block::Checks(_)))
+    });
     join(
-        [body(document, columns), written.to_owned(), answer],
+        [body(others, columns), written.to_owned(), last, answer],
         "\n\n",
     )
 }
 
-fn body(document: &Document, columns: usize) -> String {
-    let mut sections: Vec<&Section> = document.sections().collect();
+fn staying_tables(section: &Section) -> Vec<&Table> {
+    let tables = section
+        .in_terminal()
+        .into_iter()
+        .filter_map(|block| match block {
+            Block::Table(table) => table.rows.first()?.screen_rank.map(|_| table),
+            _ => None,
+        });
+    tables.collect()
+}
+
+/// Formats the `count` most important rows of `tables`, in their usual order.
+fn excerpt(tables: &[&Table], count: usize, columns: usize) -> String {
+    let rows = tables.iter().flat_map(|table| &table.rows);
+    let mut ranked: Vec<&Row> = rows.collect();
+    let all = ranked.len();
+    ranked.sort_by_key(|row| row.screen_rank);
+    ranked.truncate(count);
+    let parts = tables.iter().filter_map(|&whole| {
+        let kept = whole
+            .rows
+            .iter()
+            .map(|row| ranked.iter().any(|other| std::ptr::eq(*other, row)));
+        let lines = cells(whole, Importance::Essential)
+            .into_iter()
+            .zip([true].into_iter().chain(kept));
+        let lines: Vec<_> = lines
+            .filter_map(|(line, is_kept)| is_kept.then_some(line))
+            .collect();
+        (lines.len() > 1).then(|| lay_out(lines, columns))
+    });
+    let note = styled(
+        DIM,
+        &format!("{} of {all} rows; see above for all.", ranked.len()),
+    );
+    join(parts.chain((count < all).then_some(note)), "\n")
+}
+
+fn body(mut sections: Vec<&Section>, columns: usize) -> String {
     sections.sort_by_key(|section| section.role);
     join(
         sections.into_iter().map(|one| section(one, columns)),

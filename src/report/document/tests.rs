@@ -211,3 +211,27 @@ fn markdown_has_the_answer_and_one_table_and_counts_what_it_folds() {
     document.verdict = Some((Mark::Failed, "gate".to_owned()));
     assert!(markdown::summary(&document).contains("Yes.\n\n| second |"));
 }
+
+#[test]
+fn the_most_important_rows_stay_on_the_screen() {
+    for (rows, copies) in [(5, 1), (60, 2)] {
+        let table = TableOf::new(0..rows)
+            .column("metric", |row| format!("<{row}>"))
+            .stays_on_screen(|row| u8::from(*row != rows / 2));
+        let notes = Block::list(Tone::Plain, ["note"; 30]);
+        let document = of(vec![
+            Section::default().with(table),
+            Section::default().with(notes),
+        ]);
+        let text = terminal::render_for_screen(&document, "Written", 80);
+        let screen: String = text.lines().rev().take(23).collect();
+        let important = format!("<{}>", rows / 2);
+        assert!(
+            ["metric", &important, "Title"]
+                .iter()
+                .all(|word| screen.contains(word)),
+            "{text}"
+        );
+        assert_eq!(text.matches(&important).count(), copies);
+    }
+}

@@ -36,7 +36,8 @@ impl GateFigures {
                 interval(one).unwrap_or(MISSING.to_owned())
             })
             .column("accepted", |one| tolerance(one))
-            .column(Column::verdict(), |one| {
+            .stays_on_screen(|one| super::urgency(passage(judgement.of(one))))
+            .column(Column::words("verdict"), |one| {
                 Cell::from(strong(word(judgement, one))).remarks(doubt(judgement, one))
             });
         let doubt = |one: &Finding| {

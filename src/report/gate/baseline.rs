@@ -10,6 +10,7 @@ use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure};
 use cachebench_model::recording::records::Recording;
 use cachebench_model::recording::search::Found;
 use cachebench_model::stats::format;
+use cachebench_plot::{Svg, baseline_changes};
 use cachebench_verdicts::gate::ab::whole::WholeRuns;
 use cachebench_verdicts::gate::behaviour::{self, Measured};
 use cachebench_verdicts::gate::exact::ExactGate;
@@ -243,12 +244,16 @@ impl Row {
         }
     }
 
-    fn verdict(&self) -> Cell {
+    fn urgency(&self) -> u8 {
+        super::urgency(self.outcome) + u8::from(self.is_same())
+    }
+
+    fn word(&self) -> &'static str {
         let gate = &self.gate;
         let mean_worse_by = gate
             .candidate
             .map(|now| self.better.worse_by(gate.baseline, now));
-        let word = match (self.outcome, mean_worse_by) {
+        match (self.outcome, mean_worse_by) {
             (Passage::CannotTell, _) => "inconclusive",
             (_, None) => "not measured",
             (Passage::Failed, _) if self.better == Better::Neither => "differs",
@@ -260,7 +265,11 @@ impl Row {
             (_, Some(by)) if by > 0.0 => "accepted",
             _ if self.has_no_fewer_misses => "not worse",
             _ => "better",
-        };
+        }
+    }
+
+    fn verdict(&self) -> Cell {
+        let (gate, word) = (&self.gate, self.word());
         let sign = mark(self.outcome);
         Cell::from(brief(format!("{} ", sign.sign())) + word)
             .mark(Some(sign))
@@ -280,15 +289,43 @@ fn table(rows: Vec<&Row>, many: bool) -> TableOf<&Row> {
             Cell::or_missing(row.gate.candidate.map(|now| row.say(now)))
         })
         .column("change", |row| row.change())
-        .column(Column::verdict(), |row| row.verdict())
+        .stays_on_screen(|row| row.urgency())
+        .column(Column::words("verdict"), |row| row.verdict())
+}
+
+fn has_variants(rows: &[Row]) -> bool {
+    rows.iter()
+        .zip(rows.iter().skip(1))
+        .any(|(a, b)| a.gate.variant != b.gate.variant)
+}
+
+/// Draws the changes, with the failures first.
+pub(super) fn plot(rows: &[Row]) -> Option<Svg> {
+    let many = has_variants(rows);
+    let mut rows: Vec<&Row> = rows.iter().collect();
+    rows.sort_by_key(|row| row.urgency());
+    let changes = rows.into_iter().map(|row| {
+        let (before, now) = (row.gate.baseline, row.gate.candidate);
+        baseline_changes::Change {
+            name: row.check(many).name,
+            values: format!(
+                "{} → {}",
+                row.say(before),
+                now.map_or(MISSING.to_owned(), |now| row.say(now))
+            ),
+            relative: now
+                .filter(|now| *now != before)
+                .map_or(0.0, |now| now / before - 1.0),
+            verdict: format!("{} {}", mark(row.outcome).sign(), row.word()),
+            has_failed: row.outcome == Passage::Failed,
+        }
+    });
+    baseline_changes::draw(&changes.collect::<Vec<_>>())
 }
 
 /// Adds the table of before and after. If there are many metrics, those that are the same are folded.
 pub(super) fn with_table(section: Section, rows: &[Row]) -> Section {
-    let mut variants = rows.iter().map(|row| &row.gate.variant);
-    let many = variants
-        .next()
-        .is_some_and(|first| variants.any(|other| other != first));
+    let many = has_variants(rows);
     let is_folded = |row: &&Row| rows.len() > PASSED_SHOWN && row.is_same();
     let (folded, shown): (Vec<&Row>, Vec<&Row>) = rows.iter().partition(is_folded);
     let more = if shown.is_empty() { "" } else { " more" };

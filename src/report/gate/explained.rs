@@ -11,6 +11,7 @@ use super::traces::ByPattern;
 use super::{Check, GateFigures, Kind, Parts, Passage, SCHEMA, SPEED_NOTE, ab, ab_notes, failures};
 use super::{candidate, incomparable, objective, passage, unchecked, whole_runs};
 use crate::FiguresExt as _;
+use crate::document::Section;
 use crate::figures::Figures;
 use cachebench_model::plan::{Expectation, Plan};
 use cachebench_model::recording::provenance::Provenance;
@@ -78,6 +79,11 @@ pub struct Context {
     pub(super) rows: Vec<Row>,
     #[serde(skip)]
     pub(super) changes: Vec<Change>,
+    /// The question and the warnings of the checked run, for the picture.
+    #[serde(skip)]
+    pub(super) question: String,
+    #[serde(skip)]
+    pub(super) warnings: Section,
 }
 
 impl Explained {
@@ -201,6 +207,14 @@ impl Context {
         let mut context = Self {
             has_evicted_others: runs.any(|one| one.has_warning(warning::Kind::EvictedOthers))
                 || basis.ab_test.is_some_and(|one| !one.evictions().is_empty()),
+            question: parts
+                .recording
+                .map(|run| run.plan.question.clone())
+                .unwrap_or_default(),
+            warnings: parts
+                .recording
+                .map(crate::warnings::of_gate)
+                .unwrap_or_default(),
             candidate_provenance: basis.candidate.clone(),
             baseline_provenance: basis.baseline.clone(),
             ab_test: basis

@@ -225,14 +225,28 @@ pub fn write_page(
     if let Some(svg) = &svg {
         files.extend(plot_files::write(svg, "pairs", folder, pngs)?);
     }
-    let report = figures.explain(context, svg);
+    let mut report = figures.explain(context, svg);
     let page = super::document::html::render(&report);
     let page = write_file(&folder.join(PAGE_FILE), |out| {
         out.write_all(page.as_bytes())
     })?;
-    // Without an A/B test, the picture of the checked run stays.
-    if report.first_plot().is_some() {
-        files.extend(plot_files::write_answer(&report, folder)?);
+    // The picture of the checked run is replaced, because it does not know the verdict.
+    let plot = report
+        .first_plot()
+        .cloned()
+        .or_else(|| baseline::plot(&context.rows));
+    if plot.is_some() || context.report.is_some() {
+        if let Some((_, name)) = &mut report.verdict
+            && !context.question.is_empty()
+        {
+            name.clone_from(&context.question);
+        }
+        report.sections.push(context.warnings.clone());
+        files.push(plot_files::write_answer_above(
+            &report,
+            plot.as_ref(),
+            folder,
+        )?);
     }
     files.push(page.clone());
     finish_report(&page, &files, &|name| name == "pairs")?;
@@ -274,6 +288,15 @@ fn passage(outcomes: impl Iterator<Item = Passage>) -> Passage {
         (Passage::CannotTell, _) | (_, Passage::CannotTell) => Passage::CannotTell,
         _ => Passage::Passed,
     })
+}
+
+/// Where there is no room for all checks, those with the lowest number are shown.
+fn urgency(outcome: Passage) -> u8 {
+    match outcome {
+        Passage::Failed => 0,
+        Passage::CannotTell => 1,
+        Passage::Passed => 2,
+    }
 }
 
 fn held(held: bool) -> Passage {

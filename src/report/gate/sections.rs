@@ -60,10 +60,7 @@ pub impl GateFigures {
             Passage::CannotTell => "Inconclusive",
         };
         let against = self.baseline.as_ref();
-        let at = |one: &Provenance| {
-            one.revision()
-                .map_or(String::new(), |one| format!(" at {one}"))
-        };
+        let at = |one: &Provenance| crate::at_commit(Some(one));
         let against = against.map_or(String::new(), |one| {
             format!(", compared with {one}{}", at(&context.baseline_provenance))
         });

@@ -19,6 +19,8 @@ pub(super) struct Draft {
     phases: Vec<String>,
     figures: Vec<Deciding>,
     pub(super) series: Vec<Series>,
+    pub(super) goals: Vec<(cachebench_model::plan::metric::AnyMetric, f64)>,
+    pub(super) chosen: Vec<(usize, String)>,
     /// The labels of variants that a ranking has left out because of their errors.
     pub(super) unranked: Vec<String>,
     /// The largest share of a phase for which cachebench waited for a CPU, if the answer has a speed that suffered from it.
@@ -159,6 +161,8 @@ impl Draft {
         Headline {
             sentences: self.sentences.into_iter().map(|(text, _)| text).collect(),
             topic: self.topic,
+            goals: self.goals,
+            chosen: self.chosen,
             phases: self.phases,
             figures: self.figures,
             series: self.series,

@@ -59,6 +59,7 @@ pub(super) fn with_figures(recording: &Recording, figures: &[VariantFigures]) ->
     let sized =
         size_search::tell(&run, &mut draft).or_else(|| objective::tell_smallest(&run, &mut draft));
     let has_goal = sized.is_some();
+    draft.goals = objective::limits(run.plan, has_goal);
     match named.first() {
         _ if has_goal => {
             let told = sized.and_then(|one| one.metric);

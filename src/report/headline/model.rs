@@ -13,6 +13,10 @@ pub struct Headline {
     pub figures: Vec<Deciding>,
     /// What the sentences cite, the deciding one first. The first table and the first plot show these.
     pub series: Vec<Series>,
+    /// The values that the objectives ask for.
+    pub goals: Vec<(AnyMetric, f64)>,
+    /// The smallest sizes that meet the objectives: the place of each variant, and its size as the sentences have it.
+    pub chosen: Vec<(usize, String)>,
 }
 
 /// One figure in all variants.

@@ -9,6 +9,7 @@ use super::sizes;
 use super::subject::Subject;
 use crate::needed_sizes;
 use cachebench_model::plan::compared::Dimension;
+use cachebench_model::plan::metric::AnyMetric;
 use cachebench_model::plan::{Better, Capacity, Comparison, Expectation, Plan, Side};
 use cachebench_verdicts::gate::expectations::verdict;
 
@@ -31,6 +32,18 @@ pub(super) fn all(plan: &Plan) -> impl Iterator<Item = (&Expectation, Subject<'_
             && !subject.phase.is_some_and(|name| plan.is_warm_up(name));
         is_goal.then_some((one, subject))
     })
+}
+
+/// Returns the numbers in the objectives that all variants share. The choice of a size applies every objective to all.
+pub(super) fn limits(plan: &Plan, chooses_size: bool) -> Vec<(AnyMetric, f64)> {
+    let shared = all(plan)
+        .filter(|(objective, _)| chooses_size || objective.variants.len() == plan.variants.len());
+    let limits = shared.filter_map(|(objective, _)| match objective.sides {
+        [Side::Metric(metric), Side::Number(limit)]
+        | [Side::Number(limit), Side::Metric(metric)] => Some((metric, limit)),
+        _ => None,
+    });
+    limits.collect()
 }
 
 /// Returns the metric of the first measured objective about one of the `topics`.
@@ -180,7 +193,8 @@ pub(super) fn tell_smallest<'a>(run: &Run<'a>, draft: &mut Draft) -> Option<Subj
         None => String::new(),
     };
     entries.retain(meets);
-    draft.say(recommendation(run, &goal, chosen.variant, &entries));
+    let sentence = recommendation(run, &goal, chosen.variant, &entries, draft);
+    draft.say(sentence);
     draft.say(format!(
         "Only the given sizes were tried. The {noun} is {}{rest}.",
         at(&chosen)
@@ -193,16 +207,25 @@ pub(super) fn tell_smallest<'a>(run: &Run<'a>, draft: &mut Draft) -> Option<Subj
 }
 
 /// Names the `chosen` variant, or for a simulation the smallest size of each policy. `enough` is sorted by size.
-fn recommendation(run: &Run<'_>, goal: &str, chosen: Variant<'_>, enough: &[Entry<'_>]) -> String {
+fn recommendation(
+    run: &Run<'_>,
+    goal: &str,
+    chosen: Variant<'_>,
+    enough: &[Entry<'_>],
+    draft: &mut Draft,
+) -> String {
     if !run.is_simulated() {
+        draft.chosen.push((chosen.index, chosen.label.to_owned()));
         return format!("For {goal} you need {}.", label_with_limit(run, chosen));
     }
     let mut seen = std::collections::BTreeSet::new();
     let needs = enough.iter().filter_map(|entry| {
         let ((size, shown), policy) =
             (sizes::room(entry.variant), size_search::name(entry.variant));
-        seen.insert(policy.clone())
-            .then(|| (size, format!("{shown} with {policy}")))
+        seen.insert(policy.clone()).then(|| {
+            draft.chosen.push((entry.variant.index, shown.clone()));
+            (size, format!("{shown} with {policy}"))
+        })
     });
     needed_sizes::sentence(goal, needs.collect(), 1)
 }

@@ -85,6 +85,14 @@ fn tell_needs(run: &Run<'_>, goal: &str, chosen: &[Variant<'_>], draft: &mut Dra
         .unwrap_or(1);
     let needs = Vec::from_iter(chosen.iter().map(|variant| {
         let ((size, total), name) = (sizes::room(*variant), name(*variant));
+        draft.chosen.push((
+            variant.index,
+            if masters > 1 {
+                format!("{total} in all")
+            } else {
+                total.clone()
+            },
+        ));
         let shown = if masters > 1 {
             needed_sizes::per_master(size, masters)
         } else {

@@ -179,6 +179,26 @@ impl<'a> Subject<'a> {
         }
     }
 
+    /// Whether this is a speed whose values look different, although none differs from the lowest by more than chance.
+    pub(crate) fn is_noise(&self, variants: &[VariantRecord]) -> bool {
+        let measured = variants
+            .iter()
+            .filter(|_| self.is_speed())
+            .filter_map(|variant| Some((self.selector.value(variant)?, variant)));
+        let measured: Vec<_> = measured.collect();
+        measured
+            .iter()
+            .min_by(|a, b| a.0.total_cmp(&b.0))
+            .is_some_and(|(least, lowest)| {
+                measured
+                    .iter()
+                    .any(|(value, _)| self.format(*value) != self.format(*least))
+                    && !measured
+                        .iter()
+                        .any(|(_, other)| self.differs(lowest, other))
+            })
+    }
+
     /// Whether the metric differs between two variants by more than chance.
     pub(crate) fn differs(&self, one: &VariantRecord, other: &VariantRecord) -> bool {
         let (Some(a), Some(b)) = (self.selector.summary(one), self.selector.summary(other)) else {

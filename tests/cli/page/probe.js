@@ -32,6 +32,8 @@ window.probe = {
       ].map((flaw) => `${id}: ${text.textContent} ${flaw}`));
     });
     if (document.documentElement.scrollWidth > innerWidth) flaws.push("the page scrolls sideways");
+    const isCut = (frame) => innerWidth <= 390 && frame.scrollWidth > frame.clientWidth + 1;
+    flaws.push(...probe.all(".scroll").filter(isCut).map((frame) => `a table is cut: ${frame.textContent}`));
     const lost = probe.all("a[href^='#']").filter((link) => probe.all(`[id="${link.hash.slice(1)}"]`).length !== 1);
     return [...flaws, ...lost.map((link) => `no single target for ${link.hash}`)];
   },
