@@ -43,8 +43,8 @@ fn the_first_plot_is_always_a_png_file_and_the_others_on_request() {
 fn the_picture_of_a_gate_depends_on_its_verdict() {
     let place = Place::with("{ keys: { count: 100 }, phases: [ save: { keys: all } ] }");
     Ending::of(&mut place.run()).must_be(0, &[]);
-    let [passed, failed] = [0, 1].map(|code| {
-        let line = format!("gate . --objective save.errors=={code} --out gate");
+    let [passed, failed] = [(0, 0), (1, 3)].map(|(errors, code)| {
+        let line = format!("gate . --objective save.errors=={errors} --out gate");
         Ending::of(&mut crate::screen::command(&place.out(), &line)).must_be(code, &[]);
         fs::read(place.out().join("gate/answer.png")).unwrap()
     });

@@ -157,7 +157,7 @@ impl Row {
         self.changes.get(other.checked_sub(1)?)?.as_ref()
     }
 
-    /// Whether a speed has changed, but neither surely nor by more than between two runs of one server.
+    /// Whether a speed without repetitions has changed by no more than two runs of one server differ.
     fn is_noise(&self, other: usize) -> bool {
         let mean = |index: usize| self.means.get(index).copied().flatten();
         self.metric.definition().kind == FigureKind::Speed
@@ -529,6 +529,29 @@ mod tests {
         ];
         let figures = ComparisonFigures::new(&recordings);
         (recordings, figures)
+    }
+
+    #[test]
+    fn a_small_change_of_a_speed_measured_once_is_noise() {
+        let (_, figures) = compared(zipf_read(), zipf_read());
+        let verdict = |name: &str, factor: f64| {
+            let mut row = figures
+                .rows
+                .iter()
+                .find(|row| row.figure.ends_with(name))
+                .unwrap()
+                .clone();
+            row.means = vec![Some(1.0), Some(factor)];
+            row.changes = vec![Some(Change {
+                difference: Some(factor - 1.0),
+                interval: None,
+                verdict: Verdict::Worse,
+            })];
+            change_texts(&row, 1).verdict
+        };
+        assert_eq!(verdict("p99", 1.1), "noise ?");
+        assert_eq!(verdict("p99", 2.0), "worse ?");
+        assert_eq!(verdict("hit ratio", 0.9), "worse ?");
     }
 
     #[test]

@@ -87,7 +87,6 @@ impl ComparisonFigures {
             // Of several variants, only those with a significant change are unfolded.
             false => Section::new(label).folded_if(!rows.iter().any(|row| self.has_changed(row))),
         };
-        let is_blank = |row: &&Row| row.means.iter().all(|mean| *mean == Some(0.0));
         let (changed, same): (Vec<_>, Vec<_>) = rows
             .iter()
             .filter(|row| !is_blank(row))
@@ -177,8 +176,15 @@ pub impl ComparisonFigures {
     }
 }
 
-/// Sure changes come first, then doubtful ones. Speeds follow the other metrics.
+fn is_blank(row: &Row) -> bool {
+    row.means.iter().all(|mean| *mean == Some(0.0))
+}
+
+/// Sure changes come first, then doubtful ones. Speeds follow the other metrics, and zeros come last.
 fn urgency(row: &Row, other: usize) -> u8 {
+    if is_blank(row) {
+        return u8::MAX;
+    }
     let has_changed = row.change(other).is_some_and(Change::is_clear) && !row.is_noise(other);
     let is_speed = row.metric.definition().kind == FigureKind::Speed;
     4 * u8::from(!has_changed) + 2 * u8::from(!row.is_sure(other)) + u8::from(is_speed)
@@ -205,7 +211,14 @@ fn recording(one: &Compared, commit: &str) -> Vec<Block> {
     let name = strong(&one.letter) + " " + literal(&one.path);
     let head = name + format!(": {}, ", one.server) + time(&one.started_at) + commit;
     let differences = Block::List(one.differences.iter().map(difference).collect());
-    let warnings = one.warnings.iter().map(Notice::warning).map(Block::Notice);
+    let warnings = one.warnings.iter().map(|warning| {
+        let mut notice = Notice::warning(warning);
+        // The short form stands apart from the name of its run.
+        notice.short = notice
+            .short
+            .map(|short| Text::from(format!("in {}, ", one.letter)) + short);
+        Block::Notice(notice)
+    });
     let below = std::iter::once(differences).chain(warnings);
     let below = below.map(|block| Block::Indented(Box::new(block)));
     std::iter::once(head.into()).chain(below).collect()

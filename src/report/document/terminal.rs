@@ -51,7 +51,8 @@ pub fn render_for_screen(document: &Document, written: &str, columns: usize) -> 
         let rule = styled(DIM, &"─".repeat(columns.min(LINE_LENGTH_MAX)));
         answer = join([rule, answer, reminder(document)], "\n");
     }
-    let room = SCREEN_LINES.saturating_sub(answer.lines().count() + 1);
+    // An empty line precedes the answer, and two lines about removed files may follow it.
+    let room = SCREEN_LINES.saturating_sub(answer.lines().count() + 3);
     let (staying, mut others): (Vec<_>, Vec<_>) = document
         .sections()
         .partition(|section| !staying_tables(section).is_empty());

@@ -328,3 +328,23 @@ fn noun(measure: PhaseMeasure) -> String {
     };
     noun.to_owned()
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_small_visible_difference_in_speed_is_noise() {
+        let recording = cachebench_model::recording::fixture::zipf_read();
+        let mut first = recording.variants[0].clone();
+        first.repetitions.truncate(1);
+        let phase = &first.repetitions[0].phases.last().unwrap().name;
+        let subject = Subject::of_phase(&recording.plan, phase, PhaseMeasure::Throughput);
+        let is_noise = [1.0, 1.05, 10.0].map(|factor| {
+            let mut slower = first.clone();
+            slower.repetitions[0].phases.last_mut().unwrap().throughput /= factor;
+            subject.is_noise(&[first.clone(), slower])
+        });
+        assert_eq!(is_noise, [false, true, false]);
+    }
+}
