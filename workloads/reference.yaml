@@ -380,9 +380,15 @@ compare: {}                     # (default) settings and directives with several
                                 #   cache: [none, global]   for an application; also servers, balance, on_write, single_flight
 repeat: 1                       # (default) number of repetitions of each variant
 
+stop_if: []                     # (default) conditions that end the run at once, with exit code 3. The results so far are kept:
+                                #   - errors > 100                 in any phase but warm-ups and searches
+                                #   - mix.p99 > 5ms after 10s      since the start of mix, and checked from its tenth second on
+                                # Also error_rate, misses, hit_ratio, throughput, latency.mean and peak_length
+
 # Conditions for the results. If one is not met, the exit code is 3. They apply to every variant, or only to those named before a
 # colon (allkeys-lru: save.errors == 0). docs/metrics.md lists all metrics, such as:
 #   PHASE.throughput, errors, error_rate, hit_ratio, latency.mean, latency.p99 (or any percentile), recovery, delivery.p99, highest_rate
+#   PHASE.peak_misses, peak_errors, peak_queries: in the worst second. PHASE.peak_length, final_length: of a queue or another collection
 #   PHASE.get.operations, PHASE.get.latency.p99: for a single operation
 #   survival.GROUP, survival.fidelity, read_back.lost, server.evicted_keys, server.used_memory,
 #   server.resident_memory, server.fragmentation

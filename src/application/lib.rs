@@ -30,6 +30,7 @@ use tokio::runtime::{Builder, Handle};
 use tokio::sync::oneshot;
 
 use crate::origin::{Origin, Pool};
+use cachebench_loadgen::counters::MeasuredExt as _;
 use cachebench_loadgen::{
     Access, KeyHistory, Limits, LoadError, PhaseProgress, PhaseResult, StopFlag, ThreadUsage,
 };
@@ -231,7 +232,9 @@ pub impl Application {
             reconnects,
             fault: finished.fault,
             interrupted: finished.interrupted,
-            measured: finished.measured,
+            measured: finished
+                .measured
+                .with_queries(self.statistics.queries_by_second()),
         })
     }
 }

@@ -11,6 +11,7 @@ use hdrhistogram::errors::CreationError;
 use super::staleness::{Commit, RowVersions};
 use crate::origin::{Answer, Page};
 use cachebench_loadgen::schedule::nanoseconds;
+use cachebench_loadgen::seconds::BySecond;
 use cachebench_model::recording::application::{
     ApplicationRecord, ApplicationServer, OriginInterval,
 };
@@ -51,6 +52,7 @@ struct State {
 struct PhaseStatistics {
     servers: Vec<ApplicationServer>,
     queries: u64,
+    queries_by_second: BySecond,
     duplicate_queries: u64,
     updates: u64,
     cache_errors: u64,
@@ -103,6 +105,10 @@ impl Statistics {
         (record, phase.reconnects)
     }
 
+    pub(super) fn queries_by_second(&self) -> BySecond {
+        self.lock().phase.queries_by_second.clone()
+    }
+
     /// Counts the answer of the database to a query for the page `key`.
     pub(super) fn queried(&self, key: u64, answer: &Answer<Page>) {
         let (mut state, now) = (self.lock(), Instant::now());
@@ -121,6 +127,8 @@ impl Statistics {
             .saturating_record(nanoseconds(answer.waited));
         if is_answered {
             phase.queries += 1;
+            let since = now.saturating_duration_since(phase.timeline.began);
+            phase.queries_by_second.add(since.as_secs(), 1);
             phase.duplicate_queries += u64::from(is_duplicate);
             phase.lacks_versions |= version.is_none();
             phase.query_time.saturating_record(nanoseconds(answer.took));
@@ -182,6 +190,7 @@ impl PhaseStatistics {
         Ok(Self {
             servers: vec![ApplicationServer::default(); servers],
             queries: 0,
+            queries_by_second: BySecond::default(),
             duplicate_queries: 0,
             updates: 0,
             cache_errors: 0,

@@ -18,6 +18,7 @@ use cachebench_files::write::{Saved, WriteError};
 use cachebench_model::plan::Plan;
 use cachebench_model::recording::provenance::Provenance;
 use cachebench_model::recording::records::{Outcome, Recording};
+use cachebench_model::recording::warning::Kind;
 use cachebench_report::plot_files::Pngs;
 use cachebench_report::text::wrap;
 use cachebench_runner as runner;
@@ -264,6 +265,7 @@ pub(super) fn exit_of(recording: &Recording) -> Exit {
     let mut unmet = recording.expectations.iter().filter(|one| !one.held);
     match recording.outcome {
         Outcome::Interrupted => Exit::Interrupted,
+        Outcome::Failed(_) if recording.has_warning(Kind::LimitCrossed) => Exit::ExpectationFailed,
         Outcome::Failed(_) => Exit::CouldNot,
         Outcome::Complete if unmet.clone().next().is_none() => Exit::Done,
         Outcome::Complete if unmet.all(|one| recording.is_inconclusive(one)) => Exit::CannotTell,

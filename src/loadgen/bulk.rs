@@ -210,7 +210,7 @@ impl PipelinedConnection {
                     let error = scanner.error();
                     // A number is never split, because the scanner reads its line as a whole.
                     let content = match rest.get(..length) {
-                        Some([b':' | b',', digits @ ..]) if text.is_empty() => digits,
+                        Some([b':' | b',' | b'+', digits @ ..]) if text.is_empty() => digits,
                         _ => text.as_slice(),
                     };
                     let number = std::str::from_utf8(content).ok();

@@ -8,6 +8,7 @@ use super::connection::Sent;
 use super::progress::PhaseProgress;
 use super::pubsub::Published;
 use super::resp::scan::Scanner;
+use super::seconds::{BySecond, Seconds};
 use super::socket_counters::SocketCounts;
 use super::timeline::{Intervals, Timeline};
 use cachebench_model::plan::{FanOut, KeySpace, Operation};
@@ -99,6 +100,10 @@ pub struct Totals {
     pub aborts: u64,
     pub refills: Refills,
     pub open_lookups: OpenLookups,
+    pub misses: BySecond,
+    pub errors: BySecond,
+    /// The page queries that the database of an application has answered.
+    pub queries: BySecond,
     /// The longest time between two turns of the timers of a worker.
     pub stall_ns: Option<u64>,
     /// Whether a worker was allowed to [collect replies](super::coalescing).
@@ -119,6 +124,9 @@ impl Totals {
             .zip(other.open_lookups, u64::saturating_add);
         self.stall_ns = self.stall_ns.max(other.stall_ns);
         self.coalesced |= other.coalesced;
+        self.misses.merge(other.misses);
+        self.errors.merge(other.errors);
+        self.queries.merge(other.queries);
         if let Some(theirs) = other.sockets {
             self.sockets.get_or_insert_default().add(theirs);
         }
@@ -205,6 +213,7 @@ pub struct WorkerCounters {
     /// Service times of requests, and delays between their scheduled time and their send; only in an open loop.
     open: Option<OpenLoop>,
     timeline: Timeline,
+    pub(super) seconds: Seconds,
 }
 
 /// The replies and latencies of one operation of the load, such as `get`.
@@ -261,6 +270,7 @@ impl WorkerCounters {
             unsent: Latencies::new()?,
             open: open_loop.then(open).transpose()?,
             timeline: Timeline::new(now_ns),
+            seconds: Seconds::new(now_ns),
         })
     }
 
@@ -302,6 +312,18 @@ impl WorkerCounters {
     #[inline]
     pub fn begin_batch(&mut self, now_ns: u64) {
         self.timeline.advance(now_ns, &self.counts);
+        self.seconds.advance(now_ns, self.misses_and_errors());
+    }
+
+    /// See [`Seconds::begin_reply`].
+    #[inline]
+    pub(super) fn begin_reply(&mut self) {
+        self.seconds.begin_reply(self.misses_and_errors());
+    }
+
+    #[inline]
+    fn misses_and_errors(&self) -> [u64; 2] {
+        [self.counts.misses, self.counts.errors]
     }
 
     /// Ends the batch of replies, and adds its latencies to the histograms.
@@ -463,6 +485,8 @@ impl WorkerCounters {
         self.end_batch();
         self.unsent
             .flush(|ns, times| self.timeline.record(ns, times));
+        let totals = self.misses_and_errors();
+        [self.totals.misses, self.totals.errors] = self.seconds.finish(totals);
         let queued = self.open.as_ref().map_or(0, |open| open.queued);
         let (service, lateness) = match self.open {
             Some(open) => (Some(open.service.histogram), Some(open.lateness.histogram)),
@@ -547,6 +571,11 @@ pub impl Measured {
 
     fn totals(&self) -> &Totals {
         &self.totals
+    }
+
+    fn with_queries(mut self, queries: BySecond) -> Self {
+        self.totals.queries = queries;
+        self
     }
 }
 

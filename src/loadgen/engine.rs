@@ -279,6 +279,7 @@ impl Engine {
                 Some(since_ns) => time.pass_to(since_ns, out),
                 None => time.pass(out),
             }
+            self.tally.seconds.send_in(time.second(), self.in_flight);
         }
     }
 
@@ -437,6 +438,7 @@ impl Engine {
             && let Some(at_ns) = replay.recorded_ns()
         {
             time.pass_to(at_ns, out);
+            self.tally.seconds.send_in(time.second(), self.in_flight);
         }
         let size = replay.as_ref().map_or(0, |replay| replay.next_size());
         if let Some(operation) = replay.and_then(|replay| replay.append(&mut connection.asked, out))
@@ -461,6 +463,7 @@ impl Engine {
         out: &mut Vec<u8>,
     ) {
         self.in_flight -= 1;
+        self.tally.begin_reply();
         self.tally.answered(sent.operation);
         self.tally
             .record_latency(sent.operation, sent.due_ns, sent.sent_ns, now_ns);

@@ -55,6 +55,7 @@ pub fn usual(plan: &Plan) -> Vec<AnyMetric> {
         // Bytes change together with the throughput and the hit ratio, so they would repeat every alert.
         let whole =
             whole.filter(|one| one.topic() != Topic::Bytes && *one != PhaseMeasure::ByteMissRatio);
+        let whole = whole.filter(|measure| !measure.is_momentary());
         let spaces = (0..plan.keys.spaces.len()).map(|space| (Part::Space(space), HitRatio));
         let parts = whole.map(|measure| (Part::Whole, measure)).chain(spaces);
         parts.map(move |(part, measure)| AnyMetric::Phase(phase, part, measure))

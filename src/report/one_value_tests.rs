@@ -20,6 +20,7 @@ use cachebench_model::plan::{Comparison, Expectation, Plan, Side};
 use cachebench_model::recording::application::{ApplicationRecord, CacheMemory};
 use cachebench_model::recording::counts::{Bytes, Lag, Portion, Refills, Transactions};
 use cachebench_model::recording::fixture;
+use cachebench_model::recording::peaks::{Lengths, Peak};
 use cachebench_model::recording::records::*;
 use cachebench_verdicts::gate;
 use cachebench_workload::objectives::{any_metric, objective};
@@ -96,6 +97,13 @@ fn counts(k: u64) -> PhaseRecord {
             aborts: 5 * k,
         }),
         missing_fields: 11 * k,
+        peak_misses: Some(Peak::of([(0, 1), (4, 9 * k)].into_iter())),
+        peak_errors: Some(Peak::of([(0, 1), (4, 2 * k)].into_iter())),
+        peak_queries: Some(Peak::of([(0, 1), (4, 5 * k)].into_iter())),
+        lengths: Some(Lengths {
+            peak: 40 * k,
+            last: 4 * k,
+        }),
         moved_keys: Some(Portion { some: k, all: 10 }),
         replica_lag: Some(Lag::new(
             Duration::from_millis(k),
@@ -249,7 +257,7 @@ fn mean(of: fn(f64) -> f64) -> f64 {
     SIZES.map(|k| of(k as f64)).iter().sum::<f64>() / 3.0
 }
 
-/// The right values of the metrics about bytes, transactions and connections.
+/// The right values of the metrics about bytes, peaks, transactions and connections.
 fn totals() -> Vec<(String, f64)> {
     let numbers = [
         ("mix.bytes_sent", 2100.0),
@@ -262,6 +270,11 @@ fn totals() -> Vec<(String, f64)> {
             "mix.bytes_received_per_second",
             mean(|k| 900.0 * k / (20.0 + k)),
         ),
+        ("mix.peak_misses", 27.0),
+        ("mix.peak_errors", 6.0),
+        ("mix.peak_queries", 15.0),
+        ("mix.peak_length", 240.0),
+        ("mix.final_length", 12.0),
         ("mix.byte_miss_ratio", 0.2),
         ("mix.transactions", 150.0),
         ("mix.aborts", 15.0),
@@ -435,6 +448,11 @@ impl Shown {
             "bytes_per_key=1",
             "final_memory=1kb",
             "cache_errors=1",
+            "peak_misses=1",
+            "peak_errors=1",
+            "peak_queries=1",
+            "peak_length=1",
+            "final_length=1",
         ]
         .map(|text| gate::figures::allowance("--tolerance", text, &recording.plan).unwrap());
         let gates = gate::exact::compare(recording, recording, &tolerances, None);

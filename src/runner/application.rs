@@ -91,8 +91,10 @@ impl Run<'_> {
         let events = events.filter_map(|event| cache.event(application, event));
         let job = job(self.plan, state, index, load);
         let (observer, mut recent) = (&mut self.observer, LastSecond::default());
-        let mut progress =
-            |now: &PhaseProgress| observer.on(Event::Progress(&recent.progress(now)));
+        let mut progress = |now: &PhaseProgress| {
+            self.checks.look(now, self.interrupt);
+            observer.on(Event::Progress(&recent.progress(now)));
+        };
         let (driven, done, missed) = with_events(events.collect(), state.origin, |started| {
             started();
             application.serve(

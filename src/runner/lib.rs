@@ -14,6 +14,7 @@ mod highest_rate;
 mod key_memory;
 mod key_names;
 mod last_second;
+mod live_checks;
 mod maxmemory;
 pub mod needs;
 mod node_figures;
@@ -268,6 +269,8 @@ struct Run<'a> {
     variants: Vec<VariantRecord>,
     warnings: Vec<Warning>,
     pages: pages::PageLog,
+    /// The checks of the phases that are running.
+    checks: live_checks::LiveChecks,
 }
 
 impl<'a> Run<'a> {
@@ -303,6 +306,7 @@ impl<'a> Run<'a> {
             variants: variants.collect(),
             warnings: Vec::new(),
             pages: pages::PageLog::default(),
+            checks: live_checks::LiveChecks::default(),
         }
     }
 

@@ -161,6 +161,13 @@ pub(super) fn phase(
 fn add_totals(record: &mut PhaseRecord, totals: &Totals, load: &Load) {
     record.client_stall_ns = totals.stall_ns;
     record.coalesced = totals.coalesced;
+    let has_reads = load.reads() || record.hits + record.misses > 0;
+    record.peak_misses = has_reads.then(|| totals.misses.peak());
+    record.peak_queries = record.application.is_some().then(|| totals.queries.peak());
+    // Requests that are still in flight fail when the phase ends.
+    let mut errors = totals.errors.clone();
+    errors.add(record.elapsed_s as u64, record.in_flight);
+    record.peak_errors = Some(errors.peak());
     record.refills = load.reacts().then_some(totals.refills);
     let (count, aborts) = (totals.transactions, totals.aborts);
     record.transactions = load

@@ -81,6 +81,10 @@ fn correct_phase(
         return;
     };
     turn(moved, &mut record.hits, &mut record.misses);
+    if moved != 0 {
+        // The server's totals do not tell in which seconds the remaining misses were.
+        record.peak_misses = (record.misses == 0).then(Default::default);
+    }
     let missing = moved.max(0) * i128::from(fields.if_found) / i128::from(fields.unclear.max(1));
     record.missing_fields = fields.missing + u64::try_from(missing).unwrap_or(0);
     for (space, moved) in keys

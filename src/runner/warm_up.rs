@@ -31,6 +31,7 @@ impl Run<'_> {
         }
         let plan = Plan {
             read_back: false,
+            stop_if: Vec::new(),
             survival: Survival {
                 probe: false,
                 groups: Vec::new(),

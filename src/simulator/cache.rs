@@ -14,6 +14,7 @@ use super::server_policy::ServerPolicy;
 use super::setting::{CacheSize, Policy};
 use super::steps::Writes;
 use super::tables::Tables;
+use super::worst_second::WorstSeconds;
 use cachebench_model::plan::Space;
 use cachebench_model::recording::records::Reads;
 use cachebench_model::server_memory::TableOf;
@@ -45,6 +46,7 @@ struct Cache {
     /// The hits, misses, evictions and other events, and the number of keys. The memory of all keys is not counted if the size of
     /// the cache is a number of keys.
     counts: Counts,
+    seconds: WorstSeconds,
     /// The accesses to each key, if the survival of keys is reported.
     accesses: Option<AccessTimes>,
     /// For each key space, the number of the key after its last one, and the reads in the current phase.
@@ -154,6 +156,7 @@ impl SimulatedCache {
                 tables: Tables::of(size),
                 slabs: None,
                 counts: Counts::default(),
+                seconds: WorstSeconds::default(),
                 accesses: None,
                 spaces: Vec::new(),
                 reads_by_space: Vec::new(),
@@ -221,8 +224,21 @@ impl SimulatedCache {
         self.cache.reserved_bytes = bytes;
     }
 
+    /// Begins or continues a turn of a phase that started at `began_ms`.
+    pub(super) fn enter(&mut self, phase: usize, began_ms: u64) {
+        let cache = &mut self.cache;
+        cache.seconds.enter(phase, began_ms);
+        cache.seconds.pass_time(cache.now_ms, cache.counts.misses);
+    }
+
+    /// Returns the misses in the worst second of a phase that has ended.
+    pub(super) fn peak_misses(&self, phase: usize) -> Option<u64> {
+        self.cache.seconds.peak(phase)
+    }
+
     /// Ends a turn of the phase with this index.
     pub(super) fn end_turn(&mut self, phase: usize) {
+        (self.cache.seconds).count(self.cache.now_ms, self.cache.counts.misses);
         let Cache {
             spaces,
             reads_by_space: all,
@@ -356,6 +372,7 @@ impl Cache {
             if self.has_ttls {
                 self.find_expired(policy, now_ms);
             }
+            self.seconds.pass_time(now_ms, self.counts.misses);
             self.now_ms = now_ms;
             policy.set_now_ms(now_ms);
         }

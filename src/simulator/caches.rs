@@ -17,6 +17,7 @@ use super::request::Request;
 use super::value_sizes::ValueSizes;
 use super::variants::expire_cycle;
 use super::{CacheSetting, CacheSize, Counts, OnProgress, Policy, Processed, SimulateError, Turn};
+use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure};
 use cachebench_model::plan::{Plan, Space};
 use cachebench_traces::Traces;
 use cachebench_traces::trace::TraceError;
@@ -73,7 +74,7 @@ pub(super) fn caches(
     let mut caches = Vec::new();
     if lru.len() >= CURVE_MIN
         && reads_fill
-        && !(executes || has_ttls || has_late_writes || has_turns)
+        && !(executes || has_ttls || has_late_writes || has_turns || asks_for_peak(plan))
     {
         let curve = LruCurve::weighing(lru.iter().map(|(_, keys)| *keys));
         caches.push(Simulated::Lru(lru, Box::new(curve)));
@@ -109,6 +110,12 @@ pub(super) fn caches(
     caches
 }
 
+/// LRU caches that are computed together know only their totals.
+fn asks_for_peak(plan: &Plan) -> bool {
+    plan.named_metrics()
+        .any(|metric| matches!(metric, AnyMetric::Phase(_, _, PhaseMeasure::PeakMisses)))
+}
+
 fn of_variant(
     plan: &Plan,
     (index, policy): (usize, SimulatedPolicy),
@@ -141,6 +148,11 @@ pub(super) fn run(
     }
     let mut turns = Vec::new();
     while let Some(phase) = requests.next_turn().map_err(SimulateError::Trace)? {
+        for cache in caches.iter_mut() {
+            if let Simulated::One(_, cache) = cache {
+                cache.enter(phase, requests.began_ms());
+            }
+        }
         run_turn(&mut requests, caches, progress)?;
         if must_part(&requests, caches) {
             return Ok(None);

@@ -25,7 +25,8 @@ const UNKNOWN_KEYS: &str = "scripts wrote keys that their calls do not name, and
 /// What a thread is to do next.
 #[derive(Clone, Copy)]
 enum Task {
-    RunSteps,
+    /// Runs steps of the phase with this index, which started at this time in milliseconds.
+    RunSteps(usize, u64),
     /// Ends a turn of the phase with this index.
     EndTurn(usize),
 }
@@ -67,7 +68,7 @@ pub(super) fn run(
         let workers: Vec<_> = workers.collect();
         while let Some(phase) = reader.next_turn()? {
             while reader.read(&mut write())? {
-                let done = ask(&workers, Task::RunSteps);
+                let done = ask(&workers, Task::RunSteps(phase, reader.began_ms()));
                 warnings.clone_from(&done.warnings);
                 check(&done, memory_bytes)?;
                 if let Some(share) = reader.share_done() {
@@ -171,7 +172,7 @@ fn work(
                     }
                 }
             }
-            Task::RunSteps => {
+            Task::RunSteps(phase, began_ms) => {
                 let steps = steps.read().unwrap_or_else(PoisonError::into_inner);
                 let histograms = server.map_or(0, |server| {
                     server.bytes_for_commands(steps.commands.len() as u64)
@@ -179,6 +180,7 @@ fn work(
                 for (cache, executor) in caches.iter_mut().zip(&mut executors) {
                     match cache {
                         Simulated::One(_, cache) => {
+                            cache.enter(phase, began_ms);
                             cache.place(&steps.keys);
                             cache.reserve(steps.sampling.share_of(histograms));
                             executor.run(cache.as_mut(), &steps);

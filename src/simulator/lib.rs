@@ -50,6 +50,7 @@ mod unmodelled;
 mod value_sizes;
 pub mod variants;
 mod warm_up;
+mod worst_second;
 
 pub use accesses::Classify;
 pub use accesses::{for_each_chunk, for_each_use};

@@ -152,6 +152,10 @@ impl<'a> PlanRequests<'a> {
         self.turns.end_ms()
     }
 
+    pub(super) fn began_ms(&self) -> u64 {
+        self.turns.began_ms()
+    }
+
     pub(super) fn share_done(&mut self) -> Option<f64> {
         self.turns.share_done()
     }

@@ -52,6 +52,10 @@ impl<'a> PlanSteps<'a> {
         self.turns.end_ms()
     }
 
+    pub(super) fn began_ms(&self) -> u64 {
+        self.turns.began_ms()
+    }
+
     pub(super) fn share_done(&mut self) -> Option<f64> {
         self.turns.share_done()
     }

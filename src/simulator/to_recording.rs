@@ -14,6 +14,7 @@ use cachebench_model::host;
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure};
 use cachebench_model::plan::modes::Mode;
 use cachebench_model::plan::{Directive, Expectation, MEMORY_LIKE, Plan};
+use cachebench_model::recording::peaks::Peak;
 use cachebench_model::recording::records::reads_by_space;
 use cachebench_model::recording::records::{
     FigureKind, Latency, Outcome, PhaseRecord, Recording, Repetition, SCHEMA, Sample, Server,
@@ -48,7 +49,9 @@ pub(super) fn recording(
     let variants = variants.map(|(index, (variant, setting))| VariantRecord {
         label: variant.label.clone(),
         directives: variant.directives.clone(),
-        repetitions: vec![repetition(&plan, traces, index, *setting, phases, caches)],
+        repetitions: vec![repetition(
+            &plan, traces, index, *setting, share, phases, caches,
+        )],
     });
     let variants: Vec<_> = variants.collect();
     warnings.extend(rate_effects(&plan, settings, &variants));
@@ -216,6 +219,7 @@ fn repetition(
     traces: &Traces,
     index: usize,
     setting: CacheSetting,
+    share: f64,
     phases: &[Vec<Counts>],
     caches: &[Simulated],
 ) -> Repetition {
@@ -229,6 +233,13 @@ fn repetition(
         let counts = counts.get(index).copied().unwrap_or_default();
         let reads = cache.map_or(&[][..], |cache| cache.reads_by_space(number));
         let mut record = phase_record(&phase.name, before, counts);
+        // Scaled up, the worst second of a sample of the keys would be mostly chance.
+        let counted = cache.filter(|_| share >= 1.0 && record.hits + record.misses > 0);
+        let peak = counted.and_then(|cache| cache.peak_misses(number));
+        record.peak_misses = peak.map(|count| Peak {
+            count,
+            ..Peak::default()
+        });
         let reacts = cache.is_some() && phase.load().is_some_and(|load| load.reacts());
         record.refills = reacts.then(|| counts.refills.unwrap_or_default());
         let reactions = traces.starting_reactions(plan, number).unwrap_or_default();

@@ -131,6 +131,11 @@ impl<'a, S: Source> Turns<'a, S> {
 }
 
 impl<S> Turns<'_, S> {
+    /// Returns when the running phases started.
+    pub(super) fn began_ms(&self) -> u64 {
+        self.began_ms
+    }
+
     /// Returns when the phases so far have ended, pauses included.
     pub(super) fn end_ms(&self) -> u64 {
         self.now_ms.max(self.paused_until_ms)

@@ -74,6 +74,7 @@ pub fn describe(plan: &Plan) -> String {
     }
     list("variants", vec![variants(plan)]);
     list("expect", expectations(plan));
+    list("stop if", plan.stop_if.clone());
     list("takes", vec![takes(plan)]);
     lines.join("\n")
 }

@@ -494,10 +494,11 @@ fn metric_of_phase(
     Err(part.problem(message))
 }
 
-/// What the phase with this index needs for metrics of transactions and connections, if it does not have it.
+/// What the phase with this index needs for metrics of lengths, transactions and connections, if it does not have it.
 fn missing_setting(topic: Topic, plan: &Plan, phase: usize) -> Option<&'static str> {
     let load = plan.phases.get(phase)?.load()?;
     match topic {
+        Topic::Length => crate::lengths::watched_keys(plan, phase).err(),
         Topic::Transactions if !load.has_transactions() => {
             Some("give it a transaction, as in send: [MULTI, \"INCR {key}\", EXEC]")
         }

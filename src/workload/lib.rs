@@ -24,6 +24,7 @@ mod give_way;
 mod given;
 mod guesses;
 mod json_schema;
+pub mod lengths;
 mod manual;
 pub mod nominal_rate;
 pub mod objectives;
@@ -36,6 +37,7 @@ mod rate;
 mod replaced;
 pub mod schema;
 mod short_forms;
+pub mod stop_if;
 mod syntax;
 pub mod target_url;
 #[cfg(test)]

@@ -114,6 +114,10 @@ settings! {
         /// The first condition applies to all variants, and the second one only to variants with the value
         /// `allkeys-lru` in `compare`.
         expect: Vec<Spanned<Expect>> = [], items 0..=limits::EXPECTATIONS;
+        /// Conditions that end the run at once with exit code 3, as in `[errors > 100, mix.p99 > 5ms after 10s]`. They are
+        /// checked ten times a second, with the totals of the running phase. One that names no phase applies to all but
+        /// warm-ups and searches. `after` delays the first check; the default is 1s, and 0s for an upper limit of a count.
+        stop_if: Vec<Spanned<String>> = [], items 0..=limits::EXPECTATIONS;
     }
 
     /// How a client library reacts to failures of a cluster. Without `like`, the defaults are those of a client that never sends a request

@@ -209,6 +209,26 @@ fn every_example_is_checked_here() {
 }
 
 #[test]
+fn jitter_has_more_misses_and_a_lower_peak() {
+    let set = [
+        "compare.ttl=[20s, 20s ± 40%]",
+        "phases.day.count=35k",
+        "answer=day.misses",
+    ];
+    let jitter = run("ttl_jitter", 1, &set);
+    jitter.has(["But the worst second had", "misses with ttl 20s, and only"]);
+}
+
+#[test]
+fn a_queue_without_workers_has_all_its_jobs() {
+    let push = "operations: { add: { send: 'RPUSH {key} x' } }";
+    let phases = format!(
+        "phases=[mix: {{ name: burst, count: 70, {push} }}, mix: {{ name: calm, count: 5, {push} }}]"
+    );
+    run("queue", 1, &[&phases]).has(["Peak length", ": 70.", "Final length", ": 75."]);
+}
+
+#[test]
 fn a_fourth_node_costs_the_keys_that_move_without_their_values() {
     let added = run("add_a_node", 10, &[]);
     let variants = added.recording.variants.iter();

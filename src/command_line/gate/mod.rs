@@ -26,7 +26,7 @@ use cachebench_files::write::RECORDING_FILE;
 use cachebench_model::plan::{Expectation, Plan};
 use cachebench_model::recording::provenance::Provenance;
 use cachebench_model::recording::records::{Outcome, Recording};
-use cachebench_report::gate::{Basis, Explained, GateFigures, Parts, Passage};
+use cachebench_report::gate::{Basis, Explained, GateFigures, Parts, Passage, STOP_IF_CHECK};
 use cachebench_runner::{RunError, StopFlag, own_data};
 use cachebench_stored::read;
 use cachebench_support::input::BadInput;
@@ -665,9 +665,13 @@ fn publish(
 
 /// Returns the exit code for the verdict. An incomplete run never gives the exit code for success.
 fn exit(figures: &GateFigures, is_strict: bool) -> Exit {
+    let has_crossed_limit = figures
+        .checks
+        .iter()
+        .any(|check| check.name == STOP_IF_CHECK);
     match (&figures.outcome, figures.verdict) {
         (Outcome::Interrupted, _) => Exit::Interrupted,
-        (Outcome::Failed(_), _) => Exit::CouldNot,
+        (Outcome::Failed(_), _) if !has_crossed_limit => Exit::CouldNot,
         (_, Passage::Failed) => Exit::ExpectationFailed,
         (_, Passage::CannotTell) if is_strict => Exit::CannotTell,
         _ => Exit::Done,

@@ -132,6 +132,7 @@ impl Engine {
             };
             if let Some(time) = &mut self.time {
                 time.pass_to(at_ns, out);
+                self.tally.seconds.send_in(time.second(), self.in_flight);
             }
             self.log.latest_ms = at_ms;
             self.issue_logged(connection, holder, (due_ns, now_ns), out);
@@ -205,6 +206,7 @@ impl Engine {
         out: &mut Vec<u8>,
     ) {
         self.in_flight -= 1;
+        self.tally.begin_reply();
         let Some(mut active) = self.log.active.remove(&number) else {
             return;
         };

@@ -432,6 +432,7 @@ impl Turn<'_> {
             return;
         };
         self.engine.in_flight -= 1;
+        self.engine.tally.begin_reply();
         self.engine.tally.answered(sent.operation);
         (self.engine.tally).record_latency(sent.operation, sent.due_ns, sent.sent_ns, self.now_ns);
         if self.sequences.link(sent.operation).calls.is_some() {

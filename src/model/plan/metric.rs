@@ -85,6 +85,7 @@ pub enum Topic {
     Latency,
     Reads,
     Values,
+    Length,
     KeyFrequency,
     Cluster,
     Recovery,
@@ -220,6 +221,16 @@ catalogue! {
         "highest_rate" as "highest rate" => HighestRate, Rate, Higher, Mean, Speed, Requests;
         /// The number of commands to the cache server that failed or timed out, so that the application continued without the cache.
         "cache_errors" => CacheErrors, Count, Lower, Mean, Errors, Application;
+        /// The highest number of page queries that the database answered in one second of the phase.
+        "peak_queries" as "queries in the worst second" => PeakQueries, Count, Lower, Mean, Keys, Application;
+        /// The highest number of errors in one second of the phase.
+        "peak_errors" as "errors in the worst second" => PeakErrors, Count, Lower, Mean, Errors, Requests;
+        /// The highest number of misses in one second of the phase, which is the peak load on a database behind the cache.
+        "peak_misses" as "misses in the worst second" => PeakMisses, Count, Lower, Mean, Keys, Reads;
+        /// The highest number of elements in any collection that the phase names, such as a queue. It is sampled ten times a second.
+        "peak_length" as "peak length" => PeakLength, Count, Lower, Max, Keys, Length;
+        /// The number of elements in the longest of these collections, after the phase and those in `parallel` with it.
+        "final_length" as "final length" => FinalLength, Count, Lower, Mean, Keys, Length;
         /// The number of fields and members that reads did not find in keys that exist. These reads are hits.
         "missing_fields" as "missing fields" => MissingFields, Count, Lower, Mean, Keys, Reads;
         /// The share of the commands in a replayed log that may use keys, but were not replayed.
@@ -452,6 +463,15 @@ impl PhaseMeasure {
 
     pub fn topic(self) -> Topic {
         self.definition().topic
+    }
+
+    /// Whether a single moment decides the measure. It then scatters more than a total, so gates
+    /// and exports have it only on request.
+    pub fn is_momentary(self) -> bool {
+        matches!(
+            self,
+            Self::PeakMisses | Self::PeakErrors | Self::PeakQueries
+        ) || self.topic() == Topic::Length
     }
 
     /// Whether a single operation has the measure, as in `mix.get.latency.p99`.

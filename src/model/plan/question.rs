@@ -32,6 +32,7 @@ impl Plan {
     pub fn judges_speed(&self) -> bool {
         let is_speed = |metric: AnyMetric| metric.definition().kind == FigureKind::Speed;
         self.named_metrics().any(is_speed)
+            || !self.stop_if.is_empty()
             // In a fixed time, the speed decides how many requests are sent.
             || self.loads().any(|load| load.until.elapsed().is_some())
             || self.searches().next().is_some()

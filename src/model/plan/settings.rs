@@ -67,6 +67,8 @@ pub struct Plan {
     pub repeat: u32,
     /// The conditions that the results of the run must meet.
     pub expect: Vec<Expectation>,
+    /// The conditions that end the run at once, as the workload has them.
+    pub stop_if: Vec<String>,
     /// Where `nominal_rate` comes from.
     pub rate_source: RateSource,
     /// How the servers work together that cachebench starts. An [`Endpoint`](super::Endpoint) says that itself.
@@ -133,7 +135,7 @@ impl Plan {
             // Their effect is in the keys and the phases.
             scaling: _, chosen_prefix: _, found_keys: _, has_traces_with_replies: _,
             // These change no request of a phase.
-            name: _, question: _, answer: _, expect: _, repeat: _, capacity_tolerance: _, allows_evict: _, allows_overwrite: _,
+            name: _, question: _, answer: _, expect: _, stop_if: _, repeat: _, capacity_tolerance: _, allows_evict: _, allows_overwrite: _,
             allows_scripts: _, allows_modules: _,
             clean_up: _, key_statistics: _, survival_csv: _, ignored_settings: _, warnings: _, read_back: _,
         } = self;
@@ -196,7 +198,7 @@ impl Plan {
             is_on_replica, found_keys, compared,
             name: _, question: _, seed: _, nominal_rate: _, rate_source: _, timeouts: _, client: _, application: _, directives: _,
             capacity: _, capacity_tolerance: _, keys: _, values: _, settle: _, events: _, read_back: _, survival: _, variants: _,
-            repeat: _, expect: _, servers: _, allows_evict: _, allows_overwrite: _, chosen_prefix: _, clean_up: _, scaling: _,
+            repeat: _, expect: _, stop_if: _, servers: _, allows_evict: _, allows_overwrite: _, chosen_prefix: _, clean_up: _, scaling: _,
             allows_scripts: _, allows_modules: _,
             key_traffic: _, existing_keys: _, has_traces_with_replies: _, key_statistics: _, survival_csv: _, answer: _,
             ignored_settings: _, warnings: _, unknown_settings: _,
@@ -222,7 +224,7 @@ impl Plan {
             target, application, directives, phases, variants, found_keys, compared,
             // These hold no password, and no name of a user's key.
             name: _, question: _, seed: _, nominal_rate: _, rate_source: _, timeouts: _, threads: _, client: _, capacity: _,
-            capacity_tolerance: _, keys: _, values: _, settle: _, events: _, read_back: _, survival: _, repeat: _, expect: _,
+            capacity_tolerance: _, keys: _, values: _, settle: _, events: _, read_back: _, survival: _, repeat: _, expect: _, stop_if: _,
             servers: _, allows_evict: _, allows_overwrite: _, is_on_replica: _, chosen_prefix: _, clean_up: _, scaling: _,
             allows_scripts: _, allows_modules: _,
             key_traffic: _, existing_keys: _, value_options: _, has_traces_with_replies: _, key_statistics: _, survival_csv: _,

@@ -459,6 +459,7 @@ fn flood_plan(variants: &[VariantRecord]) -> Plan {
         after: String::new(),
     };
     Plan {
+        stop_if: Vec::new(),
         name: "lru_flood".to_owned(),
         question: "Which keys outlive a flood?".to_owned(),
         seed: 42,

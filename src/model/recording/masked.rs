@@ -84,6 +84,7 @@ fn message_of_phase(phase: &mut PhaseRecord) -> Option<&mut String> {
         offered_rate: _, throughput: _, latency: _, service_time: _, lateness: _, queued: _, client_threads: _, client_cpu_s: _,
         client_spin_s: _, client_delayed_s: _, client_stall_ns: _, reconnects: _, cluster: _, server_cpu_s: _, drawn: _,
         shared_core: _, staggered: _, concurrent: _, batched: _, requests_by_worker: _, coalesced: _,
+        peak_misses: _, peak_errors: _, peak_queries: _, lengths: _,
     } = phase;
     unspecific_error.as_mut()
 }

@@ -310,6 +310,7 @@ fn of_requests(scope: Scope<'_>, measure: PhaseMeasure, repetition: &Repetition)
         PhaseMeasure::Lost => sum(&|phase| Some(all_deliveries(phase)?.lost)),
         PhaseMeasure::Undetermined => sum(&|phase| Some(all_deliveries(phase)?.undetermined)),
         PhaseMeasure::OutOfOrder => sum(&|phase| Some(phase.fan_out.as_ref()?.out_of_order)),
+        _ if measure.is_momentary() => of_moment(measure, single()?),
         _ if measure.definition().combine == Combine::Pooled => {
             scope.times(measure, [repetition])?.value(measure)
         }
@@ -343,6 +344,18 @@ fn of_totals(measure: PhaseMeasure, phases: &[&PhaseRecord]) -> Option<f64> {
         PhaseMeasure::Connections => sum(|phase| Some(phase.connect.as_ref()?.count)),
         _ => None,
     }
+}
+
+fn of_moment(measure: PhaseMeasure, phase: &PhaseRecord) -> Option<f64> {
+    let count = match measure {
+        PhaseMeasure::PeakMisses => phase.peak_misses.as_ref()?.count,
+        PhaseMeasure::PeakErrors => phase.peak_errors.as_ref()?.count,
+        PhaseMeasure::PeakQueries => phase.peak_queries.as_ref()?.count,
+        PhaseMeasure::PeakLength => phase.lengths?.peak,
+        PhaseMeasure::FinalLength => phase.lengths?.last,
+        _ => return None,
+    };
+    Some(count as f64)
 }
 
 fn of_nodes(measure: PhaseMeasure, phase: &PhaseRecord) -> Option<f64> {

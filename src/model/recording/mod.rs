@@ -21,6 +21,7 @@ pub mod merge;
 pub mod metric;
 pub mod packed_columns;
 pub mod pauses;
+pub mod peaks;
 pub mod provenance;
 pub mod records;
 pub mod search;

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::application::ApplicationRecord;
 use super::counts::{Bytes, Lag, Portion, Refills, Transactions};
+use super::peaks::{Lengths, Peak};
 use super::search::SearchRecord;
 use super::warm_start::WarmStart;
 use super::warning::Warning;
@@ -452,6 +453,18 @@ pub struct PhaseRecord {
     /// The sizes of the values that reads found (`hits`) and did not find (`misses`), in bytes; absent if they are unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value_bytes: Option<Reads>,
+    /// The second with the most misses; absent without reads, or if it is unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub peak_misses: Option<Peak>,
+    /// The second with the most failed requests; absent if it is unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub peak_errors: Option<Peak>,
+    /// The second in which the database answered the most page queries; absent without an application.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub peak_queries: Option<Peak>,
+    /// The length of the longest collection; absent unless the workload names such a metric.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lengths: Option<Lengths>,
     /// The replies to EXEC; absent if the phase has no transactions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub transactions: Option<Transactions>,

@@ -64,6 +64,7 @@ pub enum Kind {
     LateStart,
     LazyEviction,
     LfuDecay,
+    LimitCrossed,
     LittleMemoryForKeys,
     LostDeliveries,
     LostKeys,

@@ -35,6 +35,7 @@ use cachebench_verdicts::gate::Contested;
 use cachebench_verdicts::gate::exact::{ExactGate, nondeterminism_reason_of_pair};
 
 pub use explained::{Basis, Context, Explained};
+pub use unchecked::STOP_IF_CHECK;
 
 /// The name and version of the gate's JSON format.
 pub const SCHEMA: &str = "cachebench.gate/1";

@@ -4,11 +4,14 @@ use super::{Check, Kind, Passage};
 use cachebench_model::OperationExt as _;
 use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure};
 use cachebench_model::plan::{Effect, Operation};
-use cachebench_model::recording::records::{Recording, Repetition};
+use cachebench_model::recording::records::{Outcome, Recording, Repetition};
 use cachebench_model::recording::warning::{self, Warning};
 use cachebench_support::words::counted;
 use cachebench_verdicts::AbResultExt as _;
 use cachebench_verdicts::gate::AbResult;
+
+/// The name of the check that fails if a condition of the workload has ended the run.
+pub const STOP_IF_CHECK: &str = "stop_if";
 
 fn inconclusive(name: &str, detail: String) -> Check {
     Check {
@@ -24,10 +27,24 @@ pub(super) fn of_run(recording: &Recording) -> Vec<Check> {
     let voided =
         warnings.filter_map(|one| Some(inconclusive(&voided(one, recording)?, one.told())));
     voided
+        .chain(stopped_by_limit(recording))
         .chain(failed_events(recording))
         .chain(lost_writes(recording))
         .chain(values(recording))
         .collect()
+}
+
+/// Unlike other incomplete runs, this one has a verdict.
+fn stopped_by_limit(recording: &Recording) -> Option<Check> {
+    let Outcome::Failed(why) = &recording.outcome else {
+        return None;
+    };
+    recording
+        .has_warning(warning::Kind::LimitCrossed)
+        .then(|| Check {
+            outcome: Passage::Failed,
+            ..inconclusive(STOP_IF_CHECK, why.clone())
+        })
 }
 
 /// Requests that wait for an allowance measure the free memory of a server, and not its speed.
@@ -74,6 +91,7 @@ fn voided(warning: &Warning, recording: &Recording) -> Option<String> {
         | Of::SearchLimited => return None,
         // These failures have their own checks.
         Of::LostDeliveries
+        | Of::LimitCrossed
         | Of::Reconnected
         | Of::Unanswered
         | Of::UnchosenPolicy

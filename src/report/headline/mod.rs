@@ -28,6 +28,7 @@ mod survival;
 mod topic;
 mod warm_log;
 mod words;
+mod worst_second;
 
 pub(crate) use self::faults::EVICTED_OTHERS;
 pub(crate) use self::model::{Headline, Rating};
@@ -81,6 +82,8 @@ pub(super) fn with_figures(recording: &Recording, figures: &[VariantFigures]) ->
     }
     if !has_goal {
         draft.say(objective::met_only_with(&run));
+        let reversed = worst_second::reversal(&run, &mut draft);
+        draft.say(reversed);
     }
     add_other_phases(&run, &mut draft);
     if !warm_log::tell(&run, has_goal, &mut draft) {

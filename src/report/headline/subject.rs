@@ -174,7 +174,7 @@ impl<'a> Subject<'a> {
             Of::Application => Topic::Application,
             Of::Delivery => Topic::Delivery,
             Of::Survival => Topic::Survival,
-            Of::Server => Topic::Memory,
+            Of::Server | Of::Length => Topic::Memory,
             _ => Topic::Speed,
         }
     }
@@ -310,6 +310,8 @@ fn noun(measure: PhaseMeasure) -> String {
         PhaseMeasure::Recovery => "recovery time",
         PhaseMeasure::RecoveryOldRate => "time until throughput recovered",
         PhaseMeasure::Queries => "number of database queries",
+        PhaseMeasure::PeakQueries => "number of database queries in the worst second",
+        PhaseMeasure::PeakLength | PhaseMeasure::FinalLength => return measure.title(),
         PhaseMeasure::StaleAgeMax => "age of stale pages",
         PhaseMeasure::Delivered => "number of deliveries",
         PhaseMeasure::Lost => "number of lost deliveries",

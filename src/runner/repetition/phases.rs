@@ -4,6 +4,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use super::in_parts::{OtherParts, start_of};
+use crate::live_checks::LiveChecks;
 use cachebench_loadgen::Job;
 use cachebench_loadgen::counters::MeasuredExt as _;
 
@@ -15,7 +16,9 @@ use crate::targets::{ClusterControl, RunningTarget, SharedCore};
 use crate::threads::needs_one_core;
 use crate::to_recording::{Counters, Seen};
 use crate::unclear_reads::ServerReads;
-use crate::{Event, PhaseLength, Progress, Run, RunEnd, detect_cluster, to_recording, warnings};
+use crate::{
+    Event, PhaseLength, Progress, Run, RunEnd, RunError, detect_cluster, to_recording, warnings,
+};
 use cachebench_loadgen::server_address::Peer;
 use cachebench_loadgen::{LoadError, PhaseProgress, PhaseResult, Share, TraceReplay, run_share};
 use cachebench_model::plan::{Action, Capacity, Phase, PhaseEnd};
@@ -98,7 +101,9 @@ impl Run<'_> {
                 .map_err(|fault| {
                     self.fault(state, "the loading of the log's initial keys", &fault)
                 })?;
-                self.watching_reads(state, loads, |run, state| run.load(state, index, loads))
+                self.watching_reads(state, loads, |run, state| {
+                    run.checked_load(state, index, loads)
+                })
             }
         };
         let ended = (index..).zip(state.repetition.phases.iter().skip(index));
@@ -128,6 +133,33 @@ impl Run<'_> {
             elapsed.as_secs_f64(),
         ));
         result
+    }
+
+    /// Like [`Self::load`], with the lengths of collections and the conditions of `stop_if`.
+    fn checked_load(
+        &mut self,
+        state: &mut RepetitionState,
+        index: usize,
+        phases: &[Phase],
+    ) -> Result<(), RunEnd> {
+        if self.is_first() {
+            self.checks = LiveChecks::begin(
+                self.plan,
+                index..index + phases.len(),
+                state.server.access(),
+            );
+        }
+        let result = self.load(state, index, phases);
+        let checks = std::mem::take(&mut self.checks);
+        let crossed = checks.crossed.clone();
+        self.warn(checks.end(&mut state.repetition.phases));
+        crossed.map_or(result, |why| {
+            let names: Vec<&str> = phases.iter().map(|phase| phase.name.as_str()).collect();
+            let (names, label) = (names.join(" + "), self.label(state.variant));
+            Err(RunEnd::Failed(RunError::Target(format!(
+                "phase `{names}` of `{label}`: {why}"
+            ))))
+        })
     }
 
     fn load(
@@ -241,7 +273,7 @@ impl Run<'_> {
         let variant = self.plan.variants.get(state.variant);
         // With a client library, failed and slow requests are the results that the user wants.
         let is_plain = variant.is_none_or(|variant| self.plan.client_of(variant).is_plain());
-        // If the run stopped because the server's free memory ran out, its error already explains the requests that were not sent.
+        // If the run stopped itself, as when the server's free memory ran out, its error already explains the requests that were not sent.
         if is_plain && !self.interrupt.has_run_ended() {
             self.warn(self.phase_warnings(&self.label(state.variant), &record));
         }
@@ -304,6 +336,7 @@ impl Run<'_> {
             if let Some(slot_load) = &mut slot_load {
                 slot_load.look();
             }
+            self.checks.look(now, self.interrupt);
             observer.on(Event::Progress(&recent.progress(now)));
         };
         let events = hand

@@ -32,6 +32,9 @@ struct Later {
     /// The indices of the phases that learn from their trace what follows a miss.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     learning_phases: Vec<usize>,
+    /// The conditions that end the run at once.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    stop_if: Vec<String>,
     /// Whether the run has the permission `scripts`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     allows_scripts: bool,
@@ -44,6 +47,7 @@ impl Later {
     fn of(plan: &Plan) -> Self {
         let all = || plan.phases.iter().enumerate();
         Self {
+            stop_if: plan.stop_if.clone(),
             allows_scripts: plan.allows_scripts,
             allows_modules: plan.allows_modules,
             traces: all()
@@ -148,7 +152,7 @@ fn stored_single(plan: &Plan) -> frozen::Plan {
         keys, values, settle, phases, events, read_back, survival, variants, repeat, expect,
         rate_source, servers, allows_evict, allows_overwrite, is_on_replica, chosen_prefix, clean_up, scaling, key_traffic,
         existing_keys, value_options, has_traces_with_replies, key_statistics, survival_csv, answer, ignored_settings, warnings,
-        unknown_settings, found_keys: _, compared: _, allows_scripts: _, allows_modules: _,
+        unknown_settings, found_keys: _, compared: _, stop_if: _, allows_scripts: _, allows_modules: _,
     } = plan.clone();
     let later = Later::of(plan);
     let of_phases = notes::OfPhases::of(&phases);
@@ -217,6 +221,7 @@ fn single(stored: frozen::Plan) -> Plan {
     let Later {
         traces,
         learning_phases,
+        stop_if,
         allows_scripts,
         allows_modules,
     } = Later::take(&mut notes);
@@ -230,7 +235,7 @@ fn single(stored: frozen::Plan) -> Plan {
     #[rustfmt::skip]
     let mut plan = Plan {
         name, question, seed, nominal_rate, timeouts, threads, client, application, directives, capacity, capacity_tolerance, keys,
-        values, settle, read_back, survival, variants, repeat, allows_scripts, allows_modules,
+        values, settle, read_back, survival, variants, repeat, stop_if, allows_scripts, allows_modules,
         target: (&target).into(),
         phases: phases.iter().map(Into::into).collect(),
         events: events.collect(),

@@ -118,6 +118,11 @@ impl Figure {
         )
     }
 
+    /// See [`PhaseMeasure::is_momentary`].
+    pub fn is_momentary(&self) -> bool {
+        matches!(self.metric, AnyMetric::Phase(_, _, measure) if measure.is_momentary())
+    }
+
     /// The measure, if the figure belongs to one of `phases`.
     pub fn measure_in(&self, phases: &[usize]) -> Option<PhaseMeasure> {
         match self.metric {

@@ -18,10 +18,10 @@ pub(super) enum Stance {
 /// The measures of a phase with which a user can limit or expect those of `measure`. A limit for unanswered requests says nothing about
 /// error replies, but `errors` counts both.
 fn limiting(measure: PhaseMeasure) -> Vec<PhaseMeasure> {
-    use PhaseMeasure::{Delivered, ErrorRate, Errors, Lost, Unanswered};
+    use PhaseMeasure::{Delivered, ErrorRate, Errors, Lost, PeakErrors, Unanswered};
     match measure {
-        Errors | ErrorRate => vec![Errors, ErrorRate],
-        Unanswered => vec![Unanswered, Errors, ErrorRate],
+        Errors | ErrorRate => vec![Errors, ErrorRate, PeakErrors],
+        Unanswered => vec![Unanswered, Errors, ErrorRate, PeakErrors],
         Lost => vec![Lost, Delivered],
         other => vec![other],
     }

@@ -44,6 +44,18 @@ pub(super) fn expectations(workload: &Workload, plan: &Plan, cx: &Context<'_>) -
     expectations
 }
 
+/// The valid conditions in `stop_if`.
+pub(super) fn stop_conditions(workload: &Workload, plan: &Plan, cx: &Context<'_>) -> Vec<String> {
+    let (written, mut valid) = (workload.stop_if.value(), Vec::new());
+    for (text, span) in written.iter().filter_map(Spanned::get) {
+        match crate::stop_if::parse(text, plan) {
+            Ok(_) => valid.push(text.clone()),
+            Err(problem) => cx.problems.add(problem.at(span, text)),
+        }
+    }
+    valid
+}
+
 /// Whether `label` is that of a policy or a size, and the command line has given others.
 fn is_replaced(label: &str, workload: &Workload) -> bool {
     let setting = match label.split_once(' ') {

@@ -96,6 +96,7 @@ pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
         variants,
         repeat: workload.repeat.value().0 as u32,
         expect: Vec::new(),
+        stop_if: Vec::new(),
         rate_source: RateSource::Assumed,
         servers: own_servers,
         allows_evict: false,
@@ -145,6 +146,7 @@ fn complete(
     scaling::keep_floods(plan, workload);
     plan.expect = expectations::expectations(workload, plan, cx);
     answer::keep(plan, workload, cx);
+    plan.stop_if = expectations::stop_conditions(workload, plan, cx);
     plan.survival.probe |=
         plan.expect.iter().any(needs_survival) || plan.answers_with(Topic::Survival);
     survival::check_key_count(plan, workload, cx);

@@ -25,9 +25,38 @@ fn a_mode_warns_of_a_setting_without_which_its_result_is_still_true() {
 run | application: {} | save: { ttl: 1s } | `ttl` of a phase is ignored
 run | application: {} | read: { pipeline: 2 } | `pipeline` is ignored
 check | application: { cache: distributed }; target: { embedded-cluster: { replicas: 1 } } | read: { read_from: any } | `read_from` is ignored
+simulate | stop_if: [ errors > 0 ] | read | `stop_if` is not checked
 simulate | target: embedded-cluster; client: ioredis-6 | read: { lost_replies: all } | `lost_replies` is ignored
 plan --traffic 2x | compare: { ttl: [1s, 1h] } | save, read: { count: 1k } | its first variant";
     must_name_the_setting(cases, 0, "");
+}
+
+#[test]
+fn a_crossed_limit_ends_a_run_and_fails_a_gate() {
+    let cases = "\
+run | stop_if: [ misses > 5 ] | read: { rate: 100/s, for: 1h } | misses > 5
+gate | stop_if: [ misses > 5 ]; expect: [ errors < 1M ] | read: { rate: 100/s, for: 1h } | misses > 5";
+    must_name_the_setting(cases, 3, "");
+}
+
+#[test]
+fn a_run_and_a_simulation_have_the_same_worst_second() {
+    // The 500 keys that are missing take five virtual seconds, however fast the pipeline is.
+    let place = Place::with(
+        "target: { embedded: { nominal_rate: 100/s } }\nkeys: 1000\n\
+         phases: [ save: { keys: 0..500 }, read: { pipeline: 64 } ]",
+    );
+    for command in ["run", "simulate --capacity 1000"] {
+        let ending = place.must_end(0, &format!("{command} workload.yaml --output-format json"));
+        let json: Value = serde_json::from_str(&ending.stdout).unwrap();
+        let metrics = json["metrics"]
+            .as_object()
+            .unwrap()
+            .values()
+            .next()
+            .unwrap();
+        assert_eq!(metrics["read.peak_misses"], 100.0, "{command}");
+    }
 }
 
 /// A case has a command, settings, phases, and words of the output, which `after` follows.

@@ -16,6 +16,7 @@ mod tests {
             Topic::Connect | Topic::TlsHandshake => "Phases with `reconnect_every`",
             Topic::Reads => "Phases that read",
             Topic::Values => "Values with `verify: true`",
+            Topic::Length => "Collections",
             Topic::KeyFrequency => "Requested keys",
             Topic::Cluster => "Clusters",
             Topic::Recovery | Topic::Duplicates | Topic::ReadBack => "Failures",

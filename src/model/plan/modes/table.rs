@@ -477,6 +477,19 @@ pub(super) const EXPECT: Setting = row(
         Yes,
     ],
 );
+pub(super) const STOP_IF: Setting = row(
+    "`stop_if`",
+    At::Target,
+    [
+        No("whose time slices are too short to judge a limit; remove it with --set 'stop_if=[]'"),
+        Warns("is not checked in a simulation; write the limits in `expect`, or use `cachebench run`"),
+        ONLY_TRAFFIC,
+        No("because each part sees only its own requests; write the limits in `expect`"),
+        As("for all phases except the search"),
+        Yes,
+        Yes,
+    ],
+);
 pub(super) const PARALLEL: Setting = row(
     "`parallel`",
     At::Phases,

@@ -45,7 +45,7 @@ pub(super) fn of(plan: &Plan) -> Vec<Use> {
         allows_scripts, allows_modules,
         chosen_prefix, clean_up, threads, client, application, directives, capacity, capacity_tolerance, scaling, keys, existing_keys,
         found_keys, values, value_options, key_traffic, settle, phases, events, read_back, survival: Survival { probe, groups },
-        survival_csv, key_statistics, variants, compared, repeat, expect,
+        survival_csv, key_statistics, variants, compared, repeat, expect, stop_if,
         // These are findings about the workload, and no settings.
         has_traces_with_replies: _, ignored_settings: _, warnings: _, unknown_settings: _,
     } = plan;
@@ -89,6 +89,7 @@ pub(super) fn of(plan: &Plan) -> Vec<Use> {
     uses.add(&row::KEY_STATISTICS, *key_statistics);
     uses.add(&row::REPEAT, *repeat > 1);
     uses.always(&row::EXPECT, expect);
+    uses.add(&row::STOP_IF, !stop_if.is_empty());
     uses.always(&row::PAUSES, settle);
     for (index, phase) in phases.iter().enumerate() {
         uses.phase = Some(index);

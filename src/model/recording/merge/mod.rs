@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 use super::counts::Merge;
 use super::latency;
 use super::packed_columns;
+use super::peaks::Peak;
 use super::records::{
     ClusterRecord, Drawn, EventRecord, FanOutRecord, Latency, Outcome, PhaseRecord, Recording,
     Repetition,
@@ -98,11 +99,13 @@ fn add_phase(mine: &mut PhaseRecord, theirs: &PhaseRecord) -> Result<(), Damaged
         client_delayed_s, client_stall_ns, reconnects, cluster, warm_start,
         // See `add_methods`.
         shared_core: _, staggered: _, concurrent: _, batched: _, requests_by_worker: _, coalesced: _,
+        peak_misses: _, peak_errors: _, peak_queries: _, lengths: _, // See `add_peaks`.
         // These follow from the sums.
         throughput: _, offered_rate: _,
         // The first part of a run has these for all. For separate runs, `leave_out` removes them.
         application: _, server_cpu_s: _, drawn: _, search: _, name: _,
     } = theirs;
+    add_peaks(mine, theirs);
     let ended_s = (mine.started_s + mine.elapsed_s).max(started_s + elapsed_s);
     mine.started_s = mine.started_s.min(*started_s);
     mine.elapsed_s = ended_s - mine.started_s;
@@ -157,6 +160,16 @@ fn add_phase(mine: &mut PhaseRecord, theirs: &PhaseRecord) -> Result<(), Damaged
         add_deliveries(mine, theirs)?;
     }
     Ok(())
+}
+
+fn add_peaks(mine: &mut PhaseRecord, theirs: &PhaseRecord) {
+    mine.peak_misses = Peak::of_sum([&mine.peak_misses, &theirs.peak_misses]);
+    mine.peak_errors = Peak::of_sum([&mine.peak_errors, &theirs.peak_errors]);
+    // Like the other results of an application, see `leave_out`.
+    mine.peak_queries = None;
+    // All processes see the same collections, so their lengths do not add up.
+    let lengths = mine.lengths.into_iter().chain(theirs.lengths);
+    mine.lengths = lengths.max_by_key(|lengths| lengths.peak);
 }
 
 /// What was special about the measurement of one part holds for the sum.

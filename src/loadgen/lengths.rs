@@ -1,0 +1,170 @@
+//! Samples the lengths of collections during a phase, on a connection of its own.
+
+use std::ops::Range;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
+use std::thread::{self, JoinHandle};
+use std::time::Duration;
+
+use tokio::runtime::Builder;
+use tokio::time::timeout;
+
+use super::bulk::{Answer, PipelinedConnection};
+use super::error::LoadError;
+use super::resp::scan::Reply;
+use super::server_address::Access;
+use cachebench_model::OperationExt as _;
+use cachebench_model::plan::{Argument, ArgumentPart, Effect, KeySpace, Operation};
+use cachebench_model::recording::peaks::Lengths;
+use cachebench_traffic::Stream;
+use cachebench_traffic::phase::encode::Encoder;
+
+/// As often as workers report their progress.
+const INTERVAL: Duration = Duration::from_millis(100);
+
+/// The replies to TYPE, each with the command for the length of such a key.
+const COMMANDS: [(&str, &str); 5] = [
+    ("list", "LLEN"),
+    ("stream", "XLEN"),
+    ("zset", "ZCARD"),
+    ("set", "SCARD"),
+    ("hash", "HLEN"),
+];
+
+/// The encoded requests for one key.
+struct Questions {
+    of_type: Vec<u8>,
+    of_length: [(&'static str, Vec<u8>); COMMANDS.len()],
+}
+
+/// A thread that samples lengths. It ends when this value is dropped.
+pub struct LengthSampler {
+    peak: Arc<AtomicU64>,
+    running: Sender<()>,
+    thread: JoinHandle<Result<u64, LoadError>>,
+}
+
+impl LengthSampler {
+    /// `watched` has arguments that name keys, each with the key numbers to fill in. A sample may
+    /// take as long as `limit`.
+    pub fn start(
+        access: &Access,
+        keys: &KeySpace,
+        watched: &[(Argument, Range<u64>)],
+        limit: Duration,
+    ) -> Result<Self, LoadError> {
+        let mut questions = Vec::new();
+        for (name, numbers) in watched {
+            let request = |command: &str, key| {
+                let word = Argument::One(vec![ArgumentPart::Text(command.to_owned())]);
+                let operation = Operation::new(command, vec![word, name.clone()], Effect::Other);
+                let (mut draws, mut out) = (Stream::new(0, 0, 0, 0), Vec::new());
+                Encoder::without_values(keys, &operation).append_of(key, &mut draws, &mut out);
+                out
+            };
+            questions.extend(numbers.clone().map(|key| Questions {
+                of_type: request("TYPE", key),
+                of_length: COMMANDS.map(|(kind, command)| (kind, request(command, key))),
+            }));
+        }
+        let (peak, (running, ended)) = (Arc::<AtomicU64>::default(), channel());
+        let (access, shared) = (access.clone(), Arc::clone(&peak));
+        let thread = thread::Builder::new().name("lengths".to_owned());
+        let thread = thread.spawn(move || sample(&access, &questions, limit, &shared, &ended))?;
+        Ok(Self {
+            peak,
+            running,
+            thread,
+        })
+    }
+
+    /// The highest length so far.
+    pub fn peak(&self) -> u64 {
+        self.peak.load(Ordering::Relaxed)
+    }
+
+    /// Takes a last sample, and returns an error if that fails.
+    pub fn finish(self) -> Result<Lengths, LoadError> {
+        drop(self.running);
+        let last = self.thread.join().map_err(|_| LoadError::Cancelled)??;
+        Ok(Lengths {
+            peak: self.peak.load(Ordering::Relaxed),
+            last,
+        })
+    }
+}
+
+/// Returns the last sample. Earlier ones may fail, as they do during a failover.
+fn sample(
+    access: &Access,
+    questions: &[Questions],
+    limit: Duration,
+    peak: &AtomicU64,
+    ended: &Receiver<()>,
+) -> Result<u64, LoadError> {
+    let runtime = Builder::new_current_thread().enable_all().build()?;
+    let (mut kept, mut is_last) = (None, false);
+    loop {
+        let ask = async {
+            let mut pipe = match kept.take() {
+                Some(pipe) => pipe,
+                None => PipelinedConnection::open(access).await?,
+            };
+            let length = longest(&mut pipe, questions).await?;
+            peak.fetch_max(length, Ordering::Relaxed);
+            kept = Some(pipe);
+            Ok(length)
+        };
+        let length = runtime.block_on(async { timeout(limit, ask).await });
+        if is_last {
+            return length.map_err(|_| LoadError::Timeout(limit))?;
+        }
+        is_last = ended.recv_timeout(INTERVAL) != Err(RecvTimeoutError::Timeout);
+    }
+}
+
+async fn longest(
+    pipe: &mut PipelinedConnection,
+    questions: &[Questions],
+) -> Result<u64, LoadError> {
+    let of_types: Vec<u8> = questions
+        .iter()
+        .flat_map(|key| &key.of_type)
+        .copied()
+        .collect();
+    let (mut asked, mut of_lengths) = (questions.iter(), Vec::new());
+    let mut take_type = |answer: Answer<'_>| {
+        let mut known = asked
+            .next()
+            .ok_or(LoadError::UnexpectedReply)?
+            .of_length
+            .iter();
+        let found = known.find(|(kind, _)| kind.as_bytes() == answer.text.trim_ascii_end());
+        of_lengths.extend(found.map(|(_, request)| request.as_slice()));
+        unless_refused(&answer)
+    };
+    pipe.exchange(&of_types, questions.len() as u64, &mut take_type)
+        .await?;
+    let mut longest = 0;
+    let mut take_length = |answer: Answer<'_>| {
+        longest = longest.max(answer.number.unwrap_or(0));
+        unless_refused(&answer)
+    };
+    pipe.exchange(
+        &of_lengths.concat(),
+        of_lengths.len() as u64,
+        &mut take_length,
+    )
+    .await?;
+    Ok(longest)
+}
+
+fn unless_refused(answer: &Answer<'_>) -> Result<(), LoadError> {
+    match answer.reply {
+        Reply::Error => Err(LoadError::KeyCommand(
+            String::from_utf8_lossy(answer.error).into_owned(),
+        )),
+        _ => Ok(()),
+    }
+}

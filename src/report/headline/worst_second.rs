@@ -1,0 +1,66 @@
+//! Says so if the variant with the fewest misses has the higher peak, since the peak is what
+//! overloads a database.
+
+use super::draft::Draft;
+use super::ranking::{contenders, is_optimal};
+use super::run::Run;
+use super::subject::Subject;
+use cachebench_model::plan::compared::Dimension;
+use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure};
+
+/// The largest of many random counts scatters by less than the root of the count, so chance rarely
+/// puts two peaks this many standard deviations apart.
+const DEVIATIONS: f64 = 3.0;
+
+pub(super) fn reversal(run: &Run<'_>, draft: &mut Draft) -> Option<String> {
+    let deciding = draft.series.first()?.metric?;
+    let AnyMetric::Phase(phase, Part::Whole, total) = deciding else {
+        return None;
+    };
+    let (measure, things) = match total {
+        PhaseMeasure::Misses | PhaseMeasure::Hits | PhaseMeasure::HitRatio => {
+            (PhaseMeasure::PeakMisses, "misses")
+        }
+        PhaseMeasure::Queries => (PhaseMeasure::PeakQueries, "database queries"),
+        _ => return None,
+    };
+    let metric = AnyMetric::Phase(phase, Part::Whole, measure);
+    if !has_common_rate(run, phase)
+        || !run.is_fair()
+        || run.plan.answer_metrics().any(|named| named == metric)
+    {
+        return None;
+    }
+    let peak = Subject::of(run.plan, metric)?;
+    let best = |subject: &Subject<'_>| {
+        contenders(run, subject)
+            .into_iter()
+            .find(|entry| !is_optimal(entry.variant))
+    };
+    let (winner, calmest) = (
+        best(&Subject::of(run.plan, deciding)?)?.variant,
+        best(&peak)?,
+    );
+    let (high, low) = (winner.value(peak.selector)?, calmest.value);
+    if high - low <= DEVIATIONS * (high + low).sqrt()
+        || !peak.differs(winner.record, calmest.variant.record)
+    {
+        return None;
+    }
+    draft.cite(run, &peak);
+    Some(format!(
+        "But the worst second had {} {things} with {}, and only {} with {}.",
+        peak.format(high),
+        winner.label,
+        peak.format(low),
+        calmest.variant.label
+    ))
+}
+
+/// Whether the workload says how many requests a second has, and says the same for all variants.
+/// Otherwise the peak follows from the speed of a server or from an assumed rate.
+fn has_common_rate(run: &Run<'_>, phase: usize) -> bool {
+    let load = run.plan.phases.get(phase).and_then(|phase| phase.load());
+    !run.matrix.varies(Dimension::RATE)
+        && (run.plan.has_given_rate() || load.is_some_and(|load| load.is_open_loop()))
+}
