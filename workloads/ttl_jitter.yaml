@@ -2,7 +2,7 @@
 #
 # Does TTL jitter protect the database after all pages were cached at once?
 #
-# A deployment caches all pages within a second. With one fixed TTL they also expire within a second, and nearly every read then goes to
+# A deployment caches all pages within a second. With one fixed TTL they also expire within a second, and most reads then go to
 # the database. Jitter gives each page a slightly different TTL. It saves no misses, but spreads them, so the figure to look at is the
 # worst second. The embedded server has a virtual clock, on which these eight minutes take seconds.
 #

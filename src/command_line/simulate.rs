@@ -24,6 +24,7 @@ use cachebench_report::Figures;
 use cachebench_report::FiguresExt as _;
 use cachebench_report::SimulationExt as _;
 use cachebench_report::figures::ExpectationFigures;
+use cachebench_report::metric_values::{self, MetricsByVariant};
 use cachebench_report::outlook::Prediction;
 use cachebench_report::simulation::{RangedCache, Simulation};
 use cachebench_runner::needs;
@@ -52,6 +53,8 @@ pub(super) struct SimulationOutput {
     requests: u64,
     /// The results of the simulated caches, one for each size and policy.
     caches: Vec<RangedCache>,
+    /// For the label of each variant, its metrics by their names in expectations, such as `day.peak_misses`; empty for a capture.
+    metrics: MetricsByVariant,
     /// The results of the workload's expectations, one per expectation and variant.
     expectations: Vec<ExpectationFigures>,
     /// Sentences that say how the results may differ from those of a server.
@@ -211,6 +214,7 @@ fn of_capture(arguments: &Arguments, sources: &SourceArgs) -> anyhow::Result<Exi
         watch: outlook.watch.clone(),
         requests: outlook.reads,
         caches: prediction.results(),
+        metrics: MetricsByVariant::new(),
         expectations: simulate_capture::verdicts(&prediction, &arguments.objective, &goals),
         warnings: outlook.notes.clone(),
         files: files
@@ -274,6 +278,7 @@ fn save_and_print(recording: &Recording, arguments: &Arguments) -> anyhow::Resul
         memory_note,
         requests: simulation.requests,
         caches,
+        metrics: metric_values::by_variant(recording),
         expectations: simulation.expectations,
         warnings: simulation.warnings,
         files: simulation.files,

@@ -14,6 +14,9 @@ use cachebench_model::recording::records::{Recording, VariantRecord};
 use cachebench_model::recording::search::Found;
 use cachebench_traces::usage::table::KeyTable;
 
+/// The values of metrics, by the label of their variant and then by their name.
+pub type MetricsByVariant = BTreeMap<String, BTreeMap<String, Option<f64>>>;
+
 /// The results of a run. Times are in seconds, sizes in bytes, ratios from 0 to 1.
 #[derive(Debug, Serialize, JsonSchema)]
 #[schemars(title = "Figures")]
@@ -23,7 +26,7 @@ pub struct WithMetrics {
     /// For the label of each variant, the metrics that it has measured, by their names in expectations, such as
     /// `mix.latency.p99`. The time of a recovery that did not happen, or of a lost delivery, is null. So is an optimal hit ratio that
     /// is unknown.
-    metrics: BTreeMap<String, BTreeMap<String, Option<f64>>>,
+    metrics: MetricsByVariant,
     /// The result of each search for the highest rate; absent without one.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     highest_rates: Vec<Found>,
@@ -39,17 +42,22 @@ pub struct WithMetrics {
 
 impl WithMetrics {
     pub fn of(recording: &Recording, figures: Figures) -> Self {
-        let variants = recording.variants.iter();
-        let metrics = variants.map(|one| (one.label.clone(), values(&recording.plan, one)));
         Self {
             figures,
-            metrics: metrics.collect(),
+            metrics: by_variant(recording),
             highest_rates: recording.variants.iter().flat_map(Found::all).collect(),
             memory_note: super::whose_bytes::note(recording),
             latency_note: super::load::batch_note(recording),
             key_patterns: Vec::new(),
         }
     }
+}
+
+pub fn by_variant(recording: &Recording) -> MetricsByVariant {
+    let variants = recording.variants.iter();
+    variants
+        .map(|variant| (variant.label.clone(), values(&recording.plan, variant)))
+        .collect()
 }
 
 fn values(plan: &Plan, variant: &VariantRecord) -> BTreeMap<String, Option<f64>> {

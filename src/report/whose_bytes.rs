@@ -3,6 +3,7 @@
 use super::document::{Block, Section, Tone, prose};
 use super::headline::{Headline, Topic};
 use cachebench_model::plan::MEMORY_LIKE;
+use cachebench_model::plan::metric::Topic as MetricTopic;
 use cachebench_model::plan::metric::{AnyMetric, RunMeasure};
 use cachebench_model::recording::records::{Recording, VariantRecord};
 use cachebench_verdicts::gate::exact::is_simulated;
@@ -64,7 +65,13 @@ pub(super) fn sections(recording: &Recording, headline: &Headline) -> [Section; 
     let section = section(note(recording));
     let peak = Some(AnyMetric::Run(RunMeasure::UsedMemory));
     let cites_memory = headline.series.iter().any(|series| series.metric == peak);
-    match headline.topic == Topic::Memory || cites_memory || has_limit_in_bytes(recording) {
+    let deciding = headline.series.first().and_then(|series| series.metric);
+    let counts_elements =
+        deciding.is_some_and(|metric| metric.definition().topic == MetricTopic::Length);
+    match headline.topic == Topic::Memory && !counts_elements
+        || cites_memory
+        || has_limit_in_bytes(recording)
+    {
         true => [section, Section::default()],
         false => [Section::default(), section.detail_if(true)],
     }

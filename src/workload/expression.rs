@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use super::from_yaml::FromText;
-use super::objectives::in_option;
+use super::problem::in_option;
 use super::problem::{Problems, TextProblem};
 use super::quantity::{Count, Fraction, Size, decimal, per_second};
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure, RunMeasure, Topic};

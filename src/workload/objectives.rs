@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::check::{enable_read_back, needs_read_back, needs_survival};
 use super::expression;
 use super::from_yaml::FromText;
-use super::problem::{Problem, Problems, Source, Span, TextProblem};
+use super::problem::{Problems, TextProblem, in_option};
 use super::quantity::PositiveDuration;
 use super::tolerance::{Allowance, Amount};
 use cachebench_model::plan::metric::PhaseMeasure;
@@ -170,21 +170,6 @@ impl From<&Tolerance> for Allowance {
             amount: Amount::Absolute(tolerance.most),
         }
     }
-}
-
-/// Converts a problem in `text` to one in a command line option.
-pub(super) fn in_option(option: &str, text: &str, problem: TextProblem) -> Problems {
-    let source = Source {
-        name: option.to_owned(),
-        text: text.to_owned(),
-        is_file: false,
-    };
-    let span = Span {
-        source: 0,
-        start: problem.start,
-        length: problem.length,
-    };
-    Problems::new(vec![source], vec![Problem::new(span, problem.message)])
 }
 
 /// The conditions of `search`, as expectations for its phase.

@@ -79,6 +79,21 @@ pub(super) struct TextProblem {
     pub(super) message: String,
 }
 
+/// Converts a problem in `text` to one in a command line option.
+pub(super) fn in_option(option: &str, text: &str, problem: TextProblem) -> Problems {
+    let source = Source {
+        name: option.to_owned(),
+        text: text.to_owned(),
+        is_file: false,
+    };
+    let span = Span {
+        source: 0,
+        start: problem.start,
+        length: problem.length,
+    };
+    Problems::new(vec![source], vec![Problem::new(span, problem.message)])
+}
+
 impl TextProblem {
     /// Converts the problem to one in the file, which contains `text` at the position `span`. In a quoted scalar, the
     /// text starts one byte later. If the scalar contains escapes, the position within it is unknown, and the problem

@@ -6,7 +6,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::from_yaml::FromText;
-use super::objectives::in_option;
+use super::problem::in_option;
 use super::problem::{Problems, TextProblem};
 use super::quantity::{Count, Size, decimal};
 use cachebench_model::plan::Unit;

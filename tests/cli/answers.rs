@@ -209,7 +209,7 @@ fn every_example_is_checked_here() {
 }
 
 #[test]
-fn jitter_has_more_misses_and_a_lower_peak() {
+fn jitter_saves_no_misses_but_lowers_their_peak() {
     let set = [
         "compare.ttl=[20s, 20s ± 40%]",
         "phases.day.count=35k",

@@ -2,7 +2,7 @@
 //! overloads a database.
 
 use super::draft::Draft;
-use super::ranking::{contenders, is_optimal};
+use super::ranking::{contenders, is_optimal, labels, leaders};
 use super::run::Run;
 use super::subject::Subject;
 use cachebench_model::plan::compared::Dimension;
@@ -32,16 +32,19 @@ pub(super) fn reversal(run: &Run<'_>, draft: &mut Draft) -> Option<String> {
         return None;
     }
     let peak = Subject::of(run.plan, metric)?;
-    let best = |subject: &Subject<'_>| {
-        contenders(run, subject)
-            .into_iter()
-            .find(|entry| !is_optimal(entry.variant))
-    };
-    let (winner, calmest) = (
-        best(&Subject::of(run.plan, deciding)?)?.variant,
-        best(&peak)?,
-    );
-    let (high, low) = (winner.value(peak.selector)?, calmest.value);
+    let total = Subject::of(run.plan, deciding)?;
+    let [by_total, by_peak] = [&total, &peak].map(|subject| {
+        let mut entries = contenders(run, subject);
+        entries.retain(|entry| !is_optimal(entry.variant));
+        entries
+    });
+    // A tie in the totals hides a difference in the peaks just as well.
+    let ahead = labels(leaders(&total, &by_total));
+    let highest = by_peak
+        .iter()
+        .rfind(|entry| ahead.contains(&entry.variant.label))?;
+    let (winner, calmest) = (highest.variant, by_peak.first()?);
+    let (high, low) = (highest.value, calmest.value);
     if high - low <= DEVIATIONS * (high + low).sqrt()
         || !peak.differs(winner.record, calmest.variant.record)
     {

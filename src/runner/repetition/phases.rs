@@ -314,8 +314,7 @@ impl Run<'_> {
         let is_first = self.is_first();
         let publishes = phases.iter().any(Phase::publishes);
         let parts = self.parts.as_deref_mut().filter(|_| publishes);
-        let place = (self.begun, index);
-        let others = parts.map(|parts| OtherParts::new(parts, place, self.interrupt));
+        let others = parts.map(|parts| OtherParts::new(parts, (self.begun, index), self.interrupt));
         let maxmemory = state.repetition.maxmemory_bytes;
         let meet = || others.as_ref().and_then(OtherParts::meet);
         let share = Share {

@@ -68,7 +68,6 @@ pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
     };
     let prefix = existing_keys::prefix(target::key_prefix(&target, &name, workload, cx), workload);
     let (capacity, capacity_tolerance) = target::capacity(&workload.capacity, cx);
-    let survival = survival::survival(&workload.survival, &keys, cx);
     let (own_servers, clean_up) = match target.is_external() {
         true => (Servers::Plain, workload.clean_up.value()),
         false => (servers.clone(), CleanUp::Always),
@@ -76,6 +75,7 @@ pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
     let mut plan = Plan {
         question: workload.question.value(),
         seed: workload.seed.value().0,
+        survival: survival::survival(&workload.survival, &keys, cx),
         keys: keys.with_prefix(&prefix),
         target,
         nominal_rate: None,
@@ -92,7 +92,6 @@ pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
         events,
         phases: replay::with_prefix(&prefix, phases),
         read_back: false,
-        survival,
         variants,
         repeat: workload.repeat.value().0 as u32,
         expect: Vec::new(),

@@ -106,9 +106,7 @@ fn add_phase(mine: &mut PhaseRecord, theirs: &PhaseRecord) -> Result<(), Damaged
         application: _, server_cpu_s: _, drawn: _, search: _, name: _,
     } = theirs;
     add_peaks(mine, theirs);
-    let ended_s = (mine.started_s + mine.elapsed_s).max(started_s + elapsed_s);
-    mine.started_s = mine.started_s.min(*started_s);
-    mine.elapsed_s = ended_s - mine.started_s;
+    extend_time(mine, *started_s, *elapsed_s);
     add_latencies(&mut mine.latency_by_kind, latency_by_kind)?;
     add_counts(&mut mine.operations_by_kind, operations_by_kind);
     add_counts(&mut mine.errors, errors);
@@ -160,6 +158,13 @@ fn add_phase(mine: &mut PhaseRecord, theirs: &PhaseRecord) -> Result<(), Damaged
         add_deliveries(mine, theirs)?;
     }
     Ok(())
+}
+
+/// Lets a phase last from the earlier start to the later end.
+fn extend_time(mine: &mut PhaseRecord, started_s: f64, elapsed_s: f64) {
+    let ended_s = (mine.started_s + mine.elapsed_s).max(started_s + elapsed_s);
+    mine.started_s = mine.started_s.min(started_s);
+    mine.elapsed_s = ended_s - mine.started_s;
 }
 
 fn add_peaks(mine: &mut PhaseRecord, theirs: &PhaseRecord) {
