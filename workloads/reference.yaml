@@ -204,6 +204,7 @@ phases:
                                 #   { poisson: 50k/s }                            random arrivals with this mean rate
                                 #   { from: 1k/s, to: 100k/s, over: 60s }         a ramp, followed by a constant rate
                                 #   { steps: [ { rate: 10k/s, for: 10s } ] }      several rates; the last one continues
+                                #     A step can be a ramp: { to: 20k/s, over: 10s }. Its from is the rate before it, at first 0
                                 #   { highest: p99 < 2ms }                        a search for the highest rate within this objective,
                                 #     or within a list of conditions. Beside it, with their defaults: from: 1k/s (the first trial),
                                 #     to (none), trial: 1s, precision: 2%, arrivals: constant (or poisson). for is the length of the

@@ -50,6 +50,7 @@ mod run;
 mod schema;
 mod serve;
 mod server_name;
+mod short_help;
 mod signals;
 mod simulate;
 mod simulate_capture;
@@ -66,7 +67,7 @@ mod wrong_arguments;
 
 use std::ffi::OsString;
 
-use clap::{Parser, Subcommand};
+use clap::{CommandFactory as _, Parser, Subcommand};
 
 use cachebench_files::own_files;
 pub use exit_code::Exit;
@@ -179,12 +180,14 @@ pub fn main(args: impl IntoIterator<Item = OsString>) -> Exit {
 }
 
 fn parse(mut args: Vec<OsString>) -> Result<Arguments, clap::Error> {
-    let mut arguments = Arguments::try_parse_from(&args)?;
+    let mut arguments = Arguments::try_parse_from(&args).map_err(|usage| {
+        short_help::instead_of(&usage, &args, Arguments::command()).unwrap_or(usage)
+    })?;
     // `bench` takes all words after the first free one for a command, but options can follow a target.
-    if let Command::Bench(bench) = &arguments.command
-        && let Some(at) = bench.target_in(&args)
+    while let Command::Bench(bench) = &arguments.command
+        && let Some((at, option)) = bench.target_in(&args)
     {
-        args.insert(at, "--target".into());
+        args.insert(at, option.into());
         arguments = Arguments::try_parse_from(&args)?;
     }
     if let Command::Bench(bench) = &arguments.command

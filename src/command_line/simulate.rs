@@ -84,7 +84,8 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "POLICY,...", value_delimiter = ',')]
     policy: Vec<String>,
     /// Sizes of the caches, separated by commas: a number of keys such as 14000 or 10k, or bytes such as 512mb [default: the
-    /// sizes in the workload, or 1% to 100% of the keys; unlimited if a workload has expectations but no size; for a capture,
+    /// sizes in the workload, or 1% to 100% of the keys; unlimited if a workload has no size, but has expectations or compares a
+    /// setting such as `ttl`; for a capture,
     /// 0.5, 1 and 2 times today's memory]
     #[arg(long, value_name = "SIZE,...", value_delimiter = ',')]
     capacity: Vec<String>,
@@ -127,12 +128,24 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         false => arguments.plan_of_trace()?,
     };
     let has_one_load = !plan.has_own_plans();
+    let is_as_written = variants::compares_without_sizes(&plan)
+        && arguments.policy.is_empty()
+        && arguments.capacity.is_empty()
+        && arguments.objective.is_empty();
     let recording = simulate::own_plans::for_each(plan, |mut plan| {
         if !arguments.objective.is_empty() {
             plan.expect.clear();
         }
         needs::check_caps(&plan, 0).map_err(BadInput)?;
-        let (settings, findings) = arguments.caches(&mut plan, is_workload)?;
+        let (settings, findings) = if is_as_written {
+            let server = arguments.counted_server(&mut plan, is_workload)?;
+            (
+                variants::of_workload(&plan, server).map_err(BadInput::from)?,
+                None,
+            )
+        } else {
+            arguments.caches(&mut plan, is_workload)?
+        };
         let is_unreachable =
             findings.is_some() && settings.iter().all(|one| one.size == CacheSize::Unlimited);
         let has_bytes = |one: &CacheSetting| matches!(one.size, CacheSize::Bytes { .. });
@@ -395,20 +408,29 @@ impl Arguments {
         Ok((settings, Some(findings)))
     }
 
+    /// The server whose memory per key counts.
+    fn counted_server(
+        &self,
+        plan: &mut Plan,
+        is_workload: bool,
+    ) -> anyhow::Result<Option<ServerMemory>> {
+        let server = self.server.as_deref().map(server_named).transpose()?;
+        if let (Some(name), Some(server)) = (&self.server, server) {
+            replace_memory_like(plan, modelled(name), server)?;
+        }
+        // A size in a workload is the `maxmemory` of its target, so the memory per key of the target's server counts.
+        Ok(server.or_else(|| {
+            (is_workload && !plan.is_on_memcached()).then(|| server_of(&plan.target).0)
+        }))
+    }
+
     fn settings(
         &self,
         plan: &mut Plan,
         is_workload: bool,
         sizes: &[Capacity],
     ) -> anyhow::Result<Vec<CacheSetting>> {
-        let server = self.server.as_deref().map(server_named).transpose()?;
-        if let (Some(name), Some(server)) = (&self.server, server) {
-            replace_memory_like(plan, modelled(name), server)?;
-        }
-        // A size in a workload is the `maxmemory` of its target, so the memory per key of the target's server counts.
-        let server = server.or_else(|| {
-            (is_workload && !plan.is_on_memcached()).then(|| server_of(&plan.target).0)
-        });
+        let server = self.counted_server(plan, is_workload)?;
         let policies = self.policies()?;
         let sizes = Vec::from_iter(sizes.iter().map(|size| variants::size(*size, server)));
         let settings = variants::choose(

@@ -103,6 +103,10 @@ pub(super) fn search(
             nominal_rate: plan.nominal_rate,
             ..search.plan().clone()
         };
+        if !plan.has_given_rate() && nominal_rate::can_expire(plan) {
+            // The warm-up of the search can have made the plan longer than its TTL.
+            plan.nominal_rate = plan.nominal_rate.map(|_| nominal_rate::assumed(plan));
+        }
         for objective in &mut plan.expect {
             objective.variants = (0..settings.len()).collect();
         }

@@ -47,6 +47,17 @@ pub(super) struct WorkloadArgs {
     /// Requests in flight per connection in every phase that sends requests, at most 10000
     #[arg(long, value_name = "N", value_parser = pipeline)]
     pipeline: Option<u32>,
+    /// Length of each measured phase, such as 30s, instead of its `for` and `count`. Warm-ups, and a `save` beside other phases, stay
+    /// as they are
+    #[arg(long, value_name = "TIME")]
+    duration: Option<String>,
+    /// Requests per second in each measured phase, over all clients: 10k/s, closed (as many as possible), or any other `rate` of a
+    /// workload, such as "{ poisson: 10k/s }"
+    #[arg(long, value_name = "RATE")]
+    rate: Option<String>,
+    /// Number of times that each variant runs; overrides the workload's `repeat`
+    #[arg(long, value_name = "N", value_parser = |text: &str| count_up_to(limits::REPEAT, text))]
+    repeat: Option<u32>,
     /// Random seed; overrides the workload's `seed`
     #[arg(long, value_name = "N", value_parser = workload::count)]
     seed: Option<u64>,
@@ -107,6 +118,7 @@ impl WorkloadArgs {
         super::trace_workload::warn_of_millions(&self.replay.capacity);
         let options = [
             (self.pipeline.is_some(), "--pipeline", "pipeline"),
+            (self.repeat.is_some(), "--repeat", "repeat"),
             (self.key_prefix.is_some(), "--key-prefix", "key_prefix"),
         ];
         let (mut plan, is_trace) = match read_plan(file, overrides) {
@@ -215,6 +227,9 @@ impl WorkloadArgs {
             || self.key_prefix.is_some()
             || self.clients.is_some()
             || self.pipeline.is_some()
+            || self.duration.is_some()
+            || self.rate.is_some()
+            || self.repeat.is_some()
             || self.seed.is_some()
             || !self.set.is_empty()
             || !self.allow.is_empty()
@@ -228,6 +243,15 @@ impl WorkloadArgs {
         // A string of JSON is one of YAML too.
         let prefix = self.key_prefix.as_deref().map(serde_json::Value::from);
         let prefix = prefix.map(|text| format!("key_prefix={text}"));
+        let measured = [("for", &self.duration), ("rate", &self.rate)]
+            .into_iter()
+            .filter_map(|(key, value)| {
+                Some(format!(
+                    "{}{key}={}",
+                    workload::MEASURED_PHASES,
+                    value.as_ref()?
+                ))
+            });
         Overrides {
             target: self.target.clone(),
             allow: self.allow.clone(),
@@ -239,6 +263,8 @@ impl WorkloadArgs {
                 .cloned()
                 .chain(pipeline)
                 .chain(prefix)
+                .chain(measured)
+                .chain(self.repeat.map(|count| format!("repeat={count}")))
                 .collect(),
             ..Overrides::default()
         }

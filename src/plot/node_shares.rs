@@ -8,7 +8,9 @@ use super::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
 use super::svg::Svg;
 use super::text_width;
 use super::theme::{self, Ink};
-use cachebench_model::recording::records::{PhaseRecord, Recording, VariantRecord};
+use cachebench_model::recording::records::{
+    PhaseRecord, Recording, VariantRecord, requests_of_serving_nodes,
+};
 use cachebench_model::stats::format;
 
 const PANELS_MAX: usize = 6;
@@ -45,7 +47,7 @@ pub(super) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
         return Ok(None);
     }
     let how_to_read = format!(
-        "{}: each bar is a node that got requests{which}. The busiest node limits what the cluster can serve.{}",
+        "{}: each bar is a master, or a replica that got requests{which}. The busiest node limits what the cluster can serve.{}",
         recording.plan.name,
         super::repetitions::of_the_first(recording)
     );
@@ -61,17 +63,14 @@ fn phases<'a>(
     variant: &'a VariantRecord,
 ) -> impl Iterator<Item = Shares<'a>> + use<'a> {
     let ink = Ink::of_variant(recording, variant);
-    let phases = variant
-        .repetitions
-        .first()
-        .into_iter()
-        .flat_map(|one| &one.phases);
+    let first = variant.repetitions.first();
+    let phases = first.into_iter().flat_map(|one| &one.phases);
     phases.filter_map(move |phase: &'a PhaseRecord| {
-        let requests = &phase.cluster.as_ref()?.requests_by_node;
+        let requests = requests_of_serving_nodes(phase, first?.cluster.as_ref());
         let all: f64 = requests.values().map(|count| *count as f64).sum();
-        let nodes = requests.iter().filter(|(_, count)| **count > 0);
-        let mut nodes: Vec<_> = nodes
-            .map(|(node, count)| (node.as_str(), *count as f64 / all))
+        let mut nodes: Vec<_> = requests
+            .into_iter()
+            .map(|(node, count)| (node, count as f64 / all))
             .collect();
         nodes.sort_by(|a, b| b.1.total_cmp(&a.1));
         (!nodes.is_empty()).then_some(Shares {

@@ -6,7 +6,7 @@ use cachebench_model::ClusterLoadExt as _;
 use cachebench_model::plan::metric::PhaseMeasure;
 use cachebench_model::recording::metric::Scope;
 use cachebench_model::recording::records::{
-    ClusterLoad, ClusterRecord, HotSlot, Recording, VariantRecord,
+    ClusterLoad, ClusterRecord, HotSlot, Recording, VariantRecord, requests_of_serving_nodes,
 };
 use cachebench_model::stats::format;
 
@@ -26,6 +26,8 @@ struct PhaseLoad<'a> {
     variant: &'a str,
     phase: &'a str,
     counters: &'a ClusterRecord,
+    /// The number of nodes that could have got requests.
+    nodes: usize,
     /// The metric `busiest_node_share`, which covers all repetitions.
     busiest_share: Option<f64>,
     hottest: Option<&'a HotSlot>,
@@ -34,12 +36,9 @@ struct PhaseLoad<'a> {
 }
 
 impl PhaseLoad<'_> {
-    /// Returns the share of the requests that each node would get if all were equal. Nodes without requests do not
-    /// count.
+    /// Returns the share of the requests that each node would get if all were equal.
     fn mean_share(&self) -> f64 {
-        let requests = self.counters.requests_by_node.values();
-        let nodes = requests.filter(|count| **count > 0).count();
-        1.0 / nodes.max(1) as f64
+        1.0 / self.nodes.max(1) as f64
     }
 
     fn busiest_share(&self) -> String {
@@ -86,6 +85,7 @@ fn phases_of(variant: &VariantRecord) -> Vec<PhaseLoad<'_>> {
                 variant: &variant.label,
                 phase: &phase.name,
                 counters: phase.cluster.as_ref()?,
+                nodes: requests_of_serving_nodes(phase, repetition.cluster.as_ref()).len(),
                 busiest_share: Scope::phase(&phase.name)
                     .metric(PhaseMeasure::BusiestNodeShare)
                     .value(variant),
@@ -98,12 +98,12 @@ fn phases_of(variant: &VariantRecord) -> Vec<PhaseLoad<'_>> {
 }
 
 const CAPTION: &str = "Busiest node: the share of the phase's requests that went to the node with the most requests. Mean \
-    node: the mean share of all nodes that got requests. MOVED and ASK: the number of requests that a node redirected with \
+    node: the mean share of all masters and of the replicas that got requests. MOVED and ASK: the number of requests that a node redirected with \
     this reply. Hottest slot: the hash slot with the most requests, and its share. The busiest \
     node's share is the mean of all repetitions; the other columns show the first.";
 
 const CAPTION_WITHOUT_SLOTS: &str = "Busiest node: the share of the phase's requests that went to the server with the most requests, as \
-    the mean of all repetitions. Mean node: the mean share of all servers that got requests.";
+    the mean of all repetitions. Mean node: the mean share of all masters and of the replicas that got requests.";
 const CAPTION_OF_LAG: &str =
     " Lag: the time for which a replica lacked data of its master, sampled every 10 ms.";
 
@@ -153,16 +153,35 @@ pub(super) fn section(recording: &Recording) -> Section {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use cachebench_model::recording::records::{PhaseRecord, SlotsRecord};
 
     #[test]
-    fn the_mean_share_ignores_nodes_without_requests() {
+    fn the_mean_share_counts_idle_masters_but_no_idle_replicas() {
         let counters = ClusterRecord {
             requests_by_node: [("a:1", 60), ("b:2", 20), ("c:3", 40), ("d:4", 0)]
                 .map(|(node, count)| (node.to_owned(), count))
                 .into(),
             ..ClusterRecord::default()
         };
+        let phase = PhaseRecord {
+            cluster: Some(counters.clone()),
+            ..PhaseRecord::default()
+        };
+        let owner = |slot: u16| SlotsRecord {
+            at_s: 0.0,
+            first: slot,
+            last: slot,
+            node: slot.into(),
+        };
+        let cluster = ClusterLoad {
+            nodes: ["a:1", "b:2", "c:3", "d:4", "replica:5"]
+                .map(str::to_owned)
+                .into(),
+            owners: (0..4).map(owner).collect(),
+            ..ClusterLoad::default()
+        };
         let load = PhaseLoad {
+            nodes: requests_of_serving_nodes(&phase, Some(&cluster)).len(),
             variant: "run",
             phase: "mix",
             counters: &counters,
@@ -171,7 +190,7 @@ mod tests {
             further: [None; 3],
         };
         assert_eq!(load.busiest_share(), "50%");
-        assert!((load.mean_share() - 1.0 / 3.0).abs() < 1e-12);
+        assert!((load.mean_share() - 0.25).abs() < 1e-12);
         assert_eq!(load.hottest_slot(), "–");
     }
 }

@@ -450,19 +450,24 @@ fn hit_ratio(contents: &Contents, counters: &Counters) -> String {
         return start;
     };
     let causes = [
-        ("up to", evicted, "evicted"),
-        ("up to", expired, "expired"),
-        ("at least", others, "deleted or never stored"),
+        ("evictions can explain", "up to", evicted),
+        ("expiry can explain", "up to", expired),
+        (
+            "keys that were deleted or never stored explain",
+            "at least",
+            others,
+        ),
     ];
-    let causes = causes.iter().filter(|(_, share, _)| *share > 0.0);
-    let causes = causes.map(|(limit, share, cause)| match (*limit, *share) {
-        ("at least", 1.0) => format!("all were {cause}"),
-        _ => format!("{limit} {} were {cause}", format::percent(*share)),
+    let causes = causes.iter().filter(|(.., share)| *share > 0.0);
+    let causes = causes.map(|(cause, limit, share)| match *share {
+        1.0 => format!("{cause} all"),
+        share => format!("{cause} {limit} {}", format::percent(share)),
     });
     let is_full = highest_fill(contents) >= Some(NEARLY_FULL);
-    let premise = match evicted + expired > 0.0 {
-        true => "If missed keys are stored again",
-        false => "Of the missed keys",
+    let premise = if others > 0.0 && evicted + expired > 0.0 {
+        ", if each miss is refilled"
+    } else {
+        ""
     };
     let memory = match (evicted > 0.0, is_full) {
         (true, _) => "More memory can only prevent misses of evicted keys.",
@@ -472,7 +477,7 @@ fn hit_ratio(contents: &Contents, counters: &Counters) -> String {
         (false, false) => "Nothing is evicted, so more memory will not raise the hit ratio.",
     };
     format!(
-        "{start} {premise}, {}. {memory}",
+        "{start} Of the misses, {}{premise}. {memory}",
         format::list(&Vec::from_iter(causes), 3)
     )
 }

@@ -17,6 +17,14 @@ pub(super) fn policy(name: &str) -> &str {
     }
 }
 
+/// A size with the `settings` that set its variant apart, if there are any.
+pub(super) fn with(size: &str, settings: &str) -> String {
+    match settings {
+        "" => size.to_owned(),
+        _ => format!("{size} with {settings}"),
+    }
+}
+
 /// The share of one master in the memory of all.
 pub(super) fn per_master(bytes: u64, masters: u64) -> String {
     format::bytes(bytes as f64 / masters.max(1) as f64)

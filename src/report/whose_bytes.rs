@@ -47,12 +47,12 @@ fn has_limit_in_bytes(recording: &Recording) -> bool {
 pub(super) fn section(note: Option<&str>) -> Section {
     let gist = note.map(|note| match note {
         OF_THE_EMBEDDED_SERVER => {
-            "Sizes are the embedded server's; `memory-like: redis-8.8` counts like Redis."
+            "Redis needs different memory; to count like it, add `memory-like: redis-8.8`."
         }
         OF_A_SIMULATION => {
-            "Sizes are the embedded server's; `--memory-like redis-8.8` counts like Redis."
+            "Redis needs different memory; to count like it, add `--memory-like redis-8.8`."
         }
-        _ => "Sizes are only names and values; `--memory-like redis-8.8` counts like Redis.",
+        _ => "Redis needs more memory; to count like it, add `--memory-like redis-8.8`.",
     });
     Section::default()
         .gists(gist)

@@ -205,7 +205,7 @@ fn busy(record: &PhaseRecord) -> Option<String> {
     };
     (share > BUSY && record.elapsed_s >= from_s).then(|| {
         format!(
-            "cachebench's CPU core was {:.0} % busy, so {what}. To avoid this, {cure}, run cachebench on a \
+            "cachebench's CPU core was {:.0}% busy, so {what}. To avoid this, {cure}, run cachebench on a \
              faster machine, or divide the load among several machines with `--part 1/2 --meet redis://HOST:PORT`",
             share * 100.0
         )
@@ -217,7 +217,7 @@ fn late(record: &PhaseRecord) -> Option<String> {
     let median_s = percentile(&record.latency, "50");
     (lateness_s > LATE * median_s).then(|| {
         format!(
-            "cachebench sent 1 % of the requests {} or more after their scheduled time, while the median latency is {}. \
+            "cachebench sent 1% of the requests {} or more after their scheduled time, while the median latency is {}. \
              Small latencies therefore include delays of cachebench itself; `service_time` in recording.json does not. {}",
             format::seconds(lateness_s),
             format::seconds(median_s),
@@ -231,7 +231,7 @@ fn lateness_advice(record: &PhaseRecord) -> String {
     let share = record.client_delayed_s / (record.elapsed_s * record.client_threads.max(1) as f64);
     if share > CROWDED {
         format!(
-            "Other programs, or the server itself, used cachebench's CPU core for {:.1} % of the time; stop other programs on this \
+            "Other programs, or the server itself, used cachebench's CPU core for {:.1}% of the time; stop other programs on this \
              machine, or use one with more cores",
             share * 100.0
         )
@@ -251,7 +251,7 @@ fn queued(record: &PhaseRecord) -> Option<String> {
     };
     (share > OFF).then(|| {
         format!(
-            "{} of {} requests ({:.0} %) had to wait for a free connection{cause}. This wait is included in the latency, but \
+            "{} of {} requests ({:.0}%) had to wait for a free connection{cause}. This wait is included in the latency, but \
              not in `service_time` in recording.json. If your real clients do not wait for each other, raise `clients` or \
              `pipeline`{cure}",
             format::count(record.queued),
@@ -298,7 +298,7 @@ fn slow_subscribers(record: &PhaseRecord) -> Option<String> {
     // In a part of a run without a publisher, the phase takes no time.
     (share > BUSY && share.is_finite()).then(|| {
         format!(
-            "cachebench's thread that receives the messages was {:.0} % busy, so delivery latencies include its delays. \
+            "cachebench's thread that receives the messages was {:.0}% busy, so delivery latencies include its delays. \
              Lower the rate, use fewer subscribers, or divide them among several processes with `--part 1/2 --meet redis://HOST:PORT`",
             share * 100.0
         )
@@ -310,7 +310,7 @@ fn unanswered(record: &PhaseRecord) -> Option<String> {
     let (open, due) = (record.in_flight, record.due);
     match record.offered_rate {
         Some(_) if share > OFF => Some(format!(
-            "{open} of {due} scheduled requests ({:.0} %) were not answered by the end of the phase, so their true \
+            "{open} of {due} scheduled requests ({:.0}%) were not answered by the end of the phase, so their true \
              latencies are longer than recorded. Lower the rate, raise `clients` or `pipeline`, or look for slow commands with \
              SLOWLOG GET",
             share * 100.0
@@ -584,7 +584,7 @@ pub(super) fn little_memory_for_keys(
     let share = total / maxmemory_bytes.max(1) as f64;
     (maxmemory_bytes > 0 && share > BESIDES).then(|| {
         format!(
-            "{:.0} % of `maxmemory` ({}) is not available for keys: {}. To give this server as much room for keys as \
+            "{:.0}% of `maxmemory` ({}) is not available for keys: {}. To give this server as much room for keys as \
              one that does not need this memory, raise `maxmemory` by {}",
             share * 100.0,
             format::bytes(maxmemory_bytes as f64),
@@ -668,7 +668,7 @@ mod tests {
         };
         assert!(told(0.9).is_empty());
         assert!(
-            told(1.1)[0].contains("90 % busy") && told(1.1)[0].contains("limited the throughput")
+            told(1.1)[0].contains("90% busy") && told(1.1)[0].contains("limited the throughput")
         );
     }
 
@@ -677,7 +677,7 @@ mod tests {
         assert!(open_loop(8.4, 0.3, 9_000, 100_000).is_empty());
         let told = open_loop(8.6, 0.0, 11_000, 100_000);
         assert_eq!(told.len(), 2, "{told:?}");
-        assert!(told[0].contains("core was 86 % busy"), "{told:?}");
+        assert!(told[0].contains("core was 86% busy"), "{told:?}");
         assert!(
             told[1].contains("requests 11 µs or more after")
                 && told[1].contains("median latency is 100 µs"),
@@ -685,7 +685,7 @@ mod tests {
         );
         assert!(told[1].ends_with("or lower the rate"), "{told:?}");
         let told = open_loop(1.0, 0.3, 11_000, 100_000);
-        assert!(told[0].contains("core for 3.0 % of the time"), "{told:?}");
+        assert!(told[0].contains("core for 3.0% of the time"), "{told:?}");
     }
 
     fn clocked<'a>(

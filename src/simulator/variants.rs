@@ -90,6 +90,20 @@ pub fn choose(
     Ok(settings)
 }
 
+/// Whether `plan` compares something that matters without evictions too, such as TTLs. Sizes that
+/// nobody has asked for would hide the answer.
+pub fn compares_without_sizes(plan: &Plan) -> bool {
+    const OF_FULL_CACHES: [&str; 4] = ["maxmemory", "memory-", "lfu-", "lru-"];
+    let mut compared = plan.variants.iter().flat_map(|variant| &variant.directives);
+    plan.variants.len() > 1
+        && !asks_for_memory(plan)
+        && !compared.any(|directive| {
+            OF_FULL_CACHES
+                .iter()
+                .any(|start| directive.name.starts_with(start))
+        })
+}
+
 pub(super) fn asks_for_memory(plan: &Plan) -> bool {
     plan.answer_metrics().any(|metric| {
         matches!(
@@ -482,5 +496,22 @@ expect:
             1,
             "small caches would break the expectation"
         );
+    }
+
+    #[test]
+    fn only_a_comparison_of_evictions_needs_sizes() {
+        for (compared, is_enough) in [
+            ("ttl: [1m, 5m]", true),
+            ("hz: [1, 10]", true),
+            ("ttl: [1m]", false),
+            ("ttl: [1m, 5m], policy: [lru, lfu]", false),
+        ] {
+            let yaml = format!("{{ keys: 9, phases: [save], compare: {{ {compared} }} }}");
+            assert_eq!(
+                compares_without_sizes(&workload::parse(&yaml).unwrap()),
+                is_enough,
+                "{compared}"
+            );
+        }
     }
 }

@@ -200,6 +200,7 @@ fn digits(mut number: usize, lengths: impl DoubleEndedIterator<Item = usize>) ->
 
 /// The option of the command line that gives the setting `name` one value.
 fn replacing_option(name: &str, overrides: &Overrides) -> Option<String> {
+    let of_measured = format!("{}{name}=", overrides::MEASURED_PHASES);
     let is_set = |setting: &String| {
         let path = overrides::split(setting).ok().map(|(path, _)| path);
         path.and_then(|path| path.strip_prefix(overrides::EVERY_PHASE)) == Some(name)
@@ -207,6 +208,13 @@ fn replacing_option(name: &str, overrides: &Overrides) -> Option<String> {
     match name {
         Dimension::TARGET if overrides.target.is_some() => Some("--target".to_owned()),
         Dimension::CLIENTS if overrides.clients.is_some() => Some("--clients".to_owned()),
+        _ if overrides
+            .set
+            .iter()
+            .any(|setting| setting.starts_with(&of_measured)) =>
+        {
+            Some(overrides::option_of_measured(name))
+        }
         _ if !overrides.set.iter().any(is_set) => None,
         Dimension::PIPELINE => Some("--pipeline".to_owned()),
         _ => Some(format!("--set {}{name}", overrides::EVERY_PHASE)),

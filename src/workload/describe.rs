@@ -72,10 +72,18 @@ pub fn describe(plan: &Plan) -> String {
         let what = "all acknowledged writes, to find lost ones";
         list("read back", vec![what.to_owned()]);
     }
-    list("variants", vec![variants(plan)]);
+    if plan
+        .variants
+        .iter()
+        .any(|variant| variant.label != super::check::ONLY)
+    {
+        list("variants", vec![variants(plan)]);
+    } else if plan.repeat > 1 {
+        list("repeat", vec![format!("{} times", plan.repeat)]);
+    }
     list("expect", expectations(plan));
     list("stop if", plan.stop_if.clone());
-    list("takes", vec![takes(plan)]);
+    list("takes", takes(plan).into_iter().collect());
     lines.join("\n")
 }
 
@@ -194,12 +202,12 @@ pub fn outline(plan: &Plan) -> String {
         ),
     };
     format!(
-        "{} on {}, seed {}: {runs} of {}; takes {}",
+        "{} on {}, seed {}: {runs} of {}{}",
         plan.name,
         of_all(plan, target).join(" and "),
         plan.seed,
         phases.join(", "),
-        takes(plan),
+        takes(plan).map_or(String::new(), |time| format!("; takes {time}")),
     )
 }
 
@@ -707,7 +715,7 @@ pub fn known_length(plan: &Plan) -> Duration {
 }
 
 /// Describes how long the run takes, as far as this is known in advance.
-fn takes(plan: &Plan) -> String {
+fn takes(plan: &Plan) -> Option<String> {
     let (runs, length) = (runs_per_plan(plan), known_length(plan));
     let is_all = plan.own_plans().iter().all(|own| known(own).is_all);
     let all = time(length);
@@ -720,24 +728,21 @@ fn takes(plan: &Plan) -> String {
     };
     let (whole, rest) = match plan.phases.iter().any(is_paced) {
         true => (
-            "as long as the recorded traffic",
+            Some("as long as the recorded traffic"),
             "the time of the recorded traffic",
         ),
-        false => (
-            "as long as the requests need",
-            "the time of phases without a rate",
-        ),
+        false => (None, "the time of phases without a rate"),
     };
-    match (length.is_zero(), is_all) {
+    Some(match (length.is_zero(), is_all) {
         _ if plan.searches().next().is_some() => {
             format!("at least {all}, plus about 20 trials for each search")
         }
         _ if runs > 2 && plan.may_stagger() && !is_all => format!("up to {all}, plus {rest}"),
         _ if runs > 2 && plan.may_stagger() => format!("up to {all}"),
-        (true, _) => whole.to_owned(),
+        (true, _) => whole?.to_owned(),
         (false, true) => format!("about {all}"),
         (false, false) => format!("about {all}, plus {rest}"),
-    }
+    })
 }
 
 /// The part of the duration of one repetition that is known in advance. `is_all` says whether it is the whole duration.

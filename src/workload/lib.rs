@@ -30,6 +30,7 @@ pub mod nominal_rate;
 pub mod objectives;
 mod overrides;
 pub mod permission;
+pub mod prerequisites;
 mod problem;
 mod properties;
 mod quantity;
@@ -58,8 +59,8 @@ pub use check::cluster_conflicts;
 pub use csv_files::ReadFile;
 pub use describe::{describe, known_length, outline};
 pub use directives::TryDirective;
-pub use overrides::EVERY_PHASE;
 pub use overrides::Overrides;
+pub use overrides::{EVERY_PHASE, MEASURED_PHASES};
 pub use problem::{Problem, Problems, Source, Span};
 pub use quantity::{bytes, capacity, duration, rate, share};
 pub use warnings::{default_sizes, warnings};
@@ -347,13 +348,35 @@ impl Loader {
     fn apply(&mut self, settings: &[String], tree: &mut Node) {
         for setting in settings {
             match overrides::split(setting) {
-                Ok((path, value)) => self.set(format!("--set {path}"), path, value, tree),
+                Ok((path, value)) => match path.strip_prefix(MEASURED_PHASES) {
+                    Some(key) => {
+                        self.replace(overrides::option_of_measured(key), path, value, tree)
+                    }
+                    None => self.set(format!("--set {path}"), path, value, tree),
+                },
                 Err(message) => {
                     let span = self.option(format!("--set {setting}"), String::new());
                     self.problems.report(span, message);
                 }
             }
         }
+    }
+
+    /// Like [`Self::set`], with a warning for each value of `--set` that is lost.
+    fn replace(&mut self, option: String, path: &str, value: &str, tree: &mut Node) {
+        let why = format!("{option} replaces it; remove one of the two");
+        let before = Given::all_in(tree);
+        self.set(option, path, value, tree);
+        let left = Given::all_in(tree);
+        let lost: Vec<_> = before
+            .iter()
+            .filter(|given| {
+                left.iter()
+                    .all(|kept| kept.span.source != given.span.source)
+            })
+            .map(|given| Problem::new(given.span, why.clone()))
+            .collect();
+        self.warnings.extend(self.warnings_about(&lost));
     }
 
     fn set(&mut self, option: String, path: &str, value: &str, tree: &mut Node) {

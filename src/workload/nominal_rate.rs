@@ -3,10 +3,15 @@
 //! A small cache needs a slow rate, so that its keys live through several ticks of the LRU clock. At that rate a large cache
 //! would take many minutes to fill, in which LFU counters decay and keys expire, while a real server needs seconds. So the rate
 //! grows with the cache, and a workload takes the same virtual time when all of its numbers are multiplied.
+//!
+//! If keys can expire, all sizes get the slow rate. Otherwise a larger cache would see more requests
+//! within a TTL, and have more hits even if nothing is evicted.
 
-use super::quantity;
 use super::warnings::directive;
-use cachebench_model::plan::{Capacity, Operation, Plan, SizeDistribution, Values, Variant};
+use super::{quantity, ttl};
+use cachebench_model::plan::{
+    Action, Capacity, Operation, Phase, Plan, Rate, SizeDistribution, Values, Variant,
+};
 
 /// The rate for caches of up to [`SMALL_KEYS`] keys, which it fills in well under the minute after which LFU counters decay.
 const SLOW: f64 = 1000.0;
@@ -50,6 +55,35 @@ pub fn limit(plan: &Plan, variant: &Variant) -> Capacity {
 
 /// The rate for the requests of `plan` and caches with these limits.
 pub fn for_caches(plan: &Plan, limits: impl Iterator<Item = Capacity>) -> f64 {
+    if can_expire(plan) {
+        SLOW
+    } else {
+        by_size(plan, limits)
+    }
+}
+
+/// Whether a key can reach the end of its TTL at the slow rate.
+pub fn can_expire(plan: &Plan) -> bool {
+    let length_s = |phase: &Phase| match &phase.action {
+        Action::Pause(length) => length.as_secs_f64(),
+        Action::Load(load) => match (load.until.count(), &load.pace) {
+            (Some(count), Rate::Closed) => count as f64 / SLOW,
+            (Some(count), Rate::Constant(rate) | Rate::Poisson(rate)) => count as f64 / rate,
+            _ => f64::INFINITY,
+        },
+    };
+    let total_s: f64 = plan
+        .phases
+        .iter()
+        .map(|phase| length_s(phase) + plan.settle.as_secs_f64())
+        .sum();
+    plan.loads()
+        .filter_map(ttl::shortest)
+        .any(|ttl| ttl.as_secs_f64() <= total_s)
+}
+
+/// The rate for caches with these limits if no key expires.
+pub fn by_size(plan: &Plan, limits: impl Iterator<Item = Capacity>) -> f64 {
     // The number and the sizes of the keys in a trace are unknown here.
     if plan.loads().any(|load| load.recorded.is_some()) {
         return SLOW;
@@ -130,6 +164,21 @@ mod tests {
                 "{{ keys: {{ count: 6M }}, values: {{ fixed: 936b }}, phases: [save], {settings} }}"
             );
             assert_eq!(parse(&yaml).unwrap().nominal_rate, Some(rate), "{settings}");
+        }
+    }
+
+    #[test]
+    fn the_size_does_not_decide_which_keys_expire() {
+        for (writes, rate) in [
+            ("set, ttl: 5s", 1000.0),
+            ("set, ttl: 30s ± 50%", 1000.0),
+            ("'SET {key} 1 EX 5'", 1000.0),
+            ("set, ttl: 30s", 40_000.0),
+        ] {
+            let yaml = format!(
+                "{{ keys: 6M, capacity: {{ keys: 240k }}, phases: [mix: {{ count: 20k, operations: {writes} }}] }}"
+            );
+            assert_eq!(parse(&yaml).unwrap().nominal_rate, Some(rate), "{writes}");
         }
     }
 }

@@ -6,12 +6,21 @@
 //! accepts the key. Missing keys are added.
 
 use super::directives::full_name;
+use super::from_yaml::FromText as _;
 use super::problem::Span;
 use super::yaml::{Content, Node};
 use cachebench_support::words;
 
 /// The beginning of a path to a setting of every phase.
 pub const EVERY_PHASE: &str = "phases.*.";
+
+/// The beginning of a path to a setting of the phases that neither warm up nor fill the cache.
+pub const MEASURED_PHASES: &str = "phases.(measured).";
+
+/// The option that stands for `key` after [`MEASURED_PHASES`].
+pub(super) fn option_of_measured(key: &str) -> String {
+    format!("--{}", if key == "for" { "duration" } else { key })
+}
 
 /// The changes that the command line makes to a workload.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -54,6 +63,9 @@ pub(super) fn set(node: &mut Node, path: &str, value: Node, span: Span) -> Resul
     if let Some(key) = path.strip_prefix(EVERY_PHASE) {
         return set_in_every_phase(node, key, &value);
     }
+    if let Some(key) = path.strip_prefix(MEASURED_PHASES) {
+        return set_in_measured_phases(node, key, &value);
+    }
     let mut here = node;
     let mut walked: Vec<&str> = Vec::new();
     for step in path.split('.') {
@@ -85,6 +97,41 @@ pub(super) fn set_in_every_phase(tree: &mut Node, key: &str, value: &Node) -> Re
         put(settings, key, value.clone());
     }
     Ok(())
+}
+
+/// Sets `key` in the measured phases. A `save` counts only if there are no others.
+fn set_in_measured_phases(tree: &mut Node, key: &str, value: &Node) -> Result<(), String> {
+    let mut phases = phases_with(tree, "for");
+    phases.retain(|(_, settings)| !is_warm_up(settings));
+    if phases.iter().any(|(kind, _)| kind != "save") {
+        phases.retain(|(kind, _)| kind != "save");
+    }
+    if phases.is_empty() {
+        return Err(
+            "the workload has no measured phase; remove this option, or a `warm_up`".to_owned(),
+        );
+    }
+    for (kind, settings) in phases {
+        if kind == "replay" && key == "rate" {
+            return Err("a replay has no rate; change its `speed` instead".to_owned());
+        }
+        if let ("for", Content::Map(entries)) = (key, &mut settings.content) {
+            // The phase would end with whichever comes first.
+            entries.retain(|(name, _)| name.text() != Some("count"));
+        }
+        put(settings, key, value.clone());
+    }
+    Ok(())
+}
+
+/// Whether a phase with these `settings` is a warm-up.
+pub(super) fn is_warm_up(settings: &Node) -> bool {
+    let Content::Map(entries) = &settings.content else {
+        return false;
+    };
+    entries.iter().any(|(key, value)| {
+        key.text() == Some("warm_up") && value.text().map(bool::from_text) == Some(Ok(true))
+    })
 }
 
 /// The kind and the settings of each phase of the workload `tree` that sends requests and accepts `key`.
@@ -359,5 +406,37 @@ mod tests {
         for (text, path, message) in cases {
             assert_eq!(after(text, path, "1").unwrap_err(), message);
         }
+    }
+
+    #[test]
+    fn a_duration_and_a_rate_replace_those_of_the_measured_phases() {
+        let workload = |read: &str| {
+            format!(
+                "keys: 9\nphases: [save, read: {{ name: warm, warm_up: true }}, read: {{ {read} }}]"
+            )
+        };
+        let overrides = Overrides {
+            set: vec![
+                "phases.read.count=7".to_owned(),
+                format!("{MEASURED_PHASES}for=3s"),
+                format!("{MEASURED_PHASES}rate=5/s"),
+            ],
+            ..Overrides::default()
+        };
+        let text = workload("count: 5") + "\ncompare: { rate: [1/s, 2/s] }";
+        let plan = crate::load("w.yaml", &text, &overrides).unwrap();
+        assert_eq!(
+            plan.phases,
+            crate::parse(&workload("for: 3s, rate: 5/s"))
+                .unwrap()
+                .phases
+        );
+        assert_eq!(
+            plan.warnings,
+            [
+                "--set phases.read.count is ignored: --duration replaces it; remove one of the two",
+                "--rate replaces the values of `rate` in `compare`; to compare them, leave --rate out"
+            ]
+        );
     }
 }

@@ -19,7 +19,7 @@ settings! {
         to: PerSecond;
         /// The time in which the rate changes from `from` to `to`, such as `60s`.
         over: PositiveDuration;
-        /// Constant rates, one after another, as in `[{ rate: 10k/s, for: 10s }, { rate: 20k/s, for: 10s }]`. The last
+        /// Ramps and constant rates, one after another, as in `[{ to: 10k/s, over: 10s }, { rate: 10k/s, for: 1m }]`. The last
         /// rate continues until the end of the phase.
         steps: Vec<Spanned<Step>>, items 1..=limits::STEPS;
     }
@@ -40,12 +40,18 @@ settings! {
         arrivals: Arrivals = "constant";
     }
 
-    /// A constant rate that lasts for some time.
-    Step "step", "a map with `rate` and `for`" {
+    /// A constant rate that lasts for some time, or a ramp.
+    Step "step", "a map with `rate` and `for`, or with `to` and `over`" {
         /// The number of requests per second over all clients, such as `10k/s`.
-        rate: PerSecond, missing "`rate` is missing; write it, as in { rate: 10k/s, for: 10s }";
-        /// How long the rate of this step lasts, such as `10s`.
-        for_ as "for": PositiveDuration, missing "`for` is missing; write it, as in { rate: 10k/s, for: 10s }";
+        rate: PerSecond;
+        /// How long this step lasts, such as `10s`.
+        for_ as "for": PositiveDuration;
+        /// The rate at the start of a ramp. The default is the rate at the end of the step before, or 0 in the first step.
+        from: PerSecond;
+        /// The rate at the end of a ramp, such as `20k/s`.
+        to: PerSecond;
+        /// The same as `for`.
+        over: PositiveDuration;
     }
 }
 
@@ -97,10 +103,12 @@ impl FromYaml for Rate {
                 }]));
             }
             (false, false, true) => {
-                let steps = rate.steps.value().into_iter();
-                return Some(Self::Profile(
-                    steps.filter_map(|step| constant(&step)).collect(),
-                ));
+                let mut steps: Vec<RateStep> = Vec::new();
+                for step in rate.steps.value() {
+                    let before = steps.last().map_or(0.0, |last| last.to);
+                    steps.extend(step_after(before, &step, problems));
+                }
+                return Some(Self::Profile(steps));
             }
             (false, true, false) => {
                 "a changing rate needs `from`, `to` and `over`, as in { from: 1k/s, to: 100k/s, over: 60s }"
@@ -123,13 +131,42 @@ impl FromYaml for Rate {
     }
 }
 
-fn constant(step: &Spanned<Step>) -> Option<RateStep> {
-    let (step, _) = step.get()?;
-    let rate = step.rate.value().0;
+/// Reads a step that follows the rate `before`.
+fn step_after(before: f64, step: &Spanned<Step>, problems: &ProblemList) -> Option<RateStep> {
+    let (step, span) = step.get()?;
+    let is_ramp = step.to.is_written();
+    if step.rate.is_written() == is_ramp || step.from.is_written() && !is_ramp {
+        problems.report(span, "a step needs either `rate` or `to`, as in { rate: 10k/s, for: 10s } or { from: 1k/s, to: 20k/s, over: 10s }");
+    }
+    match (step.for_.is_written(), step.over.is_written()) {
+        (true, true) => problems.report(
+            span,
+            "`for` and `over` mean the same; remove one of the two",
+        ),
+        (false, false) if is_ramp => problems.report(
+            span,
+            "`over` is missing; write it, as in { to: 20k/s, over: 10s }",
+        ),
+        (false, false) => problems.report(
+            span,
+            "`for` is missing; write it, as in { rate: 10k/s, for: 10s }",
+        ),
+        _ => {}
+    }
+    let (from, to) = if is_ramp {
+        (&step.from, &step.to)
+    } else {
+        (&step.rate, &step.rate)
+    };
+    let length = if step.over.is_written() {
+        &step.over
+    } else {
+        &step.for_
+    };
     Some(RateStep {
-        from: rate,
-        to: rate,
-        length: step.for_.value().0,
+        from: from.get().map_or(before, |(rate, _)| rate.0),
+        to: to.value().0,
+        length: length.value().0,
     })
 }
 
@@ -206,5 +243,37 @@ impl FromYaml for Arrivals {
 
     fn schema(_: &mut Definitions) -> Value {
         json!({ "enum": ["constant", "poisson"] })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn pace(steps: &str) -> Result<Rate, String> {
+        let yaml = format!("{{ keys: 9, phases: [read: {{ rate: {{ steps: [{steps}] }} }}] }}");
+        let plan = crate::parse(&yaml).map_err(|problems| problems.to_string())?;
+        Ok(plan.loads().next().unwrap().pace.clone())
+    }
+
+    #[test]
+    fn a_ramp_starts_where_the_step_before_has_ended() {
+        let steps = "{ to: 5/s, over: 1s }, { rate: 7/s, for: 1s }, { to: 2/s, for: 1s }, { from: 8/s, to: 9/s, over: 1s }";
+        let length = std::time::Duration::from_secs(1);
+        let expected = [(0.0, 5.0), (7.0, 7.0), (7.0, 2.0), (8.0, 9.0)]
+            .map(|(from, to)| RateStep { from, to, length });
+        assert_eq!(pace(steps), Ok(Rate::Profile(expected.into())));
+    }
+
+    #[test]
+    fn an_ambiguous_step_is_refused() {
+        for (step, message) in [
+            ("{ rate: 1/s, to: 2/s, for: 1s }", "either"),
+            ("{ rate: 1/s, from: 2/s, for: 1s }", "either"),
+            ("{ to: 2/s }", "`over` is missing"),
+            ("{ to: 2/s, for: 1s, over: 2s }", "mean the same"),
+        ] {
+            assert!(pace(step).unwrap_err().contains(message), "{step}");
+        }
     }
 }

@@ -852,7 +852,7 @@ settings! {
         /// of requests and has no rate.
         clock: ClockKind;
         /// The number of requests after which the virtual clock advances by one second, if no trace gives the times of the requests. The
-        /// default is 1000/s. If the cache holds more than 20,000 keys, it is a sixth of their number.
+        /// default is 1000/s. If the cache holds more than 20,000 keys and none would expire at that rate, it is a sixth of their number.
         nominal_rate: PerSecond;
         /// The number of independent servers among which the client divides the keys.
         servers: Count, in limits::MASTERS;

@@ -155,6 +155,32 @@ pub(super) fn writes_without(load: &Load) -> Vec<&Operation> {
     load.operations.iter().filter(lacks_one).collect()
 }
 
+/// A lower bound of the times to live that `load` sets; `None` if it sets none.
+pub(super) fn shortest(load: &Load) -> Option<Duration> {
+    let setting = load
+        .operations
+        .iter()
+        .filter(|operation| sets_one(operation));
+    setting
+        .map(|operation| {
+            if operation.expires() {
+                earliest(&load.ttl)
+            } else {
+                LEAST
+            }
+        })
+        .min()
+}
+
+/// The time before which no key with `ttl` expires.
+pub(super) fn earliest(ttl: &Ttl) -> Duration {
+    match *ttl {
+        Ttl::None => Duration::MAX,
+        Ttl::After(min) | Ttl::Uniform { min, .. } => min,
+        Ttl::Lognormal { .. } | Ttl::Exponential { .. } => Duration::ZERO,
+    }
+}
+
 /// Whether the command sets the time to live of the phase or one of its own, as `SET {key} {value} EX 60` does.
 fn sets_one(operation: &Operation) -> bool {
     const WORDS: [&str; 6] = ["ex", "px", "setex", "psetex", "expire", "pexpire"];

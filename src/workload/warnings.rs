@@ -24,6 +24,7 @@ const DEFAULT_BYTES: u64 = GeneratedValues::USUAL_BYTES;
 pub fn warnings(plan: &Plan) -> Vec<String> {
     let mut seen = BTreeSet::new();
     let all = plan.own_plans().iter().flat_map(of_one);
+    let all = all.chain(super::prerequisites::unmet(plan, &|_, _| None));
     all.filter(|text| seen.insert(text.clone())).collect()
 }
 

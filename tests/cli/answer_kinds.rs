@@ -306,7 +306,7 @@ fn a_starved_machine_makes_only_reachable_limits_inconclusive() {
     let warning = report["warnings"][0].as_str().unwrap();
     assert!(
         warning.starts_with("phase `save` of `run` (repetition 2): the machine was too busy")
-            && warning.contains("70 %"),
+            && warning.contains("70%"),
         "{warning}"
     );
     assert!(report["answer"].as_str().unwrap().contains("too busy"));

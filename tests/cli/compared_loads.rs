@@ -176,3 +176,30 @@ fn the_first_variant_has_as_much_room_as_the_second_with_the_memory_of_redis() {
     });
     assert!(hits[0].abs_diff(hits[1]) <= 5, "{hits:?}");
 }
+
+#[test]
+fn bench_gives_two_servers_the_same_test_each_with_its_own_password() {
+    use crate::common::{Kind, Server};
+    let passwords = ["Hush1first", "Hush2second"];
+    let servers = passwords.map(|password| {
+        let server = Server::start(Kind::Cachebench, &[]).unwrap();
+        redis::cmd("CONFIG")
+            .arg(&["SET", "requirepass", password])
+            .exec(&mut server.connect())
+            .unwrap();
+        server
+    });
+    let addresses = [0, 1].map(|index| format!("127.0.0.1:{}", servers[index].port));
+    let [first, second] =
+        [0, 1].map(|index| format!("redis://:{}@{}", passwords[index], addresses[index]));
+    let (place, line) = (Place::with(""), format!("bench {first} {second}"));
+    let ending = place.must_end(0, &format!("{line} -t set -n 20 -c 1 --output-format json"));
+    assert!(!ending.stdout.contains("Hush"));
+    let output: serde_json::Value = serde_json::from_str(&ending.stdout).unwrap();
+    for address in addresses {
+        assert_eq!(output["metrics"][&address]["set.operations"], 20.0);
+    }
+    place
+        .must_end(2, &format!("{line} embedded"))
+        .must_be(2, &["at most two"]);
+}

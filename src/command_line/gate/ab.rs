@@ -23,41 +23,43 @@ use cachebench_verdicts::gate::ab::{AbMetric, Judgement, Rules};
 use cachebench_verdicts::gate::{comparable, figures};
 use cachebench_workload::tolerance;
 
+const HEADING: &str = "A/B test (these need --candidate)";
+
 /// The options of the A/B test.
 #[derive(Debug, clap::Args)]
 pub(super) struct AbArguments {
     /// Compare the speed of this phase, including phases that run in parallel with it [default: the last phase that sends
     /// requests]
-    #[arg(long, value_name = "PHASE", requires = "candidate")]
+    #[arg(long, value_name = "PHASE", requires = "candidate", help_heading = HEADING)]
     phase: Option<String>,
-    /// The variant of the workload's `compare` matrix to use, for example allkeys-lru [default: all run, and the speed of
+    /// With --candidate, the variant of the workload's `compare` to use, for example allkeys-lru [default: all run, and the speed of
     /// the first is compared]
-    #[arg(long, alias = "cell", value_name = "LABEL", requires = "candidate")]
+    #[arg(long, alias = "cell", value_name = "LABEL", requires = "candidate", help_heading = HEADING)]
     variant: Option<String>,
     /// Change a setting of the workload file for the baseline only, written as for --set; may be repeated
-    #[arg(long, value_name = "PATH=VALUE", requires = "candidate")]
+    #[arg(long, value_name = "PATH=VALUE", requires = "candidate", help_heading = HEADING)]
     baseline_set: Vec<String>,
     /// Change a setting of the workload file for the candidate only, written as for --set; may be repeated
-    #[arg(long, value_name = "PATH=VALUE", requires = "candidate")]
+    #[arg(long, value_name = "PATH=VALUE", requires = "candidate", help_heading = HEADING)]
     candidate_set: Vec<String>,
     /// Judge only this metric of the A/B test: hit_ratio, throughput, mean, p50, p99, stall, cpu_per_request or memory; may be
     /// repeated [default: all]
-    #[arg(long, value_name = "METRIC", value_parser = metric, requires = "candidate")]
+    #[arg(long, value_name = "METRIC", value_parser = metric, requires = "candidate", help_heading = HEADING)]
     metric: Vec<AbMetric>,
     /// Maximum duration of the A/B test, which stops earlier once the verdict is clear. At most half of this time is spent on
     /// full runs of the workload
-    #[arg(long, value_name = "TIME", value_parser = length, requires = "candidate")]
+    #[arg(long, value_name = "TIME", value_parser = length, requires = "candidate", help_heading = HEADING)]
     time_limit: Option<Duration>,
     /// How long each target gets the load before the other takes its turn; raised to about ten times the latency if that is
     /// longer [default: 5ms]
-    #[arg(long, value_name = "TIME", value_parser = length, requires = "candidate")]
+    #[arg(long, value_name = "TIME", value_parser = length, requires = "candidate", help_heading = HEADING)]
     slice: Option<Duration>,
     /// Duration of one pair of measurements (baseline and candidate); a test takes 30 to 120 pairs [default: 250ms, or 1/240 of
     /// --time-limit]
-    #[arg(long, value_name = "TIME", value_parser = length, requires = "candidate")]
+    #[arg(long, value_name = "TIME", value_parser = length, requires = "candidate", help_heading = HEADING)]
     pair: Option<Duration>,
     /// Warm-up time after every start of the servers; it is not measured [default: 500ms, or 1/120 of --time-limit]
-    #[arg(long, value_name = "TIME", value_parser = length, requires = "candidate")]
+    #[arg(long, value_name = "TIME", value_parser = length, requires = "candidate", help_heading = HEADING)]
     warm_up: Option<Duration>,
 }
 

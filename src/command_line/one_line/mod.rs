@@ -41,6 +41,9 @@ use cachebench_workload::permission::prefix_of;
 /// The pipeline of a search for the highest rate, if the user gives none. An open loop needs room for requests that are due together.
 const SEARCH_PIPELINE: u64 = 16;
 
+/// The repetitions of a comparison. With fewer, a difference could hardly be told from noise.
+const COMPARISON_REPEAT: u64 = 3;
+
 /// The options that the other tools do not have.
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Options of cachebench")]
@@ -89,11 +92,23 @@ struct Translation {
     /// The keys of the workload with the options that they come from, for error messages.
     options: &'static [(&'static str, &'static str)],
     server: Server,
+    /// The target of a second server, which has the other options of the first.
+    versus: Option<String>,
     seed: Option<u64>,
     keys: Map,
     /// Further settings of the workload, such as `values`.
     settings: Map,
     phases: Vec<Map>,
+}
+
+impl Translation {
+    fn servers(&self) -> Vec<Server> {
+        let second = self.versus.clone().map(|target| Server {
+            target: Some(target),
+            ..self.server.clone()
+        });
+        std::iter::once(self.server.clone()).chain(second).collect()
+    }
 }
 
 /// Returns the table of another tool for a recording, or nothing if the result of cachebench shall be printed.
@@ -125,7 +140,17 @@ impl OwnArgs {
 
     /// The text of the workload.
     fn workload(&self, translation: &Translation) -> Result<String, BadInput> {
-        let server = &translation.server;
+        let servers = translation.servers();
+        // Compared addresses get their TLS settings from `target`.
+        let server = servers
+            .iter()
+            .find(|server| server.url().is_some())
+            .unwrap_or(&translation.server);
+        let targets = servers
+            .iter()
+            .map(|server| server.setting(&self.allow, self.source()))
+            .collect::<Result<Vec<_>, _>>()?;
+        let is_comparison = targets.len() > 1;
         let is_external = server.url().is_some();
         if self.keep_keys && !is_external {
             let message = "--keep-keys needs a server that keeps running; start one, for example with `cachebench serve`, and give its address";
@@ -147,7 +172,12 @@ impl OwnArgs {
                 keys.maybe("existing", is_existing.then_some("true")),
             )
             .and(translation.settings.clone())
-            .with("phases", translation.phases.clone());
+            .with("phases", translation.phases.clone())
+            .maybe("compare", is_comparison.then(|| Map::of("target", targets)))
+            .maybe(
+                "repeat",
+                (is_comparison && !self.is_search()).then_some(COMPARISON_REPEAT),
+            );
         Ok(workload.text())
     }
 
@@ -161,11 +191,26 @@ impl OwnArgs {
             ("mix", "the test"),
         ];
         let options = [translation.options, &own].concat();
-        let overrides = Overrides {
-            target: translation.server.url(),
+        let mut overrides = Overrides {
             allow: self.allow.clone(),
             ..Overrides::default()
         };
+        // The addresses in the text lack their passwords.
+        match &translation.servers()[..] {
+            [only] => overrides.target = only.url(),
+            compared => {
+                overrides.set = compared
+                    .iter()
+                    .enumerate()
+                    .filter_map(|(index, server)| {
+                        Some(format!(
+                            "compare.target.{index}={}",
+                            serde_json::Value::from(server.url()?)
+                        ))
+                    })
+                    .collect()
+            }
+        }
         let read = |name: &str| {
             read_text(
                 Path::new(name),
@@ -177,7 +222,11 @@ impl OwnArgs {
         let support = &targets::directive_support;
         let mut plan =
             workload::load_with_support("--print-workload", text, &overrides, &read, support)
-                .map_err(|problems| problems.in_options(&options))?;
+                .map_err(|mut problems| {
+                    problems.rename_setting("compare.target.0", "the first server");
+                    problems.rename_setting("compare.target.1", "the second server");
+                    problems.in_options(&options)
+                })?;
         plan.change_all(|own| {
             if let Target::Endpoint(endpoint) = &mut own.target {
                 endpoint.password_env.clear();
@@ -188,12 +237,20 @@ impl OwnArgs {
     }
 
     /// Each credential that was left out gets a YAML comment, and a warning on stderr because stdout is often redirected.
-    fn print(&self, text: &str, server: &Server) -> anyhow::Result<()> {
-        let shown = |url: String| Shown::of(&url, server.password.as_deref(), self.source());
-        let mut missing = server
-            .url()
-            .map(|url| shown(url).missing)
-            .unwrap_or_default();
+    fn print(&self, text: &str, servers: &[Server]) -> anyhow::Result<()> {
+        let shown = |server: &Server| {
+            Some(Shown::of(
+                &server.url()?,
+                server.password.as_deref(),
+                self.source(),
+            ))
+        };
+        let mut missing: Vec<_> = servers
+            .iter()
+            .filter_map(shown)
+            .flat_map(|shown| shown.missing)
+            .collect();
+        missing.dedup();
         if mask::result(text) != text {
             missing.push("`***` stands for text that looks like a password; write it there again");
         }
@@ -210,10 +267,10 @@ impl OwnArgs {
         let text = self.workload(translation)?;
         let mut plan = self.plan(&text, translation)?;
         if self.print_workload {
-            self.print(&text, &translation.server)?;
+            self.print(&text, &translation.servers())?;
             return Ok(None);
         }
-        if plan.target.is_external() {
+        if plan.own_plans().iter().all(|own| own.target.is_external()) {
             cachebench_support::system::decline_huge_pages();
         }
         plan.change_all(|own| {

@@ -792,6 +792,32 @@ impl ClusterLoad {
     }
 }
 
+/// The requests of `phase` for each node that could have got some: all masters, also idle ones,
+/// and the replicas that were used.
+pub fn requests_of_serving_nodes<'a>(
+    phase: &'a PhaseRecord,
+    load: Option<&'a ClusterLoad>,
+) -> BTreeMap<&'a str, u64> {
+    let counted = phase
+        .cluster
+        .iter()
+        .flat_map(|cluster| &cluster.requests_by_node);
+    let mut nodes: BTreeMap<_, _> = counted
+        .filter(|(_, count)| **count > 0)
+        .map(|(name, count)| (name.as_str(), *count))
+        .collect();
+    if let Some(load) = load.filter(|_| !nodes.is_empty()) {
+        for (node, name) in load.nodes.iter().enumerate() {
+            if !nodes.contains_key(name.as_str())
+                && load.is_master(node, phase.started_s + phase.elapsed_s)
+            {
+                nodes.insert(name, 0);
+            }
+        }
+    }
+    nodes
+}
+
 #[easy_ext::ext(ClusterLoadExt)]
 pub impl ClusterLoad {
     /// Whether the nodes are those of a Redis Cluster.

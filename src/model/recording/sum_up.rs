@@ -95,7 +95,7 @@ impl Recording {
         }
         warning.lead = format!("{}: ", self.places(&warning.places));
         warning.text = format!(
-            "the machine was too busy: other programs used its CPU cores, and cachebench waited for one for up to {:.0} % of the time. \
+            "the machine was too busy: other programs used its CPU cores, and cachebench waited for one for up to {:.0}% of the time. \
              Latency and throughput are unreliable. Stop the other programs, or use a machine with more cores",
             100.0 * most
         );

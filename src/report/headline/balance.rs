@@ -8,7 +8,7 @@ use super::run::Run;
 use super::subject::Subject;
 use super::words::{capitalized, join};
 use cachebench_model::plan::metric::PhaseMeasure;
-use cachebench_model::recording::metric::Scope;
+use cachebench_model::recording::records::requests_of_serving_nodes;
 
 /// A node with this multiple of an even share is worth a sentence in an answer about something else.
 const UNEVEN: f64 = 1.25;
@@ -105,17 +105,14 @@ fn growth(run: &Run<'_>, subjects: &[Subject<'_>], draft: &mut Draft) -> Option<
 
 /// Returns the number of nodes over which the requests of a phase could spread.
 fn nodes(run: &Run<'_>, subject: &Subject<'_>) -> Option<usize> {
-    let phases = Scope::phase(subject.phase?).phases(&run.variants.first()?.record.repetitions);
-    let seen = phases.filter_map(|phase| {
-        Some(
-            phase
-                .cluster
-                .as_ref()?
-                .requests_by_node
-                .values()
-                .filter(|count| **count > 0)
-                .count(),
-        )
+    let name = subject.phase?;
+    let repetitions = run.variants.first()?.record.repetitions.iter();
+    let seen = repetitions.filter_map(|repetition| {
+        let phase = repetition
+            .phases
+            .iter()
+            .find(|phase| phase.name == name && phase.cluster.is_some())?;
+        Some(requests_of_serving_nodes(phase, repetition.cluster.as_ref()).len())
     });
     let masters = run.plan.target_of(run.plan.variants.first()).cluster_size();
     seen.chain(masters.map(|(masters, _)| masters as usize))

@@ -13,6 +13,7 @@ use cachebench_model::recording::metric::Scope;
 use cachebench_model::recording::warning;
 use cachebench_model::stats::format;
 use cachebench_verdicts::gate::exact::SAMPLE;
+use cachebench_workload::prerequisites;
 
 /// It comes before everything else, also in the verdict of a gate.
 pub(crate) const EVICTED_OTHERS: &str = "The server evicted keys during the run, and other applications' keys may be among them; see below.";
@@ -27,6 +28,15 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
     deliveries(run, draft);
     failures(run, draft);
     draft.say(events(run));
+    for sentence in prerequisites::unmet(run.plan, &|variant, name| {
+        run.recording
+            .server_of(&variant.label)
+            .configuration
+            .get(name)
+            .cloned()
+    }) {
+        draft.begin_with(format!("{sentence}."));
+    }
     if !run.is_complete() {
         draft.begin_with(ended_early(run, has_result));
     } else if draft.is_empty() {

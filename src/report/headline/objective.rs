@@ -224,7 +224,7 @@ fn recommendation(
             (sizes::room(entry.variant), size_search::name(entry.variant));
         seen.insert(policy.clone()).then(|| {
             draft.chosen.push((entry.variant.index, shown.clone()));
-            (size, format!("{shown} with {policy}"))
+            (size, needed_sizes::with(&shown, &policy))
         })
     });
     needed_sizes::sentence(goal, needs.collect(), 1)

@@ -104,7 +104,7 @@ fn tell_needs(run: &Run<'_>, goal: &str, chosen: &[Variant<'_>], draft: &mut Dra
             "size needed"
         };
         draft.figure(label, shown.clone(), Some(&name), Rating::Neutral);
-        (size, format!("{shown} with {name}"))
+        (size, needed_sizes::with(&shown, &name))
     }));
     draft.say(needed_sizes::sentence(goal, needs, masters));
     let mut others = Vec::from_iter(run.variants.iter().copied().map(name));
@@ -123,7 +123,13 @@ pub(super) fn name(variant: Variant<'_>) -> String {
         .find(|directive| directive.name == "maxmemory-policy");
     let policy = policy.map_or("", |directive| &directive.value);
     // Other parts of a label begin with the name of their setting.
-    let is_size = |part: &str| part.starts_with(|first: char| first.is_ascii_digit());
+    let is_size = |part: &str| {
+        let size = ["capacity ", "maxmemory "]
+            .iter()
+            .find_map(|name| part.strip_prefix(name));
+        size.unwrap_or(part)
+            .starts_with(|first: char| first.is_ascii_digit())
+    };
     let others = Vec::from_iter(
         variant
             .label
@@ -132,6 +138,7 @@ pub(super) fn name(variant: Variant<'_>) -> String {
     );
     match others.is_empty() {
         true => needed_sizes::policy(policy).to_owned(),
+        false if policy.is_empty() => others.join(", "),
         false => format!("{} ({})", needed_sizes::policy(policy), others.join(", ")),
     }
 }

@@ -267,6 +267,13 @@ static CHANGES: &[Change] = &[
         reach: |_, _| 0.0,
         concerns: |old, _| old.recording.server.target == SIMULATED,
     },
+    Change {
+        since: 7,
+        before: "it assumed a higher `nominal_rate` for a larger cache, in which fewer keys then expired",
+        is_only_memory: false,
+        reach: |_, _| 0.0,
+        concerns: |old, new| had_rate_of_its_size(old) && time_matters(old, new),
+    },
 ];
 
 /// Stands for the changes of releases after this one.
@@ -292,6 +299,18 @@ fn has_plain_keys(plan: &Plan) -> bool {
 
 /// Whether the rate that is assumed for the size of a variant differs from that for the smallest one beside it.
 fn had_rate_of_another(old: Measured<'_>) -> bool {
+    rates_by_size(old).is_some_and(|(own, of_smallest)| own != of_smallest)
+}
+
+/// Whether a variant whose keys can expire had another rate than all sizes now get.
+fn had_rate_of_its_size(old: Measured<'_>) -> bool {
+    let plan = old.recording.plan.of_label(&old.variant.label);
+    nominal_rate::can_expire(plan)
+        && rates_by_size(old).is_some_and(|(own, _)| own != nominal_rate::assumed(plan))
+}
+
+/// The rates for the size of a variant and for the smallest one beside it, if its rate was assumed.
+fn rates_by_size(old: Measured<'_>) -> Option<(f64, f64)> {
     let plan = old.recording.plan.of_label(&old.variant.label);
     let is_simulated = old.recording.server.target == SIMULATED;
     let limits = plan
@@ -312,10 +331,13 @@ fn had_rate_of_another(old: Measured<'_>) -> bool {
     let own = limits
         .clone()
         .filter(|(label, _)| **label == old.variant.label);
-    !plan.has_given_rate()
-        && (is_simulated || plan.nominal_rate.is_some())
-        && nominal_rate::for_caches(plan, own.map(|(_, limit)| limit))
-            != nominal_rate::for_caches(plan, limits.map(|(_, limit)| limit))
+    let is_assumed = !plan.has_given_rate() && (is_simulated || plan.nominal_rate.is_some());
+    is_assumed.then(|| {
+        (
+            nominal_rate::by_size(plan, own.map(|(_, limit)| limit)),
+            nominal_rate::by_size(plan, limits.map(|(_, limit)| limit)),
+        )
+    })
 }
 
 /// Time decides which keys are evicted and which expire, but not whether a cache becomes full.

@@ -13,7 +13,7 @@ use cachebench_model::plan::compared::{Dimension, SEPARATOR};
 use cachebench_model::plan::{Application, Capacity, Client, Directive, Plan, Target, Variant};
 
 /// The label of the only variant of a workload that compares nothing.
-const ONLY: &str = "run";
+pub(crate) const ONLY: &str = "run";
 
 /// The setting of a workload that `compare` can contain beside server directives.
 const CLIENT: &str = "client";

@@ -62,15 +62,10 @@ pub(super) fn apply(load: &mut Load, ttls: &[Ttl], spaces: &[Space], span: Span,
             cx.report(span, format!("an operation of this phase needs a time to live, but the key space `{name}` has none; write one there, as in ttl: 1h"));
         }
     }
-    let earliest = |ttl: &Ttl| match *ttl {
-        Ttl::None => std::time::Duration::MAX,
-        Ttl::After(min) | Ttl::Uniform { min, .. } => min,
-        Ttl::Lognormal { .. } | Ttl::Exponential { .. } => std::time::Duration::ZERO,
-    };
     load.ttl = used
         .iter()
         .copied()
-        .min_by_key(earliest)
+        .min_by_key(crate::ttl::earliest)
         .unwrap_or_default();
     if load.ttl == Ttl::None {
         load.operations = load.operations.iter().map(Operation::without_ttl).collect();

@@ -38,7 +38,7 @@ mod transactions;
 mod value_options;
 mod values;
 
-pub(super) use compare::label_of_directive;
+pub(super) use compare::{ONLY, label_of_directive};
 pub(super) use expectations::{needs_read_back, needs_survival};
 pub(super) use read_back::enable as enable_read_back;
 pub use target::cluster_conflicts;

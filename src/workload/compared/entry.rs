@@ -315,14 +315,11 @@ fn inherit(node: &mut Node, written: Option<&Node>, keys: &[&str]) {
 /// The rate is for the phases that have one. Without such phases, it is for all but those that prepare the cache.
 fn write_rate(node: &Node, tree: &mut Node) -> Result<(), String> {
     let mut phases = overrides::phases_with(tree, Dimension::RATE);
-    let rank = |(kind, settings): &(String, &mut Node)| {
-        let is_warm_up = field(settings, "warm_up").and_then(Node::text);
-        match field(settings, Dimension::RATE) {
-            _ if is_warm_up.is_some_and(|text| !["false", "no"].contains(&text)) => 0,
-            Some(_) => 3,
-            None if kind == "save" => 1,
-            None => 2,
-        }
+    let rank = |(kind, settings): &(String, &mut Node)| match field(settings, Dimension::RATE) {
+        _ if overrides::is_warm_up(settings) => 0,
+        Some(_) => 3,
+        None if kind == "save" => 1,
+        None => 2,
     };
     let highest = phases.iter().map(rank).max();
     let highest = highest.ok_or(

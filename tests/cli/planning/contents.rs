@@ -114,10 +114,10 @@ fn info_alone_tells_whether_memory_would_help() {
         (
             500,
             0,
-            "at least 70% were deleted or never stored. Nothing is evicted, so more memory will not raise",
+            "never stored explain at least 70%, if each miss is refilled. Nothing is evicted, so more memory will not raise",
         ),
         (999, 0, "nearly full"),
-        (999, 60, "up to 60% were evicted"),
+        (999, 60, "evictions can explain up to 60%"),
     ] {
         let info = format!(
             "# Server\nuptime_in_seconds:10\nused_memory:{used}\nmaxmemory:1000\nkeyspace_hits:900\nkeyspace_misses:100\n\

@@ -47,6 +47,38 @@ fn help(subcommand: &str) -> String {
     ending.stdout
 }
 
+#[test]
+fn each_short_help_fits_on_two_screens_and_names_the_options_of_the_long_one() {
+    let options = |text: &str| -> BTreeSet<String> {
+        let lines = text.lines().filter(|line| !line.starts_with("       "));
+        let words = lines.flat_map(|line| {
+            line.split_whitespace()
+                .take_while(|word| word.starts_with('-'))
+        });
+        words
+            .map(|word| word.split([',', '[', '=']).next().unwrap().to_owned())
+            .collect()
+    };
+    let all = help("");
+    let listed = all
+        .lines()
+        .skip_while(|line| !line.starts_with("Usage:"))
+        .take_while(|line| *line != "Options:");
+    let names = listed.filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
+    for name in names.filter(|name| !["", "help", "serve"].contains(name)) {
+        let short = Ending::of(cachebench().env("COLUMNS", "80").args([name, "-h"]));
+        short.must_be(0, &[]);
+        let rows: usize = short
+            .stdout
+            .lines()
+            .map(|line| line.chars().count().div_ceil(80).max(1))
+            .sum();
+        assert!(rows <= 48, "{name}: {rows}");
+        let (named, known) = (options(&short.stdout), options(&help(name)));
+        assert!(named.is_subset(&known), "{name}: {:?}", &named - &known);
+    }
+}
+
 fn must_be_listed(present: &BTreeSet<String>, listed: &BTreeSet<String>, list: &str) {
     let gone: Vec<_> = listed.difference(present).collect();
     let new: Vec<_> = present.difference(listed).collect();

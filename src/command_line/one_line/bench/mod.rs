@@ -21,6 +21,7 @@ const EXAMPLES: &str = "\
 Examples:
   cachebench bench embedded                                     a test of a few seconds, on cachebench's own server
   cachebench bench redis://HOST --highest-rate \"p99 < 2ms\"      the highest rate within an objective
+  cachebench bench redis://A redis://B                          compare two servers
   cachebench bench -h HOST -c 50 -P 16 -t get,set               as redis-benchmark
   cachebench bench -h HOST -r 1000 lpush mylist __rand_int__    a command of your own
 
@@ -28,13 +29,17 @@ Keys get the prefix cachebench:bench: and are deleted at the end; see --keep-key
 
 #[derive(Debug, clap::Args)]
 #[command(version, disable_help_flag = true, disable_version_flag = true, args_override_self = true, after_help = EXAMPLES)]
-#[command(override_usage = "cachebench bench [TARGET] [OPTIONS] [COMMAND]...")]
+#[command(override_usage = "cachebench bench [TARGET [TARGET]] [OPTIONS] [COMMAND]...")]
 pub(in crate::command_line) struct Arguments {
     /// A command to run instead of the built-in tests. It may contain __rand_int__, __rand_1st__ to __rand_9th__, __data__ and
     /// {tag}; ';' separates commands that are sent together. To choose the target, put a URL or `embedded` first. A target
     /// without -t or a command gets a short mix of reads and writes
     #[arg(trailing_var_arg = true)]
     command: Vec<OsString>,
+    /// A second server to compare with, as in `bench URL_A URL_B`. Both get the same options, and the test three times in turns;
+    /// a search for the highest rate runs once
+    #[arg(long, value_name = "TARGET", conflicts_with_all = ["quiet", "csv"])]
+    versus: Option<String>,
     /// Host of the server
     #[arg(short = 'h', default_value = "127.0.0.1")]
     host: String,
@@ -167,11 +172,20 @@ impl Table for Others {
 }
 
 impl Arguments {
-    /// The index of the word in `args` that names the target, if the parser has taken it for the beginning of a command.
-    pub(in crate::command_line) fn target_in(&self, args: &[OsString]) -> Option<usize> {
-        let is_first = is_target(self.command.first()?.to_str()?) && self.own.target.is_none();
+    /// The index of the word in `args` that names a target, if the parser has taken it for the beginning of a command, and the option
+    /// that it stands for.
+    pub(in crate::command_line) fn target_in(
+        &self,
+        args: &[OsString],
+    ) -> Option<(usize, &'static str)> {
+        let option = match (&self.own.target, &self.versus) {
+            (None, _) => "--target",
+            (Some(_), None) => "--versus",
+            (Some(_), Some(_)) => return None,
+        };
         let at = args.len().checked_sub(self.command.len())?;
-        (is_first && args.get(at.checked_sub(1)?)? != "--").then_some(at)
+        (is_target(self.command.first()?.to_str()?) && args.get(at.checked_sub(1)?)? != "--")
+            .then_some((at, option))
     }
 
     /// A message if the command in `args` has a word that was meant as a host or as an option, which would change the test unnoticed.
@@ -180,6 +194,9 @@ impl Arguments {
             return None;
         }
         let first = self.command.first()?.to_str()?;
+        if is_target(first) {
+            return Some("`bench` compares at most two servers; for more, add them to `compare` in the workload of --print-workload".to_owned());
+        }
         let has_domain = first.matches('.').count() > 1;
         if first == "localhost" || has_domain || first.parse::<IpAddr>().is_ok() {
             return Some(format!(
@@ -187,7 +204,9 @@ impl Arguments {
             ));
         }
         let own = <OwnArgs as clap::Args>::augment_args(clap::Command::new("bench"));
-        let is_own = |name: &str| own.get_arguments().any(|one| one.get_long() == Some(name));
+        let is_own = |name: &str| {
+            name == "versus" || own.get_arguments().any(|one| one.get_long() == Some(name))
+        };
         let option = self.command.iter().enumerate().find_map(|(at, word)| {
             let name = word.to_str()?.split('=').next()?;
             // In the place of the key, a short option more likely follows a host. Later ones are arguments, as in the other tools.
@@ -230,8 +249,10 @@ pub(in crate::command_line) fn run(arguments: &Arguments) -> anyhow::Result<Exit
     let Some(mut plan) = arguments.own.prepare(&translation, is_quiet)? else {
         return Ok(Exit::Done);
     };
-    let is_as_original =
-        arguments.own.output.is_text() && !arguments.is_mix() && !arguments.own.is_search();
+    let is_as_original = arguments.own.output.is_text()
+        && arguments.versus.is_none()
+        && !arguments.is_mix()
+        && !arguments.own.is_search();
     if is_as_original && !is_quiet && arguments.cluster {
         super::warn(
             "unlike in redis-benchmark, the summary does not list the nodes of the cluster",

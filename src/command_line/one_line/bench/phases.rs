@@ -30,7 +30,7 @@ impl Arguments {
     pub(super) fn is_mix(&self) -> bool {
         self.tests.is_none()
             && self.command.is_empty()
-            && (self.own.target.is_some() || self.own.is_search())
+            && (self.own.target.is_some() || self.versus.is_some() || self.own.is_search())
     }
 
     pub(super) fn payload(&self) -> u64 {
@@ -65,6 +65,7 @@ pub(super) fn translate(arguments: &Arguments) -> Result<(Translation, Titles), 
         name: "bench",
         options: OPTIONS,
         server: arguments.server(),
+        versus: arguments.versus.clone(),
         seed: arguments.seed.or_else(|| leaves_keys.then(seed_of_time)),
         keys,
         settings: Map::of("values", Map::of("fixed", format!("{size}b"))).maybe("threads", threads),

@@ -66,6 +66,7 @@ pub(super) fn translate(arguments: &Arguments) -> Result<(Translation, Runs), Ba
         );
     let translation = Translation {
         name: "memtier",
+        versus: None,
         options: OPTIONS,
         server: arguments.server(),
         seed: keys.randomize.then(seed_of_time),
