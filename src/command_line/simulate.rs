@@ -128,10 +128,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         false => arguments.plan_of_trace()?,
     };
     let has_one_load = !plan.has_own_plans();
-    let is_as_written = variants::compares_without_sizes(&plan)
-        && arguments.policy.is_empty()
-        && arguments.capacity.is_empty()
-        && arguments.objective.is_empty();
+    let is_as_written = variants::compares_without_sizes(&plan) && !arguments.chooses_caches();
     let recording = simulate::own_plans::for_each(plan, |mut plan| {
         if !arguments.objective.is_empty() {
             plan.expect.clear();
@@ -312,6 +309,10 @@ impl Arguments {
             &self.today,
             self.server.as_deref(),
         )
+    }
+
+    fn chooses_caches(&self) -> bool {
+        !(self.policy.is_empty() && self.capacity.is_empty() && self.objective.is_empty())
     }
 
     fn warn_of_replay_options(&self) {

@@ -93,19 +93,16 @@ pub(super) fn search(
                 &sizes
             },
         )?;
-        if sizes.is_empty() && !plan.has_given_rate() {
-            // The unlimited cache stands for the largest one of the search, so it gets the same rate.
-            let rate = nominal_rate::for_caches(plan, std::iter::once(Capacity::Keys(u64::MAX)));
-            plan.nominal_rate = plan.nominal_rate.map(|_| rate);
-        }
         *plan = Plan {
             variants: std::mem::take(&mut plan.variants),
             nominal_rate: plan.nominal_rate,
             ..search.plan().clone()
         };
-        if !plan.has_given_rate() && nominal_rate::can_expire(plan) {
-            // The warm-up of the search can have made the plan longer than its TTL.
-            plan.nominal_rate = plan.nominal_rate.map(|_| nominal_rate::assumed(plan));
+        // The unlimited cache stands for the largest one of the search, so it gets the same rate.
+        // So do all caches if the warm-up has made the plan longer than its TTL.
+        if !plan.has_given_rate() && (sizes.is_empty() || nominal_rate::can_expire(plan)) {
+            let rate = nominal_rate::for_caches(plan, std::iter::once(Capacity::Keys(u64::MAX)));
+            plan.nominal_rate = plan.nominal_rate.map(|_| rate);
         }
         for objective in &mut plan.expect {
             objective.variants = (0..settings.len()).collect();

@@ -90,18 +90,16 @@ pub fn choose(
     Ok(settings)
 }
 
-/// Whether `plan` compares something that matters without evictions too, such as TTLs. Sizes that
+/// Whether `plan` compares loads, such as TTLs, and no directives. Sizes that
 /// nobody has asked for would hide the answer.
 pub fn compares_without_sizes(plan: &Plan) -> bool {
-    const OF_FULL_CACHES: [&str; 4] = ["maxmemory", "memory-", "lfu-", "lru-"];
-    let mut compared = plan.variants.iter().flat_map(|variant| &variant.directives);
-    plan.variants.len() > 1
+    plan.has_own_plans()
+        && plan.variants.len() > 1
         && !asks_for_memory(plan)
-        && !compared.any(|directive| {
-            OF_FULL_CACHES
-                .iter()
-                .any(|start| directive.name.starts_with(start))
-        })
+        && plan
+            .variants
+            .iter()
+            .all(|variant| variant.directives.is_empty())
 }
 
 pub(super) fn asks_for_memory(plan: &Plan) -> bool {
@@ -499,10 +497,10 @@ expect:
     }
 
     #[test]
-    fn only_a_comparison_of_evictions_needs_sizes() {
+    fn a_comparison_of_loads_needs_no_sizes() {
         for (compared, is_enough) in [
             ("ttl: [1m, 5m]", true),
-            ("hz: [1, 10]", true),
+            ("rate: [1/s, 2/s]", true),
             ("ttl: [1m]", false),
             ("ttl: [1m, 5m], policy: [lru, lfu]", false),
         ] {

@@ -12,7 +12,7 @@ use cachebench_report::text::wrap;
 /// The width of the texts.
 const COLUMNS: usize = 80;
 
-const TEXTS: [(&str, &str); 9] = [
+const TEXTS: [(&str, &str); 10] = [
     ("bench", include_str!("bench.txt")),
     ("check", include_str!("check.txt")),
     ("fit", include_str!("fit.txt")),
@@ -20,6 +20,7 @@ const TEXTS: [(&str, &str); 9] = [
     ("memtier", include_str!("memtier.txt")),
     ("plan", include_str!("plan.txt")),
     ("record", include_str!("record.txt")),
+    ("redis-cli", include_str!("redis-cli.txt")),
     ("run", include_str!("run.txt")),
     ("simulate", include_str!("simulate.txt")),
 ];
@@ -40,17 +41,13 @@ pub(super) fn instead_of(
     let is_help =
         usage.kind() == ErrorKind::DisplayHelp && !rest.iter().any(|word| word == "--help");
     (flag == "-h" && (is_help || rest.len() == 1)).then_some(())?;
-    let name = program.find_subcommand(name)?.get_name().to_owned();
-    let program = match TEXTS.iter().find(|(known, _)| *known == name) {
-        Some((_, text)) => program.mut_subcommand(&name, |command| {
-            let help = page(&command, text);
-            command.override_help(help)
-        }),
-        None if is_help => return None,
-        None => program,
-    };
+    let (name, text) = TEXTS.into_iter().find(|(known, _)| name == known)?;
+    let program = program.mut_subcommand(name, |command| {
+        let help = page(&command, text);
+        command.override_help(help)
+    });
     program
-        .try_get_matches_from(["cachebench", "help", &name])
+        .try_get_matches_from(["cachebench", "help", name])
         .err()
 }
 

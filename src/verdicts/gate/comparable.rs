@@ -379,10 +379,15 @@ pub fn missing_variants(baseline: &Plan, plan: &Plan) -> Vec<String> {
         let variants = one.variants.iter();
         variants.map(|variant| variant.label.clone()).collect()
     };
-    let matched = matching_labels(&labels(baseline), &labels(plan));
+    let (before, now) = (labels(baseline), labels(plan));
+    let matched = matching_labels(&before, &now);
     let variants = baseline.variants.iter().enumerate();
     variants
         .filter(|(index, _)| !matched.iter().any(|(first, _)| first == index))
+        .filter(|(_, variant)| {
+            with_default_sizes(&variant.label, &before)
+                .is_none_or(|(load, _)| now.iter().all(|label| label != load))
+        })
         .map(|(_, variant)| variant.label.clone())
         .collect()
 }
@@ -403,8 +408,40 @@ fn matching_labels(first: &[String], other: &[String]) -> Vec<(usize, usize)> {
     };
     let labels = first.iter().enumerate();
     labels
-        .filter_map(|(index, label)| Some((index, of_label(label)?)))
+        .filter_map(|(index, label)| {
+            let unlimited = || {
+                let (load, largest) = with_default_sizes(label, first)?;
+                other
+                    .iter()
+                    .position(|one| one == load)
+                    .filter(|_| largest == index)
+            };
+            Some((index, of_label(label).or_else(unlimited)?))
+        })
         .collect()
+}
+
+/// Simulations of earlier releases gave each compared load sizes from 1% to 100% of its keys, of
+/// which the last stands for no limit. If `label` is one of these, returns the label of its load
+/// and the index of that last size in `all`.
+fn with_default_sizes<'a>(label: &'a str, all: &[String]) -> Option<(&'a str, usize)> {
+    let (load, _) = label.rsplit_once(SEPARATOR)?;
+    let keys = |label: &String| -> Option<u64> {
+        label
+            .strip_prefix(load)?
+            .strip_prefix(SEPARATOR)?
+            .strip_suffix(" keys")?
+            .replace(',', "")
+            .parse()
+            .ok()
+    };
+    let sizes: Vec<u64> = all.iter().filter_map(keys).collect();
+    let largest = *sizes.last()?;
+    let mut defaults = [100, 50, 20, 10, 5, 2, 1]
+        .map(|divisor| (largest / divisor).max(1))
+        .to_vec();
+    defaults.dedup();
+    (sizes == defaults).then_some((load, all.iter().rposition(|one| keys(one).is_some())?))
 }
 
 /// Simulations of earlier releases wrote `1048576 bytes` at the end of a label, where it now has `1 MiB`.
@@ -558,5 +595,13 @@ mod tests {
         let (a, mut b) = (zipf_read(), zipf_read());
         b.variants[0].label = "allkeys-lfu".to_owned();
         assert_eq!(matching_variants(&a, &b), [(0, 0)]);
+    }
+
+    #[test]
+    fn the_largest_default_size_of_an_old_simulation_matches_no_limit() {
+        let old = [2, 5, 12, 25, 50, 125, 250].map(|keys| format!("ttl 1m / {keys} keys"));
+        let new = ["ttl 5m", "ttl 1m"].map(str::to_owned);
+        assert_eq!(matching_labels(&old, &new), [(6, 1)]);
+        assert_eq!(matching_labels(&old[1..], &new), []);
     }
 }

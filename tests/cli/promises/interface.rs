@@ -48,7 +48,7 @@ fn help(subcommand: &str) -> String {
 }
 
 #[test]
-fn each_short_help_fits_on_two_screens_and_names_the_options_of_the_long_one() {
+fn each_short_help_fits_on_two_screens_and_names_only_options_that_exist() {
     let options = |text: &str| -> BTreeSet<String> {
         let lines = text.lines().filter(|line| !line.starts_with("       "));
         let words = lines.flat_map(|line| {
