@@ -67,7 +67,7 @@ fn phases<'a>(
     let phases = first.into_iter().flat_map(|one| &one.phases);
     phases.filter_map(move |phase: &'a PhaseRecord| {
         let requests = requests_of_serving_nodes(phase, first?.cluster.as_ref());
-        let all: f64 = requests.values().map(|count| *count as f64).sum();
+        let all: f64 = requests.iter().map(|(_, count)| *count as f64).sum();
         let mut nodes: Vec<_> = requests
             .into_iter()
             .map(|(node, count)| (node, count as f64 / all))

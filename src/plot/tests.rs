@@ -173,8 +173,8 @@ fn a_variant_has_its_colour_in_every_plot() {
 #[test]
 fn the_nodes_are_ranked_by_their_share() {
     let mut recording = fixture::failover();
-    let requests = [("replica 1", 100), ("master 2", 300), ("idle", 0)]
-        .map(|(node, count)| (node.to_owned(), count));
+    let requests =
+        [("a", 100), ("b", 300), ("idle", 0)].map(|(node, count)| (node.to_owned(), count));
     recording.variants[0].repetitions[0].phases[1].cluster = Some(ClusterRecord {
         requests_by_node: requests.into(),
         ..ClusterRecord::default()
@@ -188,14 +188,7 @@ fn the_nodes_are_ranked_by_their_share() {
         .iter()
         .map(|bar| [&bar["title"], &bar["values"][0][1]])
         .collect();
-    assert_eq!(
-        bars,
-        [
-            ["master 2", "75%"],
-            ["replica 1", "25%"],
-            ["master 3", "0%"]
-        ]
-    );
+    assert_eq!(bars, [["b", "75%"], ["a", "25%"], ["idle master", "0%"]]);
 }
 
 #[test]

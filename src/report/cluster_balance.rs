@@ -153,18 +153,25 @@ pub(super) fn section(recording: &Recording) -> Section {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use cachebench_model::recording::records::{PhaseRecord, SlotsRecord};
+    use cachebench_model::recording::records::{ClusterSlice, PhaseRecord, SlotsRecord};
 
     #[test]
     fn the_mean_share_counts_idle_masters_but_no_idle_replicas() {
         let counters = ClusterRecord {
-            requests_by_node: [("a:1", 60), ("b:2", 20), ("c:3", 40), ("d:4", 0)]
-                .map(|(node, count)| (node.to_owned(), count))
-                .into(),
+            requests_by_node: [
+                ("a:1", 60),
+                ("b:2", 20),
+                ("c:3", 40),
+                ("d:4", 0),
+                ("e:5", 0),
+            ]
+            .map(|(node, count)| (node.to_owned(), count))
+            .into(),
             ..ClusterRecord::default()
         };
         let phase = PhaseRecord {
             cluster: Some(counters.clone()),
+            elapsed_s: 1.0,
             ..PhaseRecord::default()
         };
         let owner = |slot: u16| SlotsRecord {
@@ -174,10 +181,15 @@ mod tests {
             node: slot.into(),
         };
         let cluster = ClusterLoad {
-            nodes: ["a:1", "b:2", "c:3", "d:4", "replica:5"]
+            nodes: ["master 1", "master 2", "master 3", "master 4", "replica 1"]
                 .map(str::to_owned)
                 .into(),
             owners: (0..4).map(owner).collect(),
+            slices: vec![ClusterSlice {
+                at_s: 0.0,
+                length_s: 1.0,
+                requests: vec![60, 20, 40, 0, 0],
+            }],
             ..ClusterLoad::default()
         };
         let load = PhaseLoad {

@@ -796,26 +796,32 @@ impl ClusterLoad {
 /// and the replicas that were used.
 pub fn requests_of_serving_nodes<'a>(
     phase: &'a PhaseRecord,
-    load: Option<&'a ClusterLoad>,
-) -> BTreeMap<&'a str, u64> {
+    load: Option<&ClusterLoad>,
+) -> Vec<(&'a str, u64)> {
     let counted = phase
         .cluster
         .iter()
         .flat_map(|cluster| &cluster.requests_by_node);
-    let mut nodes: BTreeMap<_, _> = counted
-        .filter(|(_, count)| **count > 0)
-        .map(|(name, count)| (name.as_str(), *count))
-        .collect();
-    if let Some(load) = load.filter(|_| !nodes.is_empty()) {
-        for (node, name) in load.nodes.iter().enumerate() {
-            if !nodes.contains_key(name.as_str())
-                && load.is_master(node, phase.started_s + phase.elapsed_s)
-            {
-                nodes.insert(name, 0);
-            }
-        }
+    let (mut used, unused): (Vec<_>, Vec<_>) = counted
+        .map(|(address, count)| (address.as_str(), *count))
+        .partition(|(_, count)| *count > 0);
+    // The phase knows nodes by address, and `load` by name, so only their numbers can be matched.
+    if let Some(load) = load.filter(|_| !used.is_empty() && !unused.is_empty()) {
+        let end_s = phase.started_s + phase.elapsed_s;
+        let masters: Vec<_> = (0..load.nodes.len())
+            .filter(|node| load.is_master(*node, end_s))
+            .collect();
+        let silent = masters
+            .iter()
+            .filter(|node| !load.has_requests(**node, phase.started_s, end_s));
+        // A parallel phase can keep a master busy that this phase does not use.
+        let idle = silent.count().max(masters.len().saturating_sub(used.len()));
+        used.extend(std::iter::repeat_n(
+            ("idle master", 0),
+            idle.min(unused.len()),
+        ));
     }
-    nodes
+    used
 }
 
 #[easy_ext::ext(ClusterLoadExt)]
