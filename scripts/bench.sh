@@ -20,10 +20,12 @@
 #   logs       how many commands of a log are read and executed per CPU second
 #
 # Arguments: [--rounds N] [--keys N] [--only TEXT] [NAME...]. Without names, everything is measured. --only selects commands of `regressions`.
+# A round of `regressions` takes about half an hour. Check each command that it lists with more rounds, especially one that runs for a fixed
+# time: it does more work when the machine is faster.
 #
-# `scripts/bench.sh replay` instead measures the errors of replays against applications on three real servers, for docs/replay.md.
-# `plan` and `start` measure those of plans on Redis, in the steady state and at the start of a sale, for docs/capacity-planning.md.
-# `warm`, `half` and `watch` measure those of `simulate` for a capture, for docs/todays-cache.md.
+# `scripts/bench.sh replay` instead measures the errors of replays against applications on three real servers, for docs/methods.md.
+# `plan` and `start` measure those of plans on Redis, in the steady state and at the start of a sale, for docs/methods.md.
+# `warm`, `half` and `watch` measure those of `simulate` for a capture, for docs/methods.md.
 #
 # Further peers are taken from PATH, or from CACHEBENCH_MEMTIER (memtier_benchmark), CACHEBENCH_CACHECANNON (its program valkey-lab),
 # CACHEBENCH_REDIS_BENCHMARK, CACHEBENCH_VALKEY_BENCHMARK, CACHEBENCH_CACHESIM and CACHEBENCH_MRC_PROFILER.

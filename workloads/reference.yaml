@@ -19,8 +19,8 @@ seed: 42                        # (default) the same seed gives the same request
 #   target: embedded-cluster                      an embedded cluster with 3 masters
 #   target: spawn:redis-server                    a program that is started on a free port and stopped afterwards
 #   target: redis://user:password@host:6379/0     an external server; rediss://host for TLS; unix:///run/redis.sock?db=0
-#   target: redis://a:6379,b:6379?hashing=ketama  external servers that the client shards; see docs/sharding.md
-#   target: redis+sentinel://a:26379,b:26379/NAME the master that these Sentinels name; see docs/sentinel.md
+#   target: redis://a:6379,b:6379?hashing=ketama  external servers that the client shards; see docs/sharding-and-sentinel.md
+#   target: redis+sentinel://a:26379,b:26379/NAME the master that these Sentinels name; see docs/sharding-and-sentinel.md
 #   target: memcached://host:11211                an external memcached; ?protocol=meta, text or binary names its protocol
 # With settings:
 #   target: { spawn: { program: valkey-server, maxmemory-samples: 10 } }

@@ -1,7 +1,7 @@
 //! The memory that Redis and Valkey need for keys of each type, as `used_memory` counts it.
 //!
 //! The formulas follow the structures of each version and the size classes of jemalloc, on a 64-bit machine. The directive
-//! `memory-like`, the simulator and the estimates from RDB files all use them. `docs/memory.md` has their measured errors.
+//! `memory-like`, the simulator and the estimates from RDB files all use them. `docs/methods.md` has their measured errors.
 
 pub(crate) mod buffers;
 mod collection;

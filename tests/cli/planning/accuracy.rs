@@ -1,4 +1,4 @@
-//! Measures the errors of `cachebench plan` on random shops, for docs/capacity-planning.md.
+//! Measures the errors of `cachebench plan` on random shops, for docs/methods.md.
 
 use rand::rngs::Xoshiro256PlusPlus as Random;
 use rand::{RngExt as _, SeedableRng as _};

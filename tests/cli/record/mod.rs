@@ -128,7 +128,7 @@ fn lines(place: &Place, file: &str) -> Vec<String> {
     records(place, file).iter().map(line).collect()
 }
 
-/// All bytes of a trace after decompression, read as `docs/recording.md` describes the format.
+/// All bytes of a trace after decompression, read as `src/traces/trace/recorded/FORMAT.md` describes.
 fn contents(place: &Place, file: &str) -> String {
     let file = std::fs::read(place.folder().join(file)).unwrap();
     let mut parts = file.splitn(3, |byte| *byte == b'\n');

@@ -1,4 +1,4 @@
-//! The format `cachebench.trace/1`, in which `cachebench record` stores commands with their replies. `docs/recording.md` describes it.
+//! The format `cachebench.trace/1`, in which `cachebench record` stores commands with their replies. `FORMAT.md` describes it.
 //!
 //! A file has two lines of text, and then blocks that are compressed one by one. A block needs no other to be read, so a file can be cut
 //! off anywhere, and the writer can drop blocks if the disk is too slow.
