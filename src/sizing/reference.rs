@@ -143,49 +143,49 @@ impl Fitted {
         let today = observed.iter().find(|(multiple, _)| *multiple >= 1.0)?.1;
         for &(multiple, misses) in observed {
             // By chance, a replay can miss less often in a smaller cache.
+            let least = if multiple < 1.0 { today } else { misses };
             add(
                 &mut curve,
                 bytes(multiple),
-                if multiple < 1.0 {
-                    combined(misses, today, f64::max)
-                } else {
-                    misses
-                },
+                combined(misses, least, f64::max),
             );
         }
 
-        let mut beyond = self.continuation(edge);
-        if let Some(watched) = &self.watched {
-            if watched.reach.is_infinite() {
-                return Some(curve);
-            }
-            let (from, unavoidable) = (
-                (largest / 2.0).max(1.0),
-                edge.value - today.value * watched.observed.unknown_share(),
-            );
-            beyond = Continuation {
-                unavoidable: beyond.unavoidable.max(unavoidable),
-                ..beyond
-            }
-            .after(curve.at(bytes(from)).misses.value, (largest / from).log2());
-        }
+        let Some(beyond) = self.beyond((largest, edge), today.value, |multiple| {
+            curve.at(bytes(multiple)).misses.value
+        }) else {
+            return Some(curve);
+        };
         let at_edge = model.at(bytes(largest)).misses.value;
         for multiple in (1..=STEPS).map(|step| (f64::from(step) / 4.0).exp2()) {
             let bytes = bytes(largest * multiple);
             let modelled = combined(model.at(bytes).misses, edge, |ratio, _| {
                 (ratio + TINY) * edge.value / (at_edge + TINY)
             });
-            add(
-                &mut curve,
-                bytes,
-                if self.turnover.is_some() {
-                    beyond.at(multiple, modelled)
-                } else {
-                    modelled
-                },
-            );
+            let continued = self.turnover.map(|_| beyond.at(multiple, modelled));
+            add(&mut curve, bytes, continued.unwrap_or(modelled));
         }
         Some(curve)
+    }
+
+    /// How the curve continues after its last observed point, or `None` if a watch has observed all sizes.
+    fn beyond(
+        &self,
+        (largest, edge): Point,
+        todays_misses: f64,
+        misses_at: impl Fn(f64) -> f64,
+    ) -> Option<Continuation> {
+        let mut beyond = self.continuation(edge);
+        let Some(watched) = &self.watched else {
+            return Some(beyond);
+        };
+        let from = (largest / 2.0).max(1.0);
+        let unavoidable = edge.value - todays_misses * watched.observed.unknown_share();
+        beyond.unavoidable = beyond.unavoidable.max(unavoidable);
+        watched
+            .reach
+            .is_finite()
+            .then(|| beyond.after(misses_at(from), (largest / from).log2()))
     }
 
     /// How many times as much memory keeps keys as long as today, because more visitors have more keys of their own.

@@ -268,13 +268,7 @@ None => format!("only the log shows how the keys are used; {RECORD}"), }
             caveat: None,
             turnover: self.turnover,
             watch: self.observation(policies, maxmemory),
-            unevictable_share: self.lasting_share().filter(|_| {
-                policies
-                    .iter()
-                    .map(|name| Policy(name.clone()))
-                    .chain(self.policy.clone())
-                    .any(|policy| policy.evicts_only_with_ttl())
-            }),
+            unevictable_share: self.unevictable_share(policies),
             notes: self.notes.clone(),
         };
         let contradiction = outlook
@@ -285,6 +279,16 @@ None => format!("only the log shows how the keys are used; {RECORD}"), }
             .flatten()
             .reduce(|first, second| format!("{first} {second}"));
         outlook
+    }
+
+    /// The share of the memory without a TTL, if today's policy or one of `policies` cannot evict it.
+    fn unevictable_share(&self, policies: &[String]) -> Option<f64> {
+        let mut all = policies
+            .iter()
+            .map(|name| Policy(name.clone()))
+            .chain(self.policy.clone());
+        self.lasting_share()
+            .filter(|_| all.any(|policy| policy.evicts_only_with_ttl()))
     }
 }
 

@@ -196,6 +196,7 @@ const PRIVILEGES: &[Privilege] = &[
             "runner::targets",
             "command_line",
             "capture::rdb",
+            "capture::watch::servers",
             "proxy",
             "traces::execution",
             "traces::reactions::uses",

@@ -60,6 +60,32 @@ struct Server {
     histogram_bytes: [u64; 2],
 }
 
+impl Server {
+    /// The state of the selected keys in all databases. The connection starts in `own_database`.
+    fn followed_keys(
+        &mut self,
+        own_database: u32,
+        selection: Selection,
+        naming: &Naming,
+        tracker: &Tracker,
+    ) -> Result<Keys, CaptureError> {
+        let mut keys = Keys::new();
+        for database in self.node.databases(&self.info, own_database)? {
+            self.node.selects |= database.0 != own_database;
+            let names = selection.slice.list(&mut self.node, &self.peer, database)?;
+            let hashed = names
+                .iter()
+                .map(|name| (naming.secret.hash_one((database.0, name)) as u32, &name[..]));
+            for batch in
+                Vec::from_iter(hashed.filter(|(key, _)| *key <= selection.last)).chunks(BATCH)
+            {
+                keys.extend(inspect(&mut self.node, database.0, batch, naming, tracker)?);
+            }
+        }
+        Ok(keys)
+    }
+}
+
 /// What a poll has found.
 pub(super) struct Found {
     pub(super) poll: Poll,
@@ -214,26 +240,7 @@ impl Servers {
             };
             let counted_s = server.info_at.elapsed().as_secs_f64();
             if let Some(selection) = selection.filter(|_| server.is_master) {
-                for database in server.node.databases(&server.info, self.database)? {
-                    server.node.selects |= database.0 != self.database;
-                    let names = selection
-                        .slice
-                        .list(&mut server.node, &server.peer, database)?;
-                    let hashed = names
-                        .iter()
-                        .map(|name| (naming.secret.hash_one((database.0, name)) as u32, &name[..]));
-                    for batch in Vec::from_iter(hashed.filter(|(key, _)| *key <= selection.last))
-                        .chunks(BATCH)
-                    {
-                        keys.extend(inspect(
-                            &mut server.node,
-                            database.0,
-                            batch,
-                            naming,
-                            tracker,
-                        )?);
-                    }
-                }
+                keys.extend(server.followed_keys(self.database, selection, naming, tracker)?);
                 server.info = server.node.control.info()?;
             }
             let seconds = std::mem::replace(&mut server.info_at, Instant::now())
