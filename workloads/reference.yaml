@@ -306,6 +306,8 @@ phases:
         read_modify_write: { share: 10%, send: "GET {key}", then: set }   # the operation after every reply except errors, or a list
                                 # send: [MULTI, "INCR {key}", EXEC]    the commands of a list are sent together. See docs/commands.md
                                 # restart_after: 50       the most calls of one iteration with {cursor}. Default: until the cursor is 0
+                                # check: "<= 100"         what each reply should be; the metric checks is the share that passed
+                                # count_replies: true     the report counts the replies by value
 
   # With cycle, each client repeats the operations in a fixed order instead of drawing them.
   - mix:

@@ -11,9 +11,11 @@ use super::resp::scan::Scanner;
 use super::seconds::{BySecond, Seconds};
 use super::socket_counters::SocketCounts;
 use super::timeline::{Intervals, Timeline};
+use crate::resp::scan::Reply;
 use cachebench_model::plan::{FanOut, KeySpace, Operation};
 use cachebench_model::recording::counts::Refills;
 use cachebench_model::recording::records::{Reads, Verified};
+use cachebench_model::recording::replies::Replies;
 use cachebench_model::recording::warm_start::OpenLookups;
 use cachebench_traffic::value_checksum::ChecksumResult;
 
@@ -98,6 +100,7 @@ pub struct Totals {
     /// Number of replies to EXEC, and of those among them that report a change of a watched key.
     pub transactions: u64,
     pub aborts: u64,
+    pub replies: Vec<Replies>,
     pub refills: Refills,
     pub open_lookups: OpenLookups,
     pub misses: BySecond,
@@ -118,6 +121,10 @@ impl Totals {
         self.value_bytes.misses += other.value_bytes.misses;
         self.transactions += other.transactions;
         self.aborts += other.aborts;
+        other
+            .replies
+            .iter()
+            .for_each(|one| one.add_to(&mut self.replies));
         self.refills = self.refills.zip(other.refills, u64::saturating_add);
         self.open_lookups = self
             .open_lookups
@@ -221,6 +228,7 @@ pub struct WorkerCounters {
 struct Kind {
     name: String,
     answered: u64,
+    replies: Replies,
     /// Latencies of the operation: response times in an open loop, service times in a closed loop.
     latency: Latencies,
 }
@@ -248,6 +256,7 @@ impl WorkerCounters {
                 name: operation.name.clone(),
                 answered: 0,
                 latency: Latencies::new()?,
+                replies: Replies::default(),
             })
         };
         let open = || {
@@ -286,6 +295,7 @@ impl WorkerCounters {
                 name: kind.name.clone(),
                 answered: 0,
                 latency: Latencies::new()?,
+                replies: Replies::default(),
             });
         }
         Ok(fresh)
@@ -345,6 +355,18 @@ impl WorkerCounters {
         self.counts.operations += 1;
         if let Some(kind) = self.by_operation.get_mut(usize::from(operation)) {
             kind.answered += 1;
+        }
+    }
+
+    #[inline]
+    pub(super) fn replies(&mut self, operation: u16) -> Option<&mut Replies> {
+        Some(&mut self.by_operation.get_mut(usize::from(operation))?.replies)
+    }
+
+    #[inline]
+    pub(super) fn count_if_nil(&mut self, operation: u16, reply: Reply) {
+        if let Some(replies) = self.replies(operation) {
+            replies.nil += u64::from(reply == Reply::Nil);
         }
     }
 
@@ -495,6 +517,12 @@ impl WorkerCounters {
         let mut latency = self.unsent.histogram;
         for kind in &self.by_operation {
             add(&mut latency, &kind.latency.histogram);
+            if kind.replies != Replies::default() {
+                self.totals.replies.push(Replies {
+                    operation: kind.name.clone(),
+                    ..kind.replies.clone()
+                });
+            }
         }
         let measured = |kind: Kind| MeasuredKind {
             name: kind.name,

@@ -5,6 +5,7 @@
 
 mod counted;
 mod log;
+mod reply_value;
 mod sequence_rules;
 mod sequences;
 
@@ -465,6 +466,7 @@ impl Engine {
         self.in_flight -= 1;
         self.tally.begin_reply();
         self.tally.answered(sent.operation);
+        self.tally.count_if_nil(sent.operation, reply);
         self.tally
             .record_latency(sent.operation, sent.due_ns, sent.sent_ns, now_ns);
         let Some(rule) = self.rule(sent.operation) else {

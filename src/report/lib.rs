@@ -43,6 +43,7 @@ mod pubsub;
 mod reactions;
 pub mod released;
 pub mod replayed_log;
+mod replies;
 mod sampled_lru;
 pub mod simulation;
 mod summary;
@@ -108,6 +109,7 @@ pub fn describe(recording: &Recording, figures: &Figures, plots: Option<&[Plot]>
         clients::section(recording),
         survival::section(recording, variants).folded_if(!is_about(&[Topic::Survival])),
         load::section(recording, variants, &headline.phases).folded_if(!is_load),
+        replies::section(recording),
         totals::transactions(recording),
         totals::connections(recording),
         totals::bytes(recording, &headline),

@@ -22,6 +22,7 @@ use cachebench_model::recording::counts::{Bytes, Lag, Portion, Refills, Transact
 use cachebench_model::recording::fixture;
 use cachebench_model::recording::peaks::{Lengths, Peak};
 use cachebench_model::recording::records::*;
+use cachebench_model::recording::replies::Replies;
 use cachebench_verdicts::gate;
 use cachebench_workload::objectives::{any_metric, objective};
 
@@ -97,6 +98,7 @@ fn counts(k: u64) -> PhaseRecord {
             aborts: 5 * k,
         }),
         missing_fields: 11 * k,
+        replies: checked(k),
         peak_misses: Some(Peak::of([(0, 1), (4, 9 * k)].into_iter())),
         peak_errors: Some(Peak::of([(0, 1), (4, 2 * k)].into_iter())),
         peak_queries: Some(Peak::of([(0, 1), (4, 5 * k)].into_iter())),
@@ -257,6 +259,16 @@ fn mean(of: fn(f64) -> f64) -> f64 {
     SIZES.map(|k| of(k as f64)).iter().sum::<f64>() / 3.0
 }
 
+fn checked(k: u64) -> Vec<Replies> {
+    vec![Replies {
+        passed: Some(Portion {
+            some: 3 * k,
+            all: 4 * k,
+        }),
+        ..Replies::default()
+    }]
+}
+
 /// The right values of the metrics about bytes, peaks, transactions and connections.
 fn totals() -> Vec<(String, f64)> {
     let numbers = [
@@ -278,6 +290,8 @@ fn totals() -> Vec<(String, f64)> {
         ("mix.byte_miss_ratio", 0.2),
         ("mix.transactions", 150.0),
         ("mix.aborts", 15.0),
+        ("mix.checks", 0.75),
+        ("mix.failed_checks", 3.0),
         ("mix.abort_ratio", 0.1),
         ("mix.connections", 3000.0),
     ];

@@ -161,6 +161,7 @@ pub(super) fn phase(
 fn add_totals(record: &mut PhaseRecord, totals: &Totals, load: &Load) {
     record.client_stall_ns = totals.stall_ns;
     record.coalesced = totals.coalesced;
+    record.replies.clone_from(&totals.replies);
     let has_reads = load.reads() || record.hits + record.misses > 0;
     record.peak_misses = has_reads.then(|| totals.misses.peak());
     record.peak_queries = record.application.is_some().then(|| totals.queries.peak());

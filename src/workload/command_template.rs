@@ -4,6 +4,7 @@
 //! `\a`, `\b`, `\"`, `\\` and `\xff`, and single quotes allow `\'`. A placeholder such as `{key}` has a different value in every
 //! request. `{{` and `}}` stand for braces.
 
+use super::csv_files::ReadFile;
 use super::from_yaml::FromText;
 use super::problem::TextProblem;
 use super::quantity::{Count, DIGITS, KeyRange, padding};
@@ -13,14 +14,18 @@ use cachebench_model::plan::{Argument, ArgumentPart, CommandOptions, text_bytes}
 use cachebench_support::words;
 
 /// The names of all placeholders in command templates.
-const PLACEHOLDERS: [&str; 15] = [
+const PLACEHOLDERS: [&str; 16] = [
     "key", "key2", "cursor", "i", "draw", "keys", "pairs", "value", "field", "fields", "member",
-    "score", "number", "ttl", "ttl_s",
+    "score", "number", "ttl", "ttl_s", "script",
 ];
 /// The default number of different fields for `{field}`.
 const FIELDS: u64 = 10;
 /// The default number of different members for `{member}`.
 const MEMBERS: u64 = 100;
+/// The range of `{field}` and `{member}` until it is known how many elements their key has. See [`set_default_ranges`].
+pub(super) const ANY_ELEMENT: std::ops::Range<u64> = 0..u64::MAX;
+pub(super) const FIELD: &str = "field";
+pub(super) const MEMBER: &str = "member-";
 /// The default upper limit for the random number that `{score}` stands for.
 const SCORES: u64 = 1_000_000;
 
@@ -44,13 +49,47 @@ enum Placeholder {
 ///
 /// The error marks the wrong part of `text` and says what is allowed there.
 pub(super) fn parse(text: &str, keys: u32) -> Result<Vec<Argument>, TextProblem> {
-    parse_with_options(text, keys).map(|(words, _)| words)
+    parse_with_options(text, keys, &|name| {
+        Err(format!("{name} cannot be read here"))
+    })
+    .map(|(words, _)| words)
+}
+
+/// Gives each `{field}` and `{member}` that has no range yet its default.
+pub(super) fn set_default_ranges(words: &mut [Argument]) {
+    for word in words {
+        let Argument::One(parts) = word else { continue };
+        for at in 0..parts.len() {
+            if let [ArgumentPart::Text(text), ArgumentPart::Number(range), ..] = &mut parts[at..]
+                && *range == ANY_ELEMENT
+            {
+                if text.ends_with(FIELD) {
+                    range.end = FIELDS;
+                } else if text.ends_with(MEMBER) {
+                    range.end = MEMBERS;
+                }
+            }
+        }
+    }
+}
+
+/// Turns EVALSHA with the text of a script into EVAL, so that all code that looks at operations sees the script.
+fn name_eval(words: &mut [Argument]) -> bool {
+    if let [Argument::One(parts), ..] = words
+        && let [ArgumentPart::Text(name)] = &mut parts[..]
+        && let Some(rest) = name.to_uppercase().strip_prefix("EVALSHA")
+    {
+        *name = format!("EVAL{rest}");
+        return true;
+    }
+    false
 }
 
 /// Like [`parse`]. The options say which key the command uses, and where its cursor is.
 pub(super) fn parse_with_options(
     text: &str,
     keys: u32,
+    read: &ReadFile<'_>,
 ) -> Result<(Vec<Argument>, CommandOptions), TextProblem> {
     let mut parser = Parser {
         text,
@@ -58,6 +97,8 @@ pub(super) fn parse_with_options(
         keys,
         key: None,
         cursors: 0,
+        read,
+        has_script: false,
     };
     let (mut list, mut cursor) = (Vec::new(), None);
     while parser.skip_spaces() {
@@ -100,11 +141,12 @@ pub(super) fn parse_with_options(
             \"SCAN {cursor} COUNT 100\" or \"HSCAN {key} {cursor}\"";
         return Err(problem(0, text.len(), message));
     }
-    let options = CommandOptions {
+    let mut options = CommandOptions {
         key: parser.key.unwrap_or(0),
         cursor,
         ..CommandOptions::default()
     };
+    options.handling.by_sha = parser.has_script && name_eval(&mut list);
     Ok((list, options))
 }
 
@@ -143,6 +185,9 @@ struct Parser<'a> {
     key: Option<u8>,
     /// How often the command has contained `{cursor}` so far.
     cursors: usize,
+    read: &'a ReadFile<'a>,
+    /// Whether the command has contained `{script:FILE}` so far.
+    has_script: bool,
 }
 
 impl Parser<'_> {
@@ -326,6 +371,13 @@ impl Parser<'_> {
         };
         let inside = self.rest().get(1..end).unwrap_or_default().to_owned();
         self.at += end + 1;
+        if let Some(name) = inside.strip_prefix("script:") {
+            let script =
+                (self.read)(name.trim()).map_err(|message| problem(start, end + 1, message))?;
+            script.chars().for_each(|letter| push(parts, letter));
+            self.has_script = true;
+            return Ok(None);
+        }
         match placeholder(&inside, self.keys).map_err(|message| problem(start, end + 1, message))? {
             Placeholder::ArgumentPart(part) => parts.push(part),
             Placeholder::Numbered(text, range) => {
@@ -387,9 +439,12 @@ fn placeholder(inside: &str, keys: u32) -> Result<Placeholder, String> {
         "keys" => Placeholder::Several(Argument::Keys(several(argument, keys)?)),
         "pairs" => Placeholder::Several(Argument::Pairs(several(argument, keys)?)),
         "fields" => Placeholder::Several(Argument::Fields(several(argument, FIELDS as u32)?)),
-        "field" => Placeholder::Numbered("field", range(argument, FIELDS)?),
-        "member" => Placeholder::Numbered("member-", range(argument, MEMBERS)?),
+        "field" => Placeholder::Numbered(FIELD, range(argument, ANY_ELEMENT.end)?),
+        "member" => Placeholder::Numbered(MEMBER, range(argument, ANY_ELEMENT.end)?),
         "score" => Placeholder::Numbered("", range(argument, SCORES)?),
+        "script" => {
+            return Err("{script} needs the name of a file, as in {script:limiter.lua}".to_owned());
+        }
         "number" if argument.is_none() => {
             return Err(
                 "{number} needs a range; write {number:0..100} (the end is not included)"

@@ -34,6 +34,11 @@ impl<'a> CsvFiles<'a> {
         }
     }
 
+    /// The text of a file that is no table, such as a script.
+    pub(super) fn text(&self, name: &str) -> Result<String, String> {
+        (self.read)(name)
+    }
+
     /// All CSV files that were read, with their texts.
     pub(super) fn into_sources(self) -> Vec<Source> {
         self.opened.into_inner()

@@ -9,6 +9,7 @@ use super::from_yaml::FromText;
 use super::problem::in_option;
 use super::problem::{Problems, TextProblem};
 use super::quantity::{Count, Fraction, Size, decimal, per_second};
+use super::reply_check::COMPARISONS;
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure, RunMeasure, Topic};
 use cachebench_model::plan::{Comparison, Expectation, Group, Phase, Plan, Side, Unit};
 use cachebench_support::words;
@@ -61,16 +62,6 @@ fn described(unit: Unit) -> (&'static str, &'static str) {
         Unit::Rate => ("a rate", "50k/s"),
     }
 }
-
-/// The comparison operators of expressions.
-const COMPARISONS: [(&str, Comparison); 6] = [
-    ("<=", Comparison::AtMost),
-    (">=", Comparison::AtLeast),
-    ("==", Comparison::Equal),
-    ("!=", Comparison::NotEqual),
-    ("<", Comparison::Less),
-    (">", Comparison::Greater),
-];
 
 /// Parses an expression about a run of `plan`. A metric without the name of a phase belongs to `default_phase`, if
 /// there is one.
@@ -418,6 +409,8 @@ fn metric_of_part(
         let metric = measure.map(|measure| AnyMetric::Phase(phase, Part::Space(index), measure));
         (metric, PhaseMeasure::is_of_space)
     };
+    let has =
+        |one: PhaseMeasure| has(one) && missing_setting(one.topic(), names.plan, phase).is_none();
     Some(metric.filter(|_| measure.is_some_and(has)).ok_or_else(|| {
         let known = PhaseMeasure::usual().filter(|one| has(*one));
         let known: Vec<String> = known.map(PhaseMeasure::name).collect();
@@ -499,6 +492,9 @@ fn missing_setting(topic: Topic, plan: &Plan, phase: usize) -> Option<&'static s
     let load = plan.phases.get(phase)?.load()?;
     match topic {
         Topic::Length => crate::lengths::watched_keys(plan, phase).err(),
+        Topic::Checks if load.options.checks.is_empty() => {
+            Some("give an operation a `check`, as in { send: \"INCR {key}\", check: \"<= 100\" }")
+        }
         Topic::Transactions if !load.has_transactions() => {
             Some("give it a transaction, as in send: [MULTI, \"INCR {key}\", EXEC]")
         }

@@ -36,6 +36,7 @@ mod properties;
 mod quantity;
 mod rate;
 mod replaced;
+mod reply_check;
 pub mod schema;
 mod short_forms;
 pub mod stop_if;

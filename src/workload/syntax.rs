@@ -18,6 +18,7 @@ use super::quantity::{
     PositiveDuration, ShareOrWeight, Size, Sliding, SlotRange, Title, Weight, scalar,
 };
 use super::rate::PhaseRate;
+use super::reply_check::CheckText;
 use super::target_url::{MASTERS, Program, REPLICAS};
 use cachebench_model::limits;
 use cachebench_model::plan::clean_up::CleanUp;
@@ -309,8 +310,8 @@ settings! {
         /// The data type of the keys: `string`, `counter`, `hash`, `list`, `set` or `zset`. `get` and `set` read and write a whole key of
         /// this type, for a hash with HGETALL and HSET.
         type_ as "type": KeyType = "string";
-        /// The number of fields or elements in each key of a collection. `values` gives the size of each.
-        elements: Count = 1, in 1..=limits::KEYS_PER_REQUEST;
+        /// The number of fields or elements in each key of a collection, up to 100M. `values` gives the size of each.
+        elements: Count = 1, in 1..=crate::traffic_commands::ELEMENTS_MAX;
         /// The time to live of the keys, in phases without a `ttl` of their own: `none`, or a time such as `30s` or `30s ± 10%`.
         ttl: Ttl = "none";
     }
@@ -340,8 +341,8 @@ settings! {
         /// The data type of the keys: `string`, `counter`, `hash`, `list`, `set` or `zset`. `get` and `set` read and write a whole key of
         /// this type, for a hash with HGETALL and HSET.
         type_ as "type": KeyType = "string";
-        /// The number of fields or elements in each key of a collection. `values` gives the size of each.
-        elements: Count = 1, in 1..=limits::KEYS_PER_REQUEST;
+        /// The number of fields or elements in each key of a collection, up to 100M. `values` gives the size of each.
+        elements: Count = 1, in 1..=crate::traffic_commands::ELEMENTS_MAX;
         /// The time to live of the keys, in phases without a `ttl` of their own: `none`, or a time such as `30s` or `30s ± 10%`. If the key
         /// space has `rate`, `new`, `lifetime` or `classes`, only `traffic` phases use it.
         ttl: Ttl = "none";
@@ -406,7 +407,7 @@ settings! {
         /// The name of the phase. The default is `traffic`, with a number if necessary.
         name: Name;
         /// Whether the phase only prepares the cache for the next ones. A warm-up is left out of the answer and of the verdict of
-        /// `cachebench compare`. It still appears in tables, plots and JSON totals, and gates and expectations still check it.
+        /// `cachebench compare`. It still appears in tables, plots and JSON totals, and expectations can name it.
         warm_up: bool = false;
         /// The time after which the phase ends, such as `30s`. With `rate: closed`, the phase ends after as many requests as the key
         /// spaces get in this time.
@@ -434,7 +435,7 @@ settings! {
         /// (`flood`, `flood-2`).
         name: Name;
         /// Whether the phase only prepares the cache for the next ones. A warm-up is left out of the answer and of the verdict of
-        /// `cachebench compare`. It still appears in tables, plots and JSON totals, and gates and expectations still check it.
+        /// `cachebench compare`. It still appears in tables, plots and JSON totals, and expectations can name it.
         warm_up: bool = false;
         /// The keys: a range (`0..5000`), `all`, the name of a key space, or a distribution (`{ zipfian: 0.8 }`).
         keys: PhaseKeys = "all";
@@ -484,7 +485,7 @@ settings! {
         /// The name of the phase. The default is `replay`, with a number if necessary.
         name: Name;
         /// Whether the phase only prepares the cache for the next ones. A warm-up is left out of the answer and of the verdict of
-        /// `cachebench compare`. It still appears in tables, plots and JSON totals, and gates and expectations still check it.
+        /// `cachebench compare`. It still appears in tables, plots and JSON totals, and expectations can name it.
         warm_up: bool = false;
         /// The trace file. A relative path starts at the folder of the workload file. Files in the formats zstd, gzip,
         /// xz and bzip2 are decompressed. The logs of MONITOR from several servers can be given as a list.
@@ -523,7 +524,7 @@ settings! {
         /// The name of the phase. The default is `fan_out`, with a number if necessary.
         name: Name;
         /// Whether the phase only prepares the cache for the next ones. A warm-up is left out of the answer and of the verdict of
-        /// `cachebench compare`. It still appears in tables, plots and JSON totals, and gates and expectations still check it.
+        /// `cachebench compare`. It still appears in tables, plots and JSON totals, and expectations can name it.
         warm_up: bool = false;
         /// The number of channels. Each message goes to a random channel.
         channels: Count = 1, in 1..=limits::CLIENTS;
@@ -576,6 +577,11 @@ settings! {
         /// The largest number of calls in one iteration of a command with `{cursor}`. By default, an iteration ends when the server
         /// returns the cursor 0.
         restart_after: Count, in 1..=limits::REQUESTS;
+        /// What each reply should be, such as `1`, `OK`, `"<= 100"` or `"!= nil"`. The metric `checks` is the share that passed. Of an
+        /// array, the first element is checked, and of a list in `send`, the first command other than WATCH and MULTI.
+        check: CheckText;
+        /// Whether the report counts the replies by value. An operation with a `check` always does.
+        count_replies: bool = false;
         /// The number of keys that `{keys}` and `{pairs}` stand for in the command.
         keys: Count = 10, in 1..=limits::KEYS_PER_REQUEST;
         /// How the key of each request is chosen: `drawn` from the keys of the phase, or `new`.

@@ -6,6 +6,9 @@ use cachebench_model::plan::{
     Operation, SpaceTraffic, Ttl,
 };
 
+/// The largest number of elements in a collection.
+pub(super) const ELEMENTS_MAX: u64 = 100_000_000;
+
 /// Collects the operations that the key spaces need. Each has the share 0 at first.
 #[derive(Default)]
 pub(super) struct TrafficCommands {

@@ -220,6 +220,27 @@ fn jitter_saves_no_misses_but_lowers_their_peak() {
 }
 
 #[test]
+fn a_limiter_refuses_all_but_a_hundred_requests_of_a_user() {
+    let phases = "phases=[mix: { name: api, count: 250, operations: { allow: { send: 'EVALSHA {script:rate_limiter.lua} 1 {key} 100 600', check: 1 } } }]";
+    run("rate_limiter", 1, &["keys.count=1", phases]).has(["40.0%", "150 of the 250 replies"]);
+}
+
+#[test]
+fn a_leaderboard_finds_its_players_and_says_so_if_it_does_not() {
+    let set = [
+        "keys.elements=2500",
+        "phases.play.count=500",
+        "answer=play.missing_fields",
+    ];
+    run("leaderboard", 1, &set).has([": 0."]);
+    let strangers = [
+        "phases.play.operations.rank.send='ZREVRANK {key} {member:2500..9000}'",
+        "expect=[]",
+    ];
+    run("leaderboard", 1, &[&set[..], &strangers].concat()).has(["of the replies to", "were nil"]);
+}
+
+#[test]
 fn a_queue_without_workers_has_all_its_jobs() {
     let push = "operations: { add: { send: 'RPUSH {key} x' } }";
     let phases = format!(

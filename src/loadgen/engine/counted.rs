@@ -40,6 +40,7 @@ impl Engine {
             bytes = bytes.get(used..).unwrap_or_default();
             answered += 1;
             self.tally.answered(sent.operation);
+            self.tally.count_if_nil(sent.operation, reply);
             (self.tally).record_latency(sent.operation, sent.due_ns, sent.sent_ns, now_ns);
             let is_read = rule.effect.may_miss();
             let is_miss = reply != Reply::Value && is_absent(*rule, reply);

@@ -2,6 +2,7 @@
 
 use cachebench_model::OperationExt as _;
 use cachebench_model::command_table::Command;
+use cachebench_model::plan::Handling;
 use cachebench_model::plan::{
     FollowUpCondition, Operation, PhaseOptions, TransactionCommand, chain,
 };
@@ -28,6 +29,9 @@ pub(super) struct Link {
     pub(super) transaction_length: usize,
     /// The largest number of calls in one iteration, if the command has a cursor.
     pub(super) calls: Option<u64>,
+    pub(super) handling: Handling,
+    /// The last of the operations that are sent together with this one. It has the name that the workload gives to all of them.
+    pub(super) last: u16,
 }
 
 /// Returns the link of each operation, and removes the follow-ups that links replace from the `rules`.
@@ -92,6 +96,8 @@ fn link(
             .filter(|_| own.joins_next)
             .map(|follow| follow.operation as u16),
         then: None,
+        handling: own.handling,
+        last: options.together(operations, index).last().unwrap_or(index) as u16,
         watches: own.watches,
         key: usize::from(own.key),
         keys_needed: chain(operations, index, |_| true)

@@ -7,6 +7,7 @@
 use std::collections::VecDeque;
 
 use super::Engine;
+use super::reply_value;
 use super::sequence_rules::{self, Link};
 use crate::cluster::Route;
 use crate::connection::{Connection, Sent};
@@ -14,9 +15,12 @@ use crate::error::LoadError;
 use crate::lookups::integer;
 use crate::resp::scan::{Malformed, Reply, Step, elements, head};
 use cachebench_model::OperationExt as _;
+use cachebench_model::plan::reply_check::ReplyCheck;
 use cachebench_model::plan::{Operation, PhaseOptions, TransactionCommand};
+use cachebench_traffic::phase::batches;
 use cachebench_traffic::phase::encode::RequestKeys;
 use cachebench_traffic::phase::reply_rules::Rule;
+use cachebench_traffic::phase::scripts::WholeScript;
 
 /// The state of the sequences on all connections of a worker.
 #[derive(Debug)]
@@ -27,6 +31,9 @@ pub(crate) struct Sequences {
     iterations: Vec<VecDeque<Iteration>>,
     /// Emptied lists of keys, which are used again so that requests need no allocation.
     spare_keys: Vec<Vec<u64>>,
+    /// For each operation with EVALSHA, its script, and whether it has been sent.
+    scripts: Vec<Option<(WholeScript, bool)>>,
+    checks: Vec<ReplyCheck>,
 }
 
 /// An iteration of a command such as SCAN.
@@ -46,6 +53,10 @@ pub(crate) struct OpenRequests {
     sequences: VecDeque<Vec<u64>>,
     /// For each pending command with a cursor, the number of earlier calls in its iteration.
     calls: VecDeque<u64>,
+    /// The round of each pending command that may have to be sent again.
+    rounds: VecDeque<Round>,
+    /// The value of the current reply, if it is counted.
+    value: String,
     /// Follow-ups that wait until no keys are watched.
     waiting: VecDeque<Next>,
     /// Whether a request has sent WATCH, but not yet EXEC. Any other EXEC would end its watch, so no other request is sent.
@@ -66,10 +77,21 @@ pub(crate) struct OpenRequests {
     has_failed: bool,
 }
 
+/// Which of its round trips a command is in.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Round {
+    First,
+    /// The batch of a large collection that begins with this element.
+    From(u64),
+    /// The call of a script that the server did not know.
+    WholeScript,
+}
+
 /// A sequence that is about to be sent.
 #[derive(Debug)]
 struct Next {
     operation: u16,
+    round: Round,
     keys: Vec<u64>,
     due_ns: u64,
     /// The cluster node that answered the request before it.
@@ -97,6 +119,18 @@ impl Sequences {
                 reconnect_every: options.reconnect_every.unwrap_or(u64::MAX),
                 iterations: vec![VecDeque::new(); operations.len()],
                 spare_keys: Vec::new(),
+                scripts: operations
+                    .iter()
+                    .enumerate()
+                    .map(|(index, one)| {
+                        options
+                            .command(index)
+                            .handling
+                            .by_sha
+                            .then(|| (WholeScript::of(one), false))
+                    })
+                    .collect(),
+                checks: options.checks.clone(),
             })
         })
     }
@@ -203,6 +237,7 @@ impl Turn<'_> {
             self.engine.tell_time(due_ns, self.out);
             self.send(Next {
                 operation,
+                round: Round::First,
                 keys,
                 due_ns,
                 node: None,
@@ -246,7 +281,13 @@ impl Turn<'_> {
                 sent_ns: self.now_ns,
                 operation,
             };
-            self.issue(sent, &next.keys, iteration);
+            if link.handling.elements.is_some() {
+                self.issue_batch(sent, next.round);
+            } else {
+                let start = self.out.len();
+                self.issue(sent, &next.keys, iteration);
+                self.load_script(operation, next.round, start);
+            }
             self.open.is_watching = link.watches;
             let Some(joined) = link.joined else {
                 return self.open.sequences.push_back(next.keys);
@@ -316,6 +357,84 @@ impl Turn<'_> {
         self.engine.note(self.connection, Sent { key, ..sent });
     }
 
+    fn issue_batch(&mut self, sent: Sent, round: Round) {
+        let first = match round {
+            Round::From(first) => first,
+            Round::First | Round::WholeScript => 0,
+        };
+        self.open.rounds.push_back(Round::From(first));
+        self.engine.issue(self.connection, sent, &[first], self.out);
+    }
+
+    /// Gives the EVALSHA at `start` the text of its script, if the server cannot know it.
+    fn load_script(&mut self, operation: u16, round: Round, start: usize) {
+        if let Some(Some((script, is_sent))) =
+            self.sequences.scripts.get_mut(usize::from(operation))
+        {
+            if !std::mem::replace(is_sent, true) || round == Round::WholeScript {
+                script.replace_sha(self.out, start);
+            }
+            self.open.rounds.push_back(round);
+        }
+    }
+
+    /// The round that must follow this reply to the oldest pending command.
+    fn next_round(&mut self, link: Link, reply: Reply) -> Option<Round> {
+        if !link.handling.by_sha && link.handling.elements.is_none() {
+            return None;
+        }
+        match (self.open.rounds.pop_front()?, reply) {
+            (Round::First, Reply::Error) => {
+                (self.connection.scanner.word() == b"NOSCRIPT").then_some(Round::WholeScript)
+            }
+            (Round::From(first), _) if reply != Reply::Error && !self.engine.closing => {
+                let elements = link.handling.elements?;
+                let next = batches::from(first, elements).end;
+                (next < elements.into()).then_some(Round::From(next))
+            }
+            _ => None,
+        }
+    }
+
+    /// Sends the command of the oldest sequence again. What follows it waits for its last round.
+    fn repeat(&mut self, operation: u16, round: Round, due_ns: u64) {
+        self.engine.wanted.iter_mut().for_each(Vec::clear);
+        let keys = self.open.sequences.pop_front().unwrap_or_default();
+        self.open.waiting.push_back(Next {
+            operation,
+            round,
+            keys,
+            due_ns,
+            node: self.open.node,
+        });
+        self.send_waiting();
+    }
+
+    /// As in client libraries, NOSCRIPT is no error of the request, but adds to its latency.
+    fn retry_script(&mut self, sent: Sent) {
+        self.engine.in_flight -= 1;
+        self.engine
+            .enter_write(self.connection, sent, None, self.now_ns);
+        for _ in 1..self.engine.rule(sent.operation).map_or(1, |rule| rule.keys) {
+            self.connection.further_keys.pop_front();
+        }
+        self.repeat(sent.operation, Round::WholeScript, sent.due_ns);
+    }
+
+    fn count_value(&mut self, link: Link, reply: Reply) {
+        let Some(replies) = self.engine.tally.replies(link.last) else {
+            return;
+        };
+        replies.count(&self.open.value, 1);
+        if let Some(check) = link
+            .handling
+            .check
+            .and_then(|index| self.sequences.checks.get(usize::from(index)))
+        {
+            replies.check(reply != Reply::Error && check.passes(self.open.value.as_bytes()));
+        }
+    }
+
     /// Processes the replies in `bytes`.
     fn read(&mut self, mut bytes: &[u8]) -> Result<(), LoadError> {
         while !bytes.is_empty() {
@@ -351,9 +470,18 @@ impl Turn<'_> {
         Ok(())
     }
 
-    /// Looks at the start of a reply: takes the first line of the results of EXEC, and copies a cursor. Returns the number of bytes
+    /// Looks at the start of a reply: takes the first line of the results of EXEC, and copies a cursor or a value. Returns the number of bytes
     /// that were taken, or `None` if more are needed.
     fn begin_reply(&mut self, link: Link, bytes: &[u8]) -> Result<Option<usize>, LoadError> {
+        if link.handling.counts_replies {
+            let Some(value) = reply_value::peek(bytes)? else {
+                return Ok(None);
+            };
+            self.open.value.clear();
+            self.open
+                .value
+                .push_str(str::from_utf8(value).unwrap_or("(binary)"));
+        }
         let is_exec = link.command == Some(TransactionCommand::Exec) && self.open.queued.is_some();
         if !is_exec && link.calls.is_none() {
             return Ok(Some(0));
@@ -459,6 +587,14 @@ impl Turn<'_> {
             .pop_front()
             .ok_or(LoadError::UnexpectedReply)?;
         let link = self.sequences.link(sent.operation);
+        let next_round = self.next_round(link, reply);
+        if next_round == Some(Round::WholeScript) {
+            self.retry_script(sent);
+            return Ok(());
+        }
+        if link.handling.counts_replies {
+            self.count_value(link, reply);
+        }
         self.engine.number = integer(line).unwrap_or(0);
         self.engine
             .count(self.connection, sent, (reply, line), self.now_ns, self.out);
@@ -481,7 +617,9 @@ impl Turn<'_> {
                 });
             }
         }
-        if link.joined.is_none() {
+        if let Some(round) = next_round {
+            self.repeat(sent.operation, round, self.now_ns);
+        } else if link.joined.is_none() {
             self.end_sequence(link);
         }
         Ok(())
@@ -520,6 +658,10 @@ impl Turn<'_> {
         }
         keys.clear();
         self.sequences.spare_keys.push(keys);
+        self.send_waiting();
+    }
+
+    fn send_waiting(&mut self) {
         while !self.open.is_watching
             && let Some(next) = self.open.waiting.pop_front()
         {
@@ -530,6 +672,7 @@ impl Turn<'_> {
     fn follow_up(&mut self, operation: u16, known: &[u64]) -> Next {
         Next {
             operation,
+            round: Round::First,
             keys: self.keys(operation, known),
             due_ns: self.now_ns,
             node: self.open.node,
@@ -537,8 +680,10 @@ impl Turn<'_> {
     }
 
     fn send_follow_up(&mut self, next: Next) {
-        self.engine.follow_ups += 1;
-        self.engine.tally.sent(self.now_ns, None, self.now_ns);
+        if next.round != Round::WholeScript {
+            self.engine.follow_ups += 1;
+            self.engine.tally.sent(self.now_ns, None, self.now_ns);
+        }
         self.send(next);
     }
 }

@@ -102,6 +102,7 @@ impl Phase {
             chosen_by_key: Vec::new(),
             reconnect_every: None,
             commands: Vec::new(),
+            checks: Vec::new(),
         };
         self.load().map_or(&NONE, |load| &load.options)
     }

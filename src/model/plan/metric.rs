@@ -97,6 +97,7 @@ pub enum Topic {
     Server,
     ServerCpu,
     Bytes,
+    Checks,
     Transactions,
     Connect,
     TlsHandshake,
@@ -255,6 +256,10 @@ catalogue! {
         "bytes_received_per_second" as "bytes received/s" => BytesReceivedPerSecond, Bytes, Higher, Mean, Speed, Bytes;
         /// The size of the values that GET and MGET did not find, divided by that of all values that they requested.
         "byte_miss_ratio" as "byte miss ratio" => ByteMissRatio, Share, Lower, Mean, Keys, Reads;
+        /// The share of the checked replies that passed their `check`. An error reply fails it.
+        "checks" as "checks passed" => Checks, Share, Higher, Mean, Keys, Checks;
+        /// The number of replies that failed their `check`.
+        "failed_checks" as "failed checks" => FailedChecks, Count, Lower, Mean, Keys, Checks;
         /// The number of replies to EXEC.
         "transactions" => Transactions, Count, Higher, Mean, Speed, Transactions;
         /// The number of transactions that were not executed, because a watched key had changed. They do not count as errors.
@@ -476,7 +481,7 @@ impl PhaseMeasure {
 
     /// Whether a single operation has the measure, as in `mix.get.latency.p99`.
     pub fn is_of_operation(self) -> bool {
-        self == Self::Operations || self.topic() == Topic::Latency
+        self == Self::Operations || matches!(self.topic(), Topic::Latency | Topic::Checks)
     }
 
     /// Whether a single key space has the measure, as in `mix.sessions.hit_ratio`.

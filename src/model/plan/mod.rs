@@ -24,6 +24,7 @@ pub(crate) mod operation;
 mod phase_options;
 pub(crate) mod question;
 mod released;
+pub mod reply_check;
 mod scaling;
 pub mod search;
 pub mod servers;
@@ -75,7 +76,7 @@ pub use operation::parts;
 pub use operation::{
     Argument, ArgumentPart, CountingKey, Effect, FollowUp, FollowUpCondition, KeyChoice, Operation,
 };
-pub use phase_options::{CommandOptions, PhaseOptions, TransactionCommand, chain};
+pub use phase_options::{CommandOptions, Handling, PhaseOptions, TransactionCommand, chain};
 pub use scaling::Scaling;
 pub use settings::{Plan, RateSource};
 pub use survival_csv::SurvivalCsv;

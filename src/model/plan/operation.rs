@@ -76,7 +76,7 @@ pub enum ArgumentPart {
 pub enum Effect {
     /// The command reads one value, and nil is a miss (`GET`, `HGET`, `ZSCORE`).
     Read,
-    /// The command searches a collection. Nil, 0 and an empty reply are misses (`HGETALL`, `LRANGE`, `SISMEMBER`).
+    /// The command searches a collection. Nil, 0 and an empty reply are misses unless the key exists (`HGETALL`, `LRANGE`, `SISMEMBER`).
     Search,
     /// The command reads several keys, and every nil in the reply is a miss (`MGET`).
     ReadMany,

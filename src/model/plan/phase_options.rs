@@ -5,6 +5,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::reply_check::ReplyCheck;
 use super::{Load, Operation, Space, Ttl};
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -21,6 +22,9 @@ pub struct PhaseOptions {
     /// the key comes from all keys of the phase, and its key space decides which of the group is sent.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub chosen_by_key: Vec<Vec<usize>>,
+    /// The conditions that [`Handling::check`] refers to. Files keep them beside the handling.
+    #[serde(skip)]
+    pub checks: Vec<ReplyCheck>,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -36,6 +40,25 @@ pub struct CommandOptions {
     pub cursor: Option<usize>,
     /// The largest number of calls in one iteration with a cursor.
     pub restart_after: Option<u64>,
+    /// Files keep it in a field of its own, because the form of the other options is released.
+    #[serde(skip)]
+    pub handling: Handling,
+}
+
+/// What the load generator does with a command besides sending it as it is written.
+#[derive(
+    Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema,
+)]
+#[serde(default)]
+pub struct Handling {
+    /// The number of elements in a collection that is too large for one command. The operation shows the first of its commands.
+    pub elements: Option<u32>,
+    /// Whether EVAL is sent as EVALSHA while the server knows the script.
+    pub by_sha: bool,
+    /// Whether the replies are counted by value.
+    pub counts_replies: bool,
+    /// The index of the condition that each reply should meet.
+    pub check: Option<u16>,
 }
 
 /// A command that begins or ends a transaction, or a part of it.

@@ -57,7 +57,7 @@ impl Refills {
 }
 
 /// A count and the total that it is a part of.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Portion {
     pub some: u64,
     pub all: u64,

@@ -70,13 +70,13 @@ fn messages_of_repetition(repetition: &mut Repetition) -> impl Iterator<Item = &
         has_shared_rss: _,
     } = repetition;
     let failures = events.iter_mut().filter_map(|event| event.failure.as_mut());
-    failures.chain(phases.iter_mut().filter_map(message_of_phase))
+    failures.chain(phases.iter_mut().flat_map(messages_of_phase))
 }
 
-fn message_of_phase(phase: &mut PhaseRecord) -> Option<&mut String> {
+fn messages_of_phase(phase: &mut PhaseRecord) -> impl Iterator<Item = &mut String> {
     #[rustfmt::skip]
     let PhaseRecord {
-        unspecific_error,
+        unspecific_error, replies,
         name: _, started_s: _, elapsed_s: _, operations: _, operations_by_kind: _, latency_by_kind: _, connect: _, tls_handshake: _,
         errors: _, due: _, in_flight: _, hits: _, misses: _, reads_by_space: _, bytes: _, value_bytes: _, transactions: _, search: _,
         missing_fields: _, left_out: _, refills: _, moved_keys: _, replica_lag: _, verified: _, fan_out: _, application: _, applied: _,
@@ -86,5 +86,6 @@ fn message_of_phase(phase: &mut PhaseRecord) -> Option<&mut String> {
         shared_core: _, staggered: _, concurrent: _, batched: _, requests_by_worker: _, coalesced: _,
         peak_misses: _, peak_errors: _, peak_queries: _, lengths: _,
     } = phase;
-    unspecific_error.as_mut()
+    let values = replies.iter_mut().flat_map(|one| &mut one.values);
+    values.map(|(value, _)| value).chain(unspecific_error)
 }

@@ -243,6 +243,18 @@ fn made_up_share(phases: &[&PhaseRecord]) -> Option<f64> {
     Some(sum.made_up as f64 / sum.sent().max(1) as f64)
 }
 
+fn of_checks(scope: Scope<'_>, measure: PhaseMeasure, phases: &[&PhaseRecord]) -> Option<f64> {
+    let all = phases.iter().flat_map(|phase| &phase.replies);
+    let own = all.filter(|one| scope.operation.is_none_or(|name| name == one.operation));
+    let passed = own
+        .filter_map(|one| one.passed)
+        .reduce(super::counts::Merge::merged)?;
+    match measure {
+        PhaseMeasure::Checks => passed.share(),
+        _ => Some(passed.all.saturating_sub(passed.some) as f64),
+    }
+}
+
 fn left_out_share(phases: &[&PhaseRecord]) -> Option<f64> {
     let all = phases.iter().filter_map(|phase| phase.left_out);
     all.reduce(super::counts::Merge::merged)?.share()
@@ -310,6 +322,7 @@ fn of_requests(scope: Scope<'_>, measure: PhaseMeasure, repetition: &Repetition)
         PhaseMeasure::Lost => sum(&|phase| Some(all_deliveries(phase)?.lost)),
         PhaseMeasure::Undetermined => sum(&|phase| Some(all_deliveries(phase)?.undetermined)),
         PhaseMeasure::OutOfOrder => sum(&|phase| Some(phase.fan_out.as_ref()?.out_of_order)),
+        _ if measure.topic() == Topic::Checks => of_checks(scope, measure, &phases),
         _ if measure.is_momentary() => of_moment(measure, single()?),
         _ if measure.definition().combine == Combine::Pooled => {
             scope.times(measure, [repetition])?.value(measure)

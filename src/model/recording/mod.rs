@@ -24,6 +24,7 @@ pub mod pauses;
 pub mod peaks;
 pub mod provenance;
 pub mod records;
+pub mod replies;
 pub mod search;
 mod servers;
 pub mod size_search;

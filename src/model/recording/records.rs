@@ -465,6 +465,9 @@ pub struct PhaseRecord {
     /// The length of the longest collection; absent unless the workload names such a metric.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lengths: Option<Lengths>,
+    /// The operations that got nil, or whose replies were counted by value.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub replies: Vec<super::replies::Replies>,
     /// The replies to EXEC; absent if the phase has no transactions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub transactions: Option<Transactions>,

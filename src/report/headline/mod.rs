@@ -17,6 +17,7 @@ mod outage;
 pub(super) mod phases;
 mod ranking;
 mod replica_lag;
+mod replies;
 mod resize;
 mod run;
 mod set_up;
@@ -91,6 +92,7 @@ pub(super) fn with_figures(recording: &Recording, figures: &[VariantFigures]) ->
     }
     let lag = replica_lag::longest(&run, &mut draft);
     draft.add(lag);
+    replies::tell(&run, &mut draft);
     faults::tell(&run, &mut draft);
     draft.finish()
 }

@@ -300,6 +300,7 @@ fn noun(measure: PhaseMeasure) -> String {
         PhaseMeasure::Distinct => "number of different keys",
         PhaseMeasure::HottestShare => "share of the most requested key",
         PhaseMeasure::Exponent => "Zipf exponent",
+        PhaseMeasure::Checks => "share of passed checks",
         PhaseMeasure::IdealHitRatio => "optimal hit ratio",
         PhaseMeasure::LatencyMean => "mean latency",
         PhaseMeasure::LatencyMax => "maximum latency",

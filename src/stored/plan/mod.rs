@@ -3,6 +3,7 @@
 mod compared;
 mod first_version;
 pub mod frozen;
+mod handled;
 mod later;
 pub mod notes;
 pub(crate) mod parts;
@@ -32,6 +33,9 @@ struct Later {
     /// The indices of the phases that learn from their trace what follows a miss.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     learning_phases: Vec<usize>,
+    /// The phases with large collections, scripts from files, or replies that are counted by value.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    handled_phases: Vec<handled::HandledPhase>,
     /// The conditions that end the run at once.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     stop_if: Vec<String>,
@@ -47,6 +51,7 @@ impl Later {
     fn of(plan: &Plan) -> Self {
         let all = || plan.phases.iter().enumerate();
         Self {
+            handled_phases: all().filter_map(handled::HandledPhase::if_needed).collect(),
             stop_if: plan.stop_if.clone(),
             allows_scripts: plan.allows_scripts,
             allows_modules: plan.allows_modules,
@@ -222,6 +227,7 @@ fn single(stored: frozen::Plan) -> Plan {
         traces,
         learning_phases,
         stop_if,
+        handled_phases,
         allows_scripts,
         allows_modules,
     } = Later::take(&mut notes);
@@ -255,6 +261,7 @@ fn single(stored: frozen::Plan) -> Plan {
         }
     }
     notes::read(&notes, &mut plan);
+    handled::restore(handled_phases, &mut plan.phases);
     plan.expect = expect.iter().map(|one| one.in_plan(&plan)).collect();
     plan
 }

@@ -4,6 +4,7 @@
 use std::ops::Range;
 use std::sync::Arc;
 
+use super::batches::{self, Batch};
 use crate::number_text::{append_decimal, decimal_digits, write_at_end, write_over_zeros};
 use crate::phase::own_data::OwnData;
 use crate::rng::below;
@@ -94,6 +95,8 @@ enum Piece {
     OfSpace(u16),
     /// The cursor of a command such as SCAN. It is given in the place of a second key, which such commands do not have.
     Cursor,
+    /// The whole command for one batch of a collection with so many elements. The number of its first element is given like a cursor.
+    Batch(Batch, u32),
 }
 
 /// A part of an argument.
@@ -215,9 +218,28 @@ impl Encoder {
                     self.append_own_value(keys.first, keys.version, stream, out, append_length)
                 }
                 Piece::OfSpace(operation) => self.append_of_space(*operation, keys, stream, out),
+                Piece::Batch(batch, elements) => {
+                    self.append_batch((*batch, *elements), keys, stream, out)
+                }
                 Piece::Cursor => append_cursor(keys.others.first().copied().unwrap_or(0), out),
             }
         }
+    }
+
+    #[inline(never)]
+    fn append_batch(
+        &self,
+        (batch, elements): (Batch, u32),
+        keys: RequestKeys<'_>,
+        stream: &mut Stream,
+        out: &mut Vec<u8>,
+    ) {
+        let numbers = batches::from(keys.others.first().copied().unwrap_or(0), elements);
+        // These two allocations serve a thousand elements.
+        let (mut key, mut value) = (Vec::new(), Vec::new());
+        self.append_part(&ArgumentPart::Key, keys, stream, &mut key);
+        self.append_part(&ArgumentPart::Value, keys, stream, &mut value);
+        batch.append(&key, &value, numbers, out);
     }
 
     /// Appends a request with the single key `key` for the encoder's first operation.
@@ -381,6 +403,15 @@ pub impl Encoder {
         data: &Arc<OwnData>,
     ) {
         let request = |(index, operation): (usize, &Operation)| {
+            let handling = options.command(index).handling;
+            if let Some((batch, elements)) = Batch::of(operation).zip(handling.elements) {
+                return Request {
+                    front: None,
+                    pieces: vec![Piece::Batch(batch, elements)],
+                };
+            }
+            let by_sha = handling.by_sha.then(|| super::scripts::by_sha(operation));
+            let operation = by_sha.as_ref().unwrap_or(operation);
             let keys = self.keys.only().filter(|_| data.names.is_none());
             let mut build = Build::new(keys, self.lifetimes);
             (build.cursor, build.has_own_data) = (options.command(index).cursor, !data.is_empty());

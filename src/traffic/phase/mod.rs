@@ -1,5 +1,6 @@
 //! Generates the requests of a phase, for the load generator and for simulations.
 
+pub mod batches;
 pub mod encode;
 pub mod insert_sequence;
 pub mod own_data;
@@ -8,4 +9,5 @@ pub mod regenerated_commands;
 pub mod released;
 pub mod reply_rules;
 pub mod requested_keys;
+pub mod scripts;
 pub mod value_file;

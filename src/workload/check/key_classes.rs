@@ -6,6 +6,7 @@ use crate::from_yaml::Spanned;
 use crate::problem::Span;
 use crate::syntax::{self, KeyRequests};
 use crate::traffic_commands::{NamedSpace, TrafficCommands};
+use cachebench_model::limits;
 use cachebench_model::plan::{KeyClass, KeyDistribution, KeyRequest, Members, SpaceTraffic, Ttl};
 
 /// Checks the traffic of a key space, and adds its operations to `commands`. The keys of each class are numbered from 0, and a class
@@ -101,9 +102,14 @@ fn data(space: &syntax::Space, cx: &Context<'_>) -> SpaceTraffic {
     if let Some(span) = space.sliding.span().filter(|_| sliding > 0.0 && lacks_ttl) {
         cx.report(span, "`sliding` restarts a time to live, but the key space has none; write one, as in ttl: 30m");
     }
+    let (elements, most) = (space.elements.value().0, limits::KEYS_PER_REQUEST);
+    if let Some(span) = space.elements.span().filter(|_| elements > most) {
+        cx.report(span, format!("a key space with its own traffic is read and written in whole keys, so it can have at most {most} `elements`; \
+            fill a larger collection in a `save` phase, and send its commands in a `mix` phase"));
+    }
     SpaceTraffic {
         key_type,
-        elements: space.elements.value().0 as u32,
+        elements: elements.min(most) as u32,
         ttl,
         sliding,
         classes: Vec::new(),

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use super::keys::Keys;
+use crate::command_template::{self, ANY_ELEMENT, FIELD, MEMBER};
 use crate::context::Context;
 use crate::from_yaml::Spanned;
 use crate::quantity::Count;
@@ -11,16 +12,22 @@ use crate::syntax::{self, Workload};
 use crate::{commands, traffic_commands};
 use cachebench_model::OperationExt as _;
 use cachebench_model::OperationLookupExt as _;
+use cachebench_model::limits;
 use cachebench_model::plan::{
     Argument, ArgumentPart, CommandOptions, Effect, FollowUp, FollowUpCondition, KeyChoice,
     KeyDistribution, KeyType, Load, Operation, Ttl, chain,
 };
+
+/// A larger collection is written with several commands, so that no command blocks the server for long.
+const BATCH: u32 = limits::KEYS_PER_REQUEST as u32;
 
 /// What each key of a key space contains.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Shape {
     key_type: KeyType,
     elements: u32,
+    /// Whether the workload gives `elements`. If not, its templates fill the keys in their own way.
+    is_sized: bool,
 }
 
 /// One shape for each key space, or one for all keys.
@@ -48,6 +55,7 @@ pub(super) fn of(workload: &Workload, cx: &Context<'_>) -> Vec<Shape> {
         Shape {
             key_type,
             elements: elements.value().0 as u32,
+            is_sized: elements.is_written(),
         }
     };
     match workload.keys.get() {
@@ -65,15 +73,19 @@ pub(super) fn of(workload: &Workload, cx: &Context<'_>) -> Vec<Shape> {
 impl Shape {
     /// The commands that `operation` stands for on such a key, in the order in which they are sent.
     fn commands(self, operation: &Operation, has_ttl: bool) -> Vec<Operation> {
-        let Self { key_type, elements } = self;
+        let Self {
+            key_type,
+            elements,
+            is_sized,
+        } = self;
         let (mut first, mut later) = (operation.clone(), Vec::new());
         if key_type == KeyType::String {
             return vec![first];
         }
         if operation.words == Operation::get().words {
             (first.words, first.effect) = traffic_commands::whole_read(key_type);
-        } else if operation.without_ttl().words == Operation::set(false).words {
-            first.words = traffic_commands::written(key_type, elements);
+        } else if is_set(operation) {
+            first.words = traffic_commands::written(key_type, elements.min(BATCH));
             if key_type == KeyType::List {
                 later.push(Operation::new(
                     "ltrim",
@@ -84,8 +96,9 @@ impl Shape {
             if has_ttl && operation.expires() {
                 later.extend(commands::operation("pexpire", 1));
             }
-        } else if commands::operation(operation.command(), 1)
-            .is_some_and(|named| named.words == operation.words)
+        } else if is_sized && operation.names_its_keys()
+            || commands::operation(operation.command(), 1)
+                .is_some_and(|named| named.words == operation.words)
         {
             first
                 .words
@@ -95,25 +108,32 @@ impl Shape {
         [vec![first], later].concat()
     }
 
-    /// Makes an operation such as `hget` or `zscore` choose among the fields or members that `set` writes.
+    /// Makes `{field}` and `{member}` choose among the fields or members that `set` writes.
     fn choose_stored_element(self, word: &mut Argument) {
         let Argument::One(parts) = word else {
             return;
         };
-        let [prefix @ ArgumentPart::Text(_), ArgumentPart::Number(_)] = parts.as_slice() else {
+        let [ArgumentPart::Text(prefix), ArgumentPart::Number(range)] = parts.as_slice() else {
             return;
         };
-        let number = ArgumentPart::Number(0..self.elements.into());
-        *parts = match self.key_type {
-            KeyType::Hash => vec![prefix.clone(), number],
-            KeyType::Set | KeyType::Zset => vec![
+        let number = ArgumentPart::Number(match *range == ANY_ELEMENT {
+            true => 0..self.elements.into(),
+            false => range.clone(),
+        });
+        *parts = match (self.key_type, prefix.as_str()) {
+            (KeyType::Hash, FIELD) => vec![ArgumentPart::Text(FIELD.to_owned()), number],
+            (KeyType::Set | KeyType::Zset, MEMBER) => vec![
                 number,
                 ArgumentPart::Text(":".to_owned()),
                 ArgumentPart::Value,
             ],
-            KeyType::String | KeyType::Counter | KeyType::List => return,
+            _ => return,
         };
     }
+}
+
+fn is_set(operation: &Operation) -> bool {
+    operation.without_ttl().words == Operation::set(false).words
 }
 
 /// Gives `load` the commands for the types of its keys. An operation that reaches several key spaces gets a copy for each.
@@ -150,12 +170,27 @@ pub(super) fn apply(load: &mut Load, shapes: &[Shape], keys: &Keys) {
         families.extend(is_split.then_some(family));
     }
     if is_changed {
-        let (operations, options) = typed.operations.into_iter().unzip();
+        let (operations, options): (_, Vec<_>) = typed.operations.into_iter().unzip();
         load.operations = operations;
         load.options.chosen_by_key = families;
-        if load.has_sequences() {
+        if options.iter().any(|one| *one != CommandOptions::default()) {
             load.options.commands = options;
         }
+    }
+    for operation in &mut load.operations {
+        command_template::set_default_ranges(&mut operation.words);
+    }
+}
+
+/// Reports a `set` that needs several round trips, but must be sent together with other commands.
+pub(super) fn check_batches(load: &Load, span: crate::problem::Span, cx: &Context<'_>) {
+    if load
+        .options
+        .commands
+        .iter()
+        .any(|one| one.handling.elements.is_some() && (one.joins_next || one.watches))
+    {
+        cx.report(span, format!("`set` writes more than {BATCH} elements with several commands, so it cannot be in a list or a transaction; send it on its own"));
     }
 }
 
@@ -217,6 +252,10 @@ impl Typed<'_> {
         if known != first {
             return known;
         }
+        let mut options = self.load.options.command(index);
+        let elements = space.and_then(|space| Some(self.shapes.get(space)?.elements));
+        options.handling.elements =
+            elements.filter(|count| *count > BATCH && is_set(&self.load.operations[index]));
         for mut command in self.commands(index, space) {
             if let Some(own) = space.filter(|_| is_split) {
                 command.name = format!("{}-{}", self.keys.spaces[own].name, command.name);
@@ -232,8 +271,8 @@ impl Typed<'_> {
                 when: FollowUpCondition::Always,
                 operation: self.operations.len() + 1,
             });
-            self.operations
-                .push((command, self.load.options.command(index)));
+            self.operations.push((command, options));
+            options.handling = Default::default();
         }
         let last = self.operations.len() - 1;
         let follow = self.load.operations[index].follow;

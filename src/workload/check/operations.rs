@@ -40,6 +40,7 @@ pub(super) fn operations(
             commands: Vec::new(),
             space_ttls: Vec::new(),
             chosen_by_key: Vec::new(),
+            checks: Vec::new(),
         },
         spaces,
         has_ttl: keys_have_ttl || phase.ttl.value() != Ttl::None,
@@ -69,6 +70,7 @@ pub(super) fn operations(
         phase.on_miss.span().unwrap_or(span),
     );
     mix.check_ttl(phase, name);
+    mix.send_joined_scripts_whole();
     let commands = &mut mix.options.commands;
     if commands.iter().all(|one| *one == CommandOptions::default()) {
         commands.clear();
@@ -183,10 +185,14 @@ impl Mix<'_> {
 
     /// The operation that sends the command template in `text`.
     fn command(&self, text: &str, span: Span, keys: u32) -> Option<Draft> {
-        let parsed = command_template::parse_with_options(text, keys);
+        let parsed =
+            command_template::parse_with_options(text, keys, &|name| self.cx.files.text(name));
         let parsed = parsed.map_err(|problem| self.cx.problems.add(problem.at(span, text)));
         let (words, options) = parsed.ok()?;
-        let operation = with_known_effect(words);
+        let mut operation = with_known_effect(words);
+        if options.handling.by_sha {
+            operation.name.insert_str("eval".len(), "sha");
+        }
         if commands::changes_connection_state(&operation) {
             let message = format!(
                 "`{text}` changes the state of its connection, so cachebench could not count later replies; remove this command \
@@ -264,12 +270,39 @@ impl Mix<'_> {
                         format!("`{name}` needs a `share`, as in {name}: {{ share: 5% }}");
                     self.report(name_span, message);
                 }
-                let drafts = self.with_settings(name, name_span, settings);
+                let mut drafts = self.with_settings(name, name_span, settings);
+                self.check_replies(drafts.as_deref_mut().unwrap_or_default(), settings);
                 let mut drafts = drafts.into_iter().flatten();
                 if let Some((operation, options)) = drafts.next() {
                     self.push((Operation { share, ..operation }, options));
                 }
                 drafts.collect()
+            }
+        }
+    }
+
+    fn check_replies(&mut self, drafts: &mut [Draft], settings: &OperationSettings) {
+        let is_checked = |draft: &&mut Draft| TransactionCommand::of(&draft.0).is_none();
+        let Some((_, CommandOptions { handling, .. })) = drafts.iter_mut().find(is_checked) else {
+            return;
+        };
+        if let Some((check, _)) = settings.check.get() {
+            handling.check = Some(self.options.checks.len() as u16);
+            self.options.checks.push(check.0.clone());
+        }
+        handling.counts_replies = handling.check.is_some() || settings.count_replies.value();
+    }
+
+    /// After NOSCRIPT, a script could not be repeated in its place among other commands.
+    fn send_joined_scripts_whole(&mut self) {
+        for index in 0..self.list.len() {
+            let own = self.options.command(index);
+            if own.handling.by_sha
+                && (own.joins_next || own.watches || self.first_of(index) != index)
+            {
+                self.options.commands[index].handling.by_sha = false;
+                self.cx.warn(format!("`{}` is sent as EVAL with the whole script, because EVALSHA cannot be repeated within a list or a \
+                    transaction after NOSCRIPT; send it on its own to use EVALSHA", self.list[index].name));
             }
         }
     }

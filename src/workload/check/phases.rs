@@ -294,6 +294,7 @@ fn load(
         );
     }
     check_new_keys(&load, phase, data, cx);
+    super::key_types::check_batches(&load, phase.operations.span().unwrap_or(named.1), cx);
     let span = phase.pipeline.span().or(phase.clients.span());
     check_bytes_in_flight(&load, data.largest_value, span.unwrap_or(named.1), cx);
     check_verified_reads(&load, phase, data, cx);

@@ -76,6 +76,12 @@ pub(super) fn check_clients(plan: &Plan, workload: &Workload, cx: &Context<'_>) 
         let options = phase.options();
         let what = if options.reconnect_every.is_some() {
             "`reconnect_every`"
+        } else if options
+            .commands
+            .iter()
+            .any(|one| one.handling != Default::default())
+        {
+            "`check`, `count_replies`, EVALSHA with a file, and more than 1,000 `elements`"
         } else if !options.commands.is_empty() {
             "transactions, lists in `send`, {key2} and {cursor}"
         } else if phase

@@ -59,6 +59,36 @@ fn a_run_and_a_simulation_have_the_same_worst_second() {
     }
 }
 
+#[test]
+fn large_collections_have_all_elements_under_the_names_of_templates() {
+    for (kind, length, lookup) in [
+        ("hash", "HLEN", "HEXISTS {key} {field}"),
+        ("set", "SCARD", "SISMEMBER {key} {member}"),
+        ("zset", "ZCARD", "ZINCRBY {key} 1 {member}"),
+        ("list", "LLEN", "TTL {key}"),
+    ] {
+        Place::with(&format!("keys: {{ count: 3, type: {kind}, elements: 2345, ttl: 1h }}\nexpect: [ mix.checks == 100%, mix.errors == 0 ]\n\
+             phases: [ save: {{ count: 6, pipeline: 2 }}, mix: {{ count: 200, operations: {{ \
+             length: {{ share: 50%, send: '{length} {{key}}', check: 2345 }}, find: {{ share: 50%, send: '{lookup}', check: '>= 1' }} }} }} ]")).must_end(0, "run workload.yaml");
+    }
+}
+
+#[test]
+fn a_script_runs_once_for_each_request_although_the_server_forgets_it() {
+    let place = Place::with(
+        "keys: 1\nexpect: [ mix.errors == 0, mix.add.operations == 300, mix.add.failed_checks == 200, read.checks == 100% ]\n\
+         phases: [ mix: { count: 300, clients: 3, pipeline: 4, operations: { \
+         add: { send: 'EVALSHA {script:add.lua} 1 {key}', check: '<= 100', then: SCRIPT FLUSH } } }, \
+         read: { operations: { sum: { send: [MULTI, 'GET {key}', EXEC], check: 300 } } } ]",
+    );
+    std::fs::write(
+        place.folder().join("add.lua"),
+        "return { redis.call('INCR', KEYS[1]), 'more' }",
+    )
+    .unwrap();
+    place.must_end(0, "run workload.yaml");
+}
+
 /// A case has a command, settings, phases, and words of the output, which `after` follows.
 fn must_name_the_setting(cases: &str, code: i32, after: &str) {
     for case in cases.lines() {

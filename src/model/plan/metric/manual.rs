@@ -13,6 +13,7 @@ mod tests {
         match topic {
             Topic::Requests | Topic::Latency | Topic::Bytes => "Requests",
             Topic::Transactions => "Transactions",
+            Topic::Checks => "Operations with a `check`",
             Topic::Connect | Topic::TlsHandshake => "Phases with `reconnect_every`",
             Topic::Reads => "Phases that read",
             Topic::Values => "Values with `verify: true`",

@@ -734,6 +734,9 @@ pub(super) const CURSOR: Setting = row(
     At::Phases,
     [Yes, ONE_KEY, NO_REPLIES, Yes, Yes, ONLY_PAGES, ONLY_REDIS],
 );
+const ONE_COMMAND: Decision = No("which writes each key with one command; lower `elements`, or use `cachebench run`");
+pub(super) const LARGE_COLLECTIONS: Setting = row("`elements` above 1,000", At::Phases, [Yes, ONE_COMMAND, ONE_COMMAND, Yes, Yes, ONLY_PAGES, ONLY_REDIS]);
+pub(super) const REPLY_VALUES: Setting = row("`check` or `count_replies`", At::Phases, [Yes, Warns("has no effect in a simulation, which has no replies; use `cachebench run`"), ONLY_TRAFFIC, Yes, Yes, ONLY_PAGES, Yes]);
 pub(super) const FURTHER_KEYS: Setting = row(
     "`{key2}`",
     At::Phases,

@@ -186,7 +186,7 @@ impl Uses {
         #[rustfmt::skip]
         let Load {
             operations, keys, order, scattered, until, clients, pipeline, pace, ttl, read_from, lost_replies, recorded, fan_out, cycle,
-            options: PhaseOptions { reconnect_every, commands, space_ttls, chosen_by_key },
+            options: PhaseOptions { reconnect_every, commands, space_ttls, chosen_by_key, checks: _ },
         } = load;
         let is_timed = until.elapsed().is_some();
         self.always(&row::RATE, pace);
@@ -220,7 +220,11 @@ impl Uses {
         #[rustfmt::skip]
         let Operation { name, share, words, effect, key, space, follow } = operation;
         #[rustfmt::skip]
-        let CommandOptions { joins_next, watches, key: which_key, cursor, restart_after } = options;
+        let CommandOptions { joins_next, watches, key: which_key, cursor, restart_after, handling } = options;
+        #[rustfmt::skip]
+        let crate::plan::Handling { elements, counts_replies, check, by_sha: _ } = handling;
+        self.add(&row::LARGE_COLLECTIONS, elements.is_some());
+        self.with(&row::REPLY_VALUES, counts_replies, check);
         self.always(&row::DRAWS, (share, space));
         let is_transaction = TransactionCommand::of(operation).is_some();
         let plain = [

@@ -99,13 +99,13 @@ fn add_phase(mine: &mut PhaseRecord, theirs: &PhaseRecord) -> Result<(), Damaged
         client_delayed_s, client_stall_ns, reconnects, cluster, warm_start,
         // See `add_methods`.
         shared_core: _, staggered: _, concurrent: _, batched: _, requests_by_worker: _, coalesced: _,
-        peak_misses: _, peak_errors: _, peak_queries: _, lengths: _, // See `add_peaks`.
+        peak_misses: _, peak_errors: _, peak_queries: _, lengths: _, replies: _, // See `add_details`.
         // These follow from the sums.
         throughput: _, offered_rate: _,
         // The first part of a run has these for all. For separate runs, `leave_out` removes them.
         application: _, server_cpu_s: _, drawn: _, search: _, name: _,
     } = theirs;
-    add_peaks(mine, theirs);
+    add_details(mine, theirs);
     extend_time(mine, *started_s, *elapsed_s);
     add_latencies(&mut mine.latency_by_kind, latency_by_kind)?;
     add_counts(&mut mine.operations_by_kind, operations_by_kind);
@@ -167,7 +167,11 @@ fn extend_time(mine: &mut PhaseRecord, started_s: f64, elapsed_s: f64) {
     mine.elapsed_s = ended_s - mine.started_s;
 }
 
-fn add_peaks(mine: &mut PhaseRecord, theirs: &PhaseRecord) {
+fn add_details(mine: &mut PhaseRecord, theirs: &PhaseRecord) {
+    theirs
+        .replies
+        .iter()
+        .for_each(|one| one.add_to(&mut mine.replies));
     mine.peak_misses = Peak::of_sum([&mine.peak_misses, &theirs.peak_misses]);
     mine.peak_errors = Peak::of_sum([&mine.peak_errors, &theirs.peak_errors]);
     // Like the other results of an application, see `leave_out`.

@@ -1,0 +1,87 @@
+//! What the replies were: failed checks, counted values, and operations that found nothing.
+
+use cachebench_model::plan::metric::PhaseMeasure;
+use cachebench_model::plan::{Load, Phase};
+use cachebench_model::recording::metric::Scope;
+use cachebench_model::recording::replies::Replies;
+use cachebench_model::stats::format;
+
+use super::draft::Draft;
+use super::phases;
+use super::run::{Run, Variant};
+use super::words::quoted;
+use crate::replies;
+
+/// With this share of nil, the latency of an operation is that of finding nothing.
+const NEARLY_ALL: f64 = 0.95;
+/// Fewer replies can all be nil by chance.
+const REPLIES_MIN: f64 = 20.0;
+
+pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
+    let (mut counted, mut empty) = (Vec::new(), Vec::new());
+    for phase in phases::measured(run.plan) {
+        for variant in &run.variants {
+            for one in replies::of_phase(variant.record, &phase.name) {
+                let place = format!(
+                    "{}{}{}",
+                    quoted(&one.operation),
+                    run.in_phase(&phase.name),
+                    run.with(&[variant.label])
+                );
+                empty.extend(
+                    hidden_nils(run, *variant, phase, &one).map(|share| (share, place.clone())),
+                );
+                counted.extend((one.counted() > 0).then_some((one, place)));
+            }
+        }
+    }
+    let failed = |one: &Replies| {
+        one.passed
+            .map(|passed| passed.all.saturating_sub(passed.some))
+    };
+    if let Some((one, place)) = counted.iter().max_by_key(|(one, _)| failed(one)) {
+        let all = format::count(one.counted());
+        match failed(one) {
+            Some(0) => draft.add("All checks passed.".to_owned()),
+            Some(count) => draft.say(format!(
+                "{} of the {all} replies to {place} failed their check.",
+                format::count(count)
+            )),
+            None => draft.add(
+                (counted.len() == 1).then(|| format!("{place} got {}.", replies::values(one))),
+            ),
+        }
+    }
+    if let Some((share, place)) = empty.first() {
+        draft.say(format!("{} of the replies to {place} were nil, so its figures are those of a command that finds or does nothing; check \
+            that it names a stored key, field or member.", format::percent(*share)));
+    }
+}
+
+/// The share of nil among the replies, if it is nearly all, and neither expected nor plain from the hit ratio.
+fn hidden_nils(
+    run: &Run<'_>,
+    variant: Variant<'_>,
+    phase: &Phase,
+    replies: &Replies,
+) -> Option<f64> {
+    let is_written = |load: &&Load| load.recorded.is_none() && run.plan.key_traffic.is_none();
+    let operation = phase
+        .load()
+        .filter(is_written)?
+        .operations
+        .iter()
+        .find(|one| one.name == replies.operation)?;
+    let scope = Scope::phase(&phase.name);
+    let all: f64 = scope
+        .phases(&variant.record.repetitions)
+        .filter_map(|one| Some(*one.operations_by_kind.get(&operation.name)? as f64))
+        .sum();
+    let hit_ratio = variant.value(scope.metric(PhaseMeasure::HitRatio));
+    let is_known = replies.counted() > 0
+        || operation.effect.may_miss()
+            && (operation.follow.is_some()
+                || hit_ratio.is_some_and(|ratio| ratio <= 1.0 - NEARLY_ALL));
+    Some(replies.nil as f64 / all)
+        .filter(|share| *share >= NEARLY_ALL && all >= REPLIES_MIN && !is_known)
+}

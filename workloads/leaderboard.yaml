@@ -1,0 +1,30 @@
+# yaml-language-server: $schema=schema.json
+#
+# How much memory does a leaderboard with a million players need, and how fast does it find a rank?
+#
+# `save` fills one sorted set, and {member} names one of its players. The embedded server has data structures of its own, so measure
+# the memory on the server that you use.
+#
+#   cachebench run leaderboard.yaml
+#   cachebench run leaderboard.yaml --target redis://HOST
+name: leaderboard
+question: How much memory does a leaderboard with a million players need, and how fast does it find a rank?
+answer: [server.used_memory, play.rank.latency.p99, play.throughput]
+seed: 42
+
+keys: { name: "board:{i}", count: 1, type: zset, elements: 1M }
+values: 8b
+
+phases:
+  - save: { warm_up: true }
+  - mix:
+      name: play
+      operations:
+        score: { share: 50%, send: "ZINCRBY {key} {number:1..1000} {member}" }
+        rank: { share: 40%, send: "ZREVRANK {key} {member}" }
+        top_ten: { share: 10%, send: "ZREVRANGE {key} 0 9 WITHSCORES" }
+      clients: 20
+      count: 100k
+
+expect:
+  - play.missing_fields == 0
