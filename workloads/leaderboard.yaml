@@ -2,8 +2,8 @@
 #
 # How much memory does a leaderboard with a million players need, and how fast does it find a rank?
 #
-# `save` fills one sorted set, and {member} names one of its players. The embedded server has data structures of its own, so measure
-# the memory on the server that you use.
+# `save` fills one sorted set, and {member} names one of its players. With `memory-like`, the embedded server counts memory as Redis
+# does. For the speed, measure the server that you use.
 #
 #   cachebench run leaderboard.yaml
 #   cachebench run leaderboard.yaml --target redis://HOST
@@ -12,8 +12,10 @@ question: How much memory does a leaderboard with a million players need, and ho
 answer: [server.used_memory, play.rank.latency.p99, play.throughput]
 seed: 42
 
+target: { embedded: { memory-like: redis-8.8 } }
+
 keys: { name: "board:{i}", count: 1, type: zset, elements: 1M }
-values: 8b
+values: 8b   # with its number in front, a member has about 15 bytes
 
 phases:
   - save: { warm_up: true }

@@ -6,6 +6,7 @@ use super::labels;
 use super::theme::{self, Ink};
 use super::variant_rows::VariantRows;
 use crate::svg::Svg;
+use cachebench_model::plan::metric::Topic;
 use cachebench_model::recording::records::Recording;
 use cachebench_model::stats::Summary;
 
@@ -20,13 +21,12 @@ struct Bars<'a> {
     values: Vec<Option<Summary>>,
 }
 
-/// Draws the first of the named `metrics` in which the variants differ. Returns `None` if there is none.
+/// Draws the first of the named `metrics` in which the variants differ, or which no other plot shows. Returns `None` if there is none.
 pub fn draw(recording: &Recording, metrics: &[Cited<'_>]) -> Option<Svg> {
-    let metrics = cited::panels(
-        metrics
-            .iter()
-            .filter(|metric| Bars::of(recording, metric).differs()),
-    );
+    let metrics = cited::panels(metrics.iter().filter(|metric| {
+        has_no_other_plot(metric.selector.definition().topic)
+            || Bars::of(recording, metric).differs()
+    }));
     let panels: Vec<Bars<'_>> = metrics
         .iter()
         .map(|metric| Bars::of(recording, metric))
@@ -62,6 +62,10 @@ pub fn draw(recording: &Recording, metrics: &[Cited<'_>]) -> Option<Svg> {
     })
 }
 
+pub fn has_no_other_plot(topic: Topic) -> bool {
+    matches!(topic, Topic::Length | Topic::Checks)
+}
+
 impl<'a> Bars<'a> {
     fn of(recording: &Recording, metric: &'a Cited<'a>) -> Self {
         let values = recording
@@ -85,7 +89,11 @@ impl<'a> Bars<'a> {
             .iter()
             .flatten()
             .flat_map(|one| [one.mean, one.max]);
+        // A share that stands alone needs the whole to be compared with.
+        let is_lone_share =
+            self.values.len() == 1 && self.metric.unit() == cachebench_model::plan::Unit::Share;
         ends.chain(self.metric.goal)
+            .chain(is_lone_share.then_some(1.0))
             .filter(|end| end.is_finite())
             .fold(f64::MIN_POSITIVE, f64::max)
     }

@@ -93,6 +93,7 @@ fn metrics<'a>(recording: &'a Recording, headline: &Headline) -> Vec<Cited<'a>> 
 fn needs_bars(headline: &Headline) -> bool {
     let deciding = headline.series.first().and_then(|one| one.metric);
     deciding.is_some_and(|metric| match headline.topic {
+        _ if plot::variant_bars::has_no_other_plot(metric.definition().topic) => true,
         Topic::Survival => !matches!(metric, AnyMetric::Run(RunMeasure::GroupSurvival(_))),
         Topic::HitRatio => !matches!(metric, AnyMetric::Phase(_, _, PhaseMeasure::HitRatio)),
         Topic::Application | Topic::Delivery | Topic::Memory | Topic::Balance => true,

@@ -467,6 +467,8 @@ impl Shown {
             "peak_queries=1",
             "peak_length=1",
             "final_length=1",
+            "checks=1%",
+            "failed_checks=1",
         ]
         .map(|text| gate::figures::allowance("--tolerance", text, &recording.plan).unwrap());
         let gates = gate::exact::compare(recording, recording, &tolerances, None);

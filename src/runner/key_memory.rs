@@ -31,8 +31,17 @@ pub(super) fn of_generated(plan: &Plan) -> Option<u64> {
     plan.application.is_none().then_some(())?;
     let (mut whole, mut sent, mut added) = (0, 0_u64, 0_u64);
     for load in plan.loads().filter(|load| load.recorded.is_none()) {
-        for operation in load.operations.iter().filter(|one| one.may_change_data()) {
-            let (requests, values) = (load.until.count(), u64::from(operation.values().max(1)));
+        for (index, operation) in load
+            .operations
+            .iter()
+            .enumerate()
+            .filter(|(_, one)| one.may_change_data())
+        {
+            let elements = load.options.command(index).handling.elements;
+            let (requests, values) = (
+                load.until.count(),
+                u64::from(elements.unwrap_or(operation.values()).max(1)),
+            );
             match operation.growth() {
                 Some(Growth::Unknown | Growth::ToOffset(_)) => return None,
                 Some(Growth::Appends | Growth::Members) => {
@@ -76,4 +85,23 @@ pub(super) fn is_at_most(plan: &Plan, traces: &Traces, most: u64) -> bool {
         }
     });
     is_whole && total <= most
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn all_batches_of_a_large_collection_count() {
+        let bytes = |elements| {
+            of_generated(
+                &cachebench_workload::parse(&format!(
+                    "keys: {{ count: 1, type: zset, elements: {elements} }}\nphases: [save: {{}}]"
+                ))
+                .unwrap(),
+            )
+            .unwrap()
+        };
+        assert_eq!(bytes("1M"), 1000 * bytes("1k"));
+    }
 }

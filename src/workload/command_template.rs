@@ -543,8 +543,10 @@ mod tests {
             vec![ArgumentPart::Number(5..9)],
         ];
         assert_eq!(words, expected.map(Argument::One));
+        let mut words = parse("A {field} {member:0..3}-{i:04} {ttl}", 10).unwrap();
+        set_default_ranges(&mut words);
         assert_eq!(
-            parse("A {field} {member:0..3}-{i:04} {ttl}", 10).unwrap()[1..],
+            words[1..],
             [
                 Argument::One(vec![text("field"), ArgumentPart::Number(0..10)]),
                 Argument::One(vec![

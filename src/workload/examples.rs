@@ -205,7 +205,15 @@ mod tests {
     #[test]
     fn the_listed_question_is_that_of_the_report() {
         for example in all().filter(|example| example.name() != "reference") {
-            let plan = crate::parse(example.text).unwrap();
+            let beside = |name: &str| Ok(example.beside(Path::new(name)).unwrap().text.to_owned());
+            let plan = crate::load_with_files(
+                example.path,
+                example.text,
+                &Default::default(),
+                &beside,
+                &|_, _| Ok(()),
+            )
+            .unwrap();
             assert_eq!(example.question(), plan.question);
         }
     }

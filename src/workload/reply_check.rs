@@ -18,7 +18,11 @@ pub(super) const COMPARISONS: [(&str, Comparison); 6] = [
 ];
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct CheckText(pub(super) ReplyCheck);
+pub(super) struct CheckText {
+    /// The command whose reply is meant, as in `ZCARD <= 100`; empty if the text names none.
+    pub(super) command: String,
+    pub(super) check: ReplyCheck,
+}
 
 impl FromText for CheckText {
     const EXPECTED: &'static str =
@@ -32,10 +36,7 @@ impl FromText for CheckText {
         let (comparison, value) = found.unwrap_or((Comparison::Equal, rest));
         let value = value.trim().trim_matches(['"', '\'']);
         let is_ordered = !matches!(comparison, Comparison::Equal | Comparison::NotEqual);
-        if !matches!(before.trim(), "" | "reply")
-            || value.starts_with(['=', '!'])
-            || is_ordered && value.parse::<f64>().is_err()
-        {
+        if value.starts_with(['=', '!']) || is_ordered && value.parse::<f64>().is_err() {
             return Err(format!("`{text}` is no check; write {}", Self::EXPECTED));
         }
         if value.len() > VALUE_BYTES_MAX {
@@ -43,10 +44,13 @@ impl FromText for CheckText {
                 "a check compares only the first {VALUE_BYTES_MAX} bytes of a reply; write only those"
             ));
         }
-        Ok(Self(ReplyCheck {
-            comparison,
-            value: value.to_owned(),
-        }))
+        Ok(Self {
+            command: before.trim().to_owned(),
+            check: ReplyCheck {
+                comparison,
+                value: value.to_owned(),
+            },
+        })
     }
 }
 
@@ -61,18 +65,18 @@ mod tests {
         let read = |text| {
             CheckText::from_text(text)
                 .ok()
-                .map(|CheckText(one)| (one.comparison, one.value))
+                .map(|one| (one.check.comparison, one.check.value))
         };
         assert_eq!(read("1"), Some((Comparison::Equal, "1".to_owned())));
         assert_eq!(
-            read("reply <=100"),
+            read("ZCARD <=100"),
             Some((Comparison::AtMost, "100".to_owned()))
         );
         assert_eq!(
             read("!= 'OK'"),
             Some((Comparison::NotEqual, "OK".to_owned()))
         );
-        for wrong in ["< many", "= 1", "length > 3"] {
+        for wrong in ["< many", "= 1"] {
             assert_eq!(read(wrong), None, "{wrong}");
         }
     }

@@ -310,7 +310,8 @@ settings! {
         /// The data type of the keys: `string`, `counter`, `hash`, `list`, `set` or `zset`. `get` and `set` read and write a whole key of
         /// this type, for a hash with HGETALL and HSET.
         type_ as "type": KeyType = "string";
-        /// The number of fields or elements in each key of a collection, up to 100M. `values` gives the size of each.
+        /// The number of fields or elements in each key of a collection, up to 100M. `values` gives the size of each;
+        /// a member of a set or sorted set also has its number and a colon in front.
         elements: Count = 1, in 1..=crate::traffic_commands::ELEMENTS_MAX;
         /// The time to live of the keys, in phases without a `ttl` of their own: `none`, or a time such as `30s` or `30s ± 10%`.
         ttl: Ttl = "none";
@@ -341,7 +342,8 @@ settings! {
         /// The data type of the keys: `string`, `counter`, `hash`, `list`, `set` or `zset`. `get` and `set` read and write a whole key of
         /// this type, for a hash with HGETALL and HSET.
         type_ as "type": KeyType = "string";
-        /// The number of fields or elements in each key of a collection, up to 100M. `values` gives the size of each.
+        /// The number of fields or elements in each key of a collection, up to 100M. `values` gives the size of each;
+        /// a member of a set or sorted set also has its number and a colon in front.
         elements: Count = 1, in 1..=crate::traffic_commands::ELEMENTS_MAX;
         /// The time to live of the keys, in phases without a `ttl` of their own: `none`, or a time such as `30s` or `30s ± 10%`. If the key
         /// space has `rate`, `new`, `lifetime` or `classes`, only `traffic` phases use it.
@@ -578,7 +580,7 @@ settings! {
         /// returns the cursor 0.
         restart_after: Count, in 1..=limits::REQUESTS;
         /// What each reply should be, such as `1`, `OK`, `"<= 100"` or `"!= nil"`. The metric `checks` is the share that passed. Of an
-        /// array, the first element is checked, and of a list in `send`, the first command other than WATCH and MULTI.
+        /// array, the first element is checked. If `send` has several commands, name one, as in `"ZCARD <= 100"`.
         check: CheckText;
         /// Whether the report counts the replies by value. An operation with a `check` always does.
         count_replies: bool = false;

@@ -44,7 +44,14 @@ fn run(name: &str, divisor: u64, set: &[&str]) -> Answered {
         set: set.iter().map(|one| (*one).to_owned()).collect(),
         ..Overrides::default()
     };
-    let plan = workload::load(path.to_str().unwrap(), &text, &overrides);
+    let beside = |name: &str| Ok(fs::read_to_string(path.with_file_name(name)).unwrap());
+    let plan = workload::load_with_files(
+        path.to_str().unwrap(),
+        &text,
+        &overrides,
+        &beside,
+        &|_, _| Ok(()),
+    );
     let mut plan = plan.unwrap_or_else(|problems| panic!("{problems}"));
     (plan.repeat, plan.capacity_tolerance) = (1, 1.0);
     let mut recording = crate::common::run_plan(&plan, &mut NoObserver, &StopFlag::new()).unwrap();
@@ -222,7 +229,7 @@ fn jitter_saves_no_misses_but_lowers_their_peak() {
 #[test]
 fn a_limiter_refuses_all_but_a_hundred_requests_of_a_user() {
     let phases = "phases=[mix: { name: api, count: 250, operations: { allow: { send: 'EVALSHA {script:rate_limiter.lua} 1 {key} 100 600', check: 1 } } }]";
-    run("rate_limiter", 1, &["keys.count=1", phases]).has(["40.0%", "150 of the 250 replies"]);
+    run("rate_limiter", 1, &["keys.count=1", phases]).has(["40%", "Failed checks: 150."]);
 }
 
 #[test]
@@ -237,7 +244,24 @@ fn a_leaderboard_finds_its_players_and_says_so_if_it_does_not() {
         "phases.play.operations.rank.send='ZREVRANK {key} {member:2500..9000}'",
         "expect=[]",
     ];
-    run("leaderboard", 1, &[&set[..], &strangers].concat()).has(["of the replies to", "were nil"]);
+    run("leaderboard", 1, &[&set[..], &strangers].concat()).has(["All replies to", "were nil"]);
+}
+
+#[test]
+fn a_leaderboard_that_is_evicted_does_not_seem_to_fit() {
+    let set = [
+        "keys.elements=30k",
+        "phases.play.count=10",
+        "answer=server.used_memory",
+    ];
+    let small = "target={ embedded: { maxmemory: 1mb, maxmemory-policy: allkeys-lru } }";
+    run("leaderboard", 1, &[&set[..], &[small]].concat()).has(["The keys did not fit"]);
+    run(
+        "leaderboard",
+        1,
+        &[&set[1..], &["keys.elements=10"]].concat(),
+    )
+    .has(["that of the whole server"]);
 }
 
 #[test]

@@ -455,7 +455,7 @@ phases:
   - save: { operations: 'SET {key} "{value}' }
   - read: { operations: { page: { send: "MGET {keys:2000}" } } }"#,
         r#"
-w.yaml:3:36: unknown placeholder `kye`; known: key, key2, cursor, i, draw, keys, pairs, value, field, fields, member, score, number, ttl, ttl_s; did you mean `key`? (for the characters { and } write {{ and }})
+w.yaml:3:36: unknown placeholder `kye`; known: key, key2, cursor, i, draw, keys, pairs, value, field, fields, member, score, number, ttl, ttl_s, script; did you mean `key`? (for the characters { and } write {{ and }})
   |
 3 |   - save: { operations: "HSET user:{kye} field {value}" }
   |                                    ^^^^^

@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 
 use cachebench::workload::plan::{Action, ClockKind, PhaseEnd, Plan, Target};
-use cachebench::workload::{Overrides, describe, load, parse, warnings};
+use cachebench::workload::{Overrides, describe, load, load_with_files, parse, warnings};
 use proptest::prelude::*;
 use proptest::sample::Index;
 
@@ -28,8 +28,15 @@ fn plan(path: &Path, text: &str, target: Option<&str>) -> Plan {
         target: target.map(str::to_owned),
         ..Overrides::default()
     };
-    load(&path.display().to_string(), text, &overrides)
-        .unwrap_or_else(|problems| panic!("{problems}"))
+    let beside = |name: &str| Ok(std::fs::read_to_string(path.with_file_name(name)).unwrap());
+    load_with_files(
+        &path.display().to_string(),
+        text,
+        &overrides,
+        &beside,
+        &|_, _| Ok(()),
+    )
+    .unwrap_or_else(|problems| panic!("{problems}"))
 }
 
 #[test]

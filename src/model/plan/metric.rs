@@ -337,6 +337,7 @@ pub fn compared() -> impl Iterator<Item = PhaseMeasure> {
     ])
     .chain(PERCENTILES.map(PhaseMeasure::DeliveryPercentile))
     .chain([
+        PhaseMeasure::Checks,
         PhaseMeasure::AbortRatio,
         PhaseMeasure::ConnectPercentile(99.0),
         PhaseMeasure::TlsHandshakePercentile(99.0),

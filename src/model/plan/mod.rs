@@ -8,6 +8,7 @@ pub mod clean_up;
 mod client;
 mod cluster_event;
 pub mod compared;
+mod comparison;
 mod cycle;
 mod deployment;
 mod deployment_url;
@@ -52,6 +53,7 @@ pub use application::{
 pub use client::{Client, ClientLibrary, LostReplies, Resend, Resubscribe, Resubscriptions};
 pub use cluster_event::{ClusterAction, Event, Resize, SLOTS};
 pub use cluster_event::{ClusterNode, SlotMove};
+pub use comparison::Comparison;
 pub use cycle::{Cycle, SeparateKeys};
 pub use deployment::{
     Deployment, Hashing, KeyHash, SENTINEL_DIRECTIVES, Sentinels, Servers, Sharding, Wire,
@@ -427,22 +429,4 @@ impl Side {
             Self::Metric(metric) => Some(metric),
         }
     }
-}
-
-/// The comparison operator of an expectation.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum Comparison {
-    /// The left side must be less than the right side (`<`).
-    Less,
-    /// The left side must be less than or equal to the right side (`<=`).
-    AtMost,
-    /// Both sides must be equal (`==`).
-    Equal,
-    /// The two sides must differ (`!=`).
-    NotEqual,
-    /// The left side must be greater than or equal to the right side (`>=`).
-    AtLeast,
-    /// The left side must be greater than the right side (`>`).
-    Greater,
 }

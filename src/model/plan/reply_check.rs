@@ -5,7 +5,7 @@ use std::cmp::Ordering;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::Comparison;
+use super::comparison::Comparison;
 
 /// Replies are counted and compared by this many bytes at their start.
 pub const VALUE_BYTES_MAX: usize = 64;

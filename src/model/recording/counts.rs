@@ -59,7 +59,9 @@ impl Refills {
 /// A count and the total that it is a part of.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema)]
 pub struct Portion {
+    /// The count.
     pub some: u64,
+    /// The total.
     pub all: u64,
 }
 

@@ -11,6 +11,7 @@ mod highest_rate;
 mod hit_ratio;
 mod loads;
 mod lost_writes;
+mod memory;
 mod model;
 mod objective;
 mod outage;
@@ -93,6 +94,7 @@ pub(super) fn with_figures(recording: &Recording, figures: &[VariantFigures]) ->
     let lag = replica_lag::longest(&run, &mut draft);
     draft.add(lag);
     replies::tell(&run, &mut draft);
+    memory::tell(&run, &mut draft);
     faults::tell(&run, &mut draft);
     draft.finish()
 }

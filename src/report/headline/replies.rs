@@ -4,7 +4,6 @@ use cachebench_model::plan::metric::PhaseMeasure;
 use cachebench_model::plan::{Load, Phase};
 use cachebench_model::recording::metric::Scope;
 use cachebench_model::recording::replies::Replies;
-use cachebench_model::stats::format;
 
 use super::draft::Draft;
 use super::phases;
@@ -14,6 +13,8 @@ use crate::replies;
 
 /// With this share of nil, the latency of an operation is that of finding nothing.
 const NEARLY_ALL: f64 = 0.95;
+/// The section about replies has the values of further operations.
+const TOLD_MAX: usize = 3;
 /// Fewer replies can all be nil by chance.
 const REPLIES_MIN: f64 = 20.0;
 
@@ -31,7 +32,7 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
                 empty.extend(
                     hidden_nils(run, *variant, phase, &one).map(|share| (share, place.clone())),
                 );
-                counted.extend((one.counted() > 0).then_some((one, place)));
+                counted.extend((one.counted() > 0).then_some((one, place, phase, *variant)));
             }
         }
     }
@@ -39,22 +40,39 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
         one.passed
             .map(|passed| passed.all.saturating_sub(passed.some))
     };
-    if let Some((one, place)) = counted.iter().max_by_key(|(one, _)| failed(one)) {
-        let all = format::count(one.counted());
+    for (one, place, ..) in counted
+        .iter()
+        .filter(|(one, ..)| one.passed.is_none())
+        .take(TOLD_MAX)
+    {
+        draft.say(format!("{place} got {}.", replies::values(one)));
+    }
+    if let Some((one, _, phase, variant)) = counted.iter().max_by_key(|(one, ..)| failed(one)) {
         match failed(one) {
-            Some(0) => draft.add("All checks passed.".to_owned()),
-            Some(count) => draft.say(format!(
-                "{} of the {all} replies to {place} failed their check.",
-                format::count(count)
-            )),
-            None => draft.add(
-                (counted.len() == 1).then(|| format!("{place} got {}.", replies::values(one))),
-            ),
+            Some(0) => draft.say("All checks passed.".to_owned()),
+            Some(_) => {
+                let subject = run.subject(phase, PhaseMeasure::FailedChecks);
+                let is_told = draft
+                    .series
+                    .iter()
+                    .any(|series| series.metric == subject.metric);
+                if let Some(count) = variant.value(subject.selector).filter(|_| !is_told) {
+                    draft.cite(run, &subject);
+                    draft.say(format!(
+                        "Failed checks{}{}: {}{}.",
+                        run.in_phase(&phase.name),
+                        run.with(&[variant.label]),
+                        subject.format(count),
+                        run.each()
+                    ));
+                }
+            }
+            None => {}
         }
     }
     if let Some((share, place)) = empty.first() {
-        draft.say(format!("{} of the replies to {place} were nil, so its figures are those of a command that finds or does nothing; check \
-            that it names a stored key, field or member.", format::percent(*share)));
+        draft.say(format!("{} replies to {place} were nil, so its figures are those of a command that finds or does nothing; check \
+            that it names a stored key, field or member.", if *share < 1.0 { "Nearly all" } else { "All" }));
     }
 }
 

@@ -262,6 +262,7 @@ fn single(stored: frozen::Plan) -> Plan {
     }
     notes::read(&notes, &mut plan);
     handled::restore(handled_phases, &mut plan.phases);
+    notes::read_answer(&notes, &mut plan);
     plan.expect = expect.iter().map(|one| one.in_plan(&plan)).collect();
     plan
 }

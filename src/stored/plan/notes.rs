@@ -118,7 +118,10 @@ pub(super) fn read(notes: &[String], plan: &mut Plan) {
         }
         follows_setting = true;
     }
-    // `answer` is read last, because its metrics depend on other settings. One whose phase a program has removed is dropped.
+}
+
+/// Must come last, because metrics depend on other settings. One whose phase a program has removed is dropped.
+pub(super) fn read_answer(notes: &[String], plan: &mut Plan) {
     for (_, text) in notes
         .iter()
         .filter_map(|note| setting(note))

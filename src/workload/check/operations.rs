@@ -282,13 +282,24 @@ impl Mix<'_> {
     }
 
     fn check_replies(&mut self, drafts: &mut [Draft], settings: &OperationSettings) {
-        let is_checked = |draft: &&mut Draft| TransactionCommand::of(&draft.0).is_none();
-        let Some((_, CommandOptions { handling, .. })) = drafts.iter_mut().find(is_checked) else {
+        let (check, is_empty) = (settings.check.get(), drafts.is_empty());
+        let named = check.map_or("", |(text, _)| &text.command);
+        let mut meant = drafts.iter_mut().filter(|(one, _)| {
+            TransactionCommand::of(one).is_none()
+                && (named.is_empty() || one.command().eq_ignore_ascii_case(named))
+        });
+        let first = meant.next();
+        if let Some((_, span)) =
+            check.filter(|_| !is_empty && (first.is_none() || meant.next().is_some()))
+        {
+            return self.report(span, "a check is for the reply to one command; name one that `send` contains once, as in check: \"ZCARD <= 100\"");
+        }
+        let Some((_, CommandOptions { handling, .. })) = first else {
             return;
         };
-        if let Some((check, _)) = settings.check.get() {
+        if let Some((text, _)) = check {
             handling.check = Some(self.options.checks.len() as u16);
-            self.options.checks.push(check.0.clone());
+            self.options.checks.push(text.check.clone());
         }
         handling.counts_replies = handling.check.is_some() || settings.count_replies.value();
     }

@@ -79,7 +79,7 @@ fn a_script_runs_once_for_each_request_although_the_server_forgets_it() {
         "keys: 1\nexpect: [ mix.errors == 0, mix.add.operations == 300, mix.add.failed_checks == 200, read.checks == 100% ]\n\
          phases: [ mix: { count: 300, clients: 3, pipeline: 4, operations: { \
          add: { send: 'EVALSHA {script:add.lua} 1 {key}', check: '<= 100', then: SCRIPT FLUSH } } }, \
-         read: { operations: { sum: { send: [MULTI, 'GET {key}', EXEC], check: 300 } } } ]",
+         read: { operations: { sum: { send: [MULTI, 'TTL {key}', 'GET {key}', EXEC], check: GET == 300 } } } ]",
     );
     std::fs::write(
         place.folder().join("add.lua"),
