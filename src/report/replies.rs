@@ -43,7 +43,12 @@ pub(crate) fn values(replies: &Replies) -> String {
         .iter()
         .fold(all, |rest, (_, count)| rest.saturating_sub(*count));
     texts.extend((rest > 0).then(|| format!("other values {}", times(rest))));
-    format::list(&texts, VALUES_SHOWN + 1)
+    let doubt = if replies.other_values > 0 {
+        "; with so many different values, these counts may be too low"
+    } else {
+        ""
+    };
+    format::list(&texts, VALUES_SHOWN + 1) + doubt
 }
 
 pub(super) fn section(recording: &Recording) -> Section {

@@ -265,6 +265,18 @@ fn a_leaderboard_that_is_evicted_does_not_seem_to_fit() {
 }
 
 #[test]
+fn aborts_and_the_length_of_a_stream_are_not_left_to_the_reader() {
+    // The client changes the key that it watches, so every transaction aborts.
+    let phases = "phases=[mix: { count: 30, operations: { add: { send: ['WATCH {key}', 'XADD {key} * a b'], then: [MULTI, PING, EXEC] } } }]";
+    run(
+        "queue",
+        1,
+        &[phases, "stop_if=[]", "answer=mix.final_length"],
+    )
+    .has(["Abort ratio", "100%", "not the backlog"]);
+}
+
+#[test]
 fn a_queue_without_workers_has_all_its_jobs() {
     let push = "operations: { add: { send: 'RPUSH {key} x' } }";
     let phases = format!(

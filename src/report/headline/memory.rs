@@ -1,6 +1,6 @@
 //! What a figure about memory does not say by itself: memory from before the run, and collections that were cut short.
 
-use cachebench_model::plan::metric::{AnyMetric, RunMeasure};
+use cachebench_model::plan::metric::{AnyMetric, RunMeasure, Topic};
 use cachebench_model::recording::metric::Selector;
 use cachebench_model::stats::format;
 
@@ -21,6 +21,12 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
     if !evicting.is_empty() && commands.any(|one| one.handling.elements.is_some()) {
         draft.begin_with(format!("The keys did not fit into the memory{}. A collection that is evicted while it is written keeps only its \
             later elements, so these figures may be those of smaller collections.", run.with(&evicting)));
+    }
+    let mut operations = run.plan.loads().flat_map(|load| &load.operations);
+    if run.plan.answers_with(Topic::Length)
+        && operations.any(|one| one.command().eq_ignore_ascii_case("xadd"))
+    {
+        draft.say("Entries stay in a stream after they are read, so its length is not the backlog of its consumers.".to_owned());
     }
     if run
         .plan

@@ -94,6 +94,7 @@ pub(super) fn with_figures(recording: &Recording, figures: &[VariantFigures]) ->
     let lag = replica_lag::longest(&run, &mut draft);
     draft.add(lag);
     replies::tell(&run, &mut draft);
+    replies::tell_aborts(&run, &mut draft);
     memory::tell(&run, &mut draft);
     faults::tell(&run, &mut draft);
     draft.finish()

@@ -1,14 +1,14 @@
 //! What the replies were: failed checks, counted values, and operations that found nothing.
 
-use cachebench_model::plan::metric::PhaseMeasure;
+use cachebench_model::plan::metric::{PhaseMeasure, Topic};
 use cachebench_model::plan::{Load, Phase};
 use cachebench_model::recording::metric::Scope;
 use cachebench_model::recording::replies::Replies;
 
 use super::draft::Draft;
-use super::phases;
 use super::run::{Run, Variant};
 use super::words::quoted;
+use super::{phases, ranking};
 use crate::replies;
 
 /// With this share of nil, the latency of an operation is that of finding nothing.
@@ -71,8 +71,31 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
         }
     }
     if let Some((share, place)) = empty.first() {
-        draft.say(format!("{} replies to {place} were nil, so its figures are those of a command that finds or does nothing; check \
-            that it names a stored key, field or member.", if *share < 1.0 { "Nearly all" } else { "All" }));
+        draft.say(format!("{} replies to {place} were nil, so its figures are those of a command that finds or does nothing. If that is intended, \
+            give it `count_replies: true`.", if *share < 1.0 { "Nearly all" } else { "All" }));
+    }
+}
+
+/// An aborted transaction is no error, so nothing else in the answer shows it.
+pub(super) fn tell_aborts(run: &Run<'_>, draft: &mut Draft) {
+    let is_told = |draft: &Draft| {
+        draft
+            .series
+            .iter()
+            .filter_map(|one| one.metric)
+            .any(|one| one.definition().topic == Topic::Transactions)
+    };
+    for phase in phases::measured(run.plan) {
+        let subject = run.subject(phase, PhaseMeasure::AbortRatio);
+        if !is_told(draft)
+            && run
+                .variants
+                .iter()
+                .any(|one| one.value(subject.selector) > Some(0.0))
+        {
+            let sentence = ranking::list(run, &subject, draft);
+            draft.say(sentence);
+        }
     }
 }
 
