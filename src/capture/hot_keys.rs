@@ -21,9 +21,12 @@ const KEYS_MAX: usize = 500;
 /// Only the start of each log is read. A key with a thousandth of the commands is among these 200 times.
 const COMMANDS_MAX: usize = 200_000;
 
-/// The reads of each key, by the index of its master, its database and its name.
+/// The index of a master, a database, and the name of a key in it.
+pub type Place = (usize, u32, Vec<u8>);
+
+/// The reads of whole values for each key, and all its uses.
 #[derive(Default)]
-pub struct KeyReads(BTreeMap<(usize, u32, Vec<u8>), u32>);
+pub struct KeyReads(BTreeMap<Place, u32>, BTreeMap<Place, u32>);
 
 impl KeyReads {
     /// Counts the reads of whole values in the `log` of a `master` or of one of its replicas. The size of a hash says nothing about HGET.
@@ -39,17 +42,29 @@ impl KeyReads {
             let Action::Command(words) = request.action else {
                 continue;
             };
-            if Command::of(words).is_some_and(|command| command.returns_whole_value(words)) {
-                key_uses(&request, &mut |used| {
-                    if let (Key::Name(name), Some(Use::Read)) = (used.key, used.used) {
-                        *self
-                            .0
-                            .entry((master, request.database, name.to_vec()))
-                            .or_default() += 1;
+            let is_whole =
+                Command::of(words).is_some_and(|command| command.returns_whole_value(words));
+            key_uses(&request, &mut |used| {
+                if let Key::Name(name) = used.key {
+                    let place = (master, request.database, name.to_vec());
+                    if is_whole && matches!(used.used, Some(Use::Read)) {
+                        *self.0.entry(place.clone()).or_default() += 1;
                     }
-                });
-            }
+                    *self.1.entry(place).or_default() += 1;
+                }
+            });
         }
+    }
+
+    /// The keys that the logs name most often, with any command.
+    pub fn most_named(&self) -> Vec<Place> {
+        let repeated = self.1.iter().filter(|(_, uses)| **uses > 1);
+        let ranked = BTreeSet::from_iter(repeated.map(|(place, uses)| (Reverse(uses), place)));
+        ranked
+            .into_iter()
+            .take(KEYS_MAX)
+            .map(|(_, place)| place.clone())
+            .collect()
     }
 
     /// Returns the hottest keys that still exist, the hottest first, or a remark if a server cannot be asked.

@@ -1,33 +1,15 @@
 //! The memory of sampled keys, corrected so that all keys together need what the server reports.
 
 use cachebench_runner::targets::Info;
+use cachebench_sizing::account::TABLE_BYTES_MAX;
 use cachebench_sizing::capture::CHANCE_MAX;
-
-/// The largest difference in bytes per key that is explained by the server's hash tables. MEMORY USAGE omits them, and they cost
-/// 18 bytes for a key, or 61 with a TTL (Redis 7.0).
-const TABLE_BYTES_MAX: f64 = 64.0;
-
-/// The fields of INFO with parts of `used_memory` that do not belong to keys.
-const OTHER_MEMORY: [&str; 7] = [
-    "used_memory_startup",
-    "mem_clients_normal",
-    "mem_clients_slaves",
-    "mem_replication_backlog",
-    "mem_aof_buffer",
-    "mem_cluster_links",
-    "used_memory_scripts_eval",
-];
 
 /// Returns the memory of all keys with their values and hash tables in bytes, or `None` if the server does not report its memory.
 ///
 /// `used_memory_dataset` alone would be too low, because it omits the hash tables and, in Redis 7.0, a part of each key: it is 72
 /// bytes for a key that needs 123.
 pub(super) fn of_all_keys(info: &Info) -> Option<u64> {
-    let other = OTHER_MEMORY.iter().map(|name| info.count(name)).sum();
-    let keys = info.count("used_memory").saturating_sub(other);
-    // Servers that do not count their clients in `used_memory` report more here.
-    let keys = keys.max(info.count("used_memory_dataset"));
-    info.has_field("used_memory").then_some(keys)
+    Some(super::reported_memory::of(info)?.0.key_bytes())
 }
 
 /// Corrects the memory of sampled keys in bytes, so that its mean is `mean`. What the hash tables need is added to each key, and a
@@ -36,7 +18,7 @@ pub(super) fn of_all_keys(info: &Info) -> Option<u64> {
 pub(super) fn corrected(sampled: &mut [u64], mean: f64) -> [f64; 2] {
     let sum: f64 = sampled.iter().map(|bytes| *bytes as f64).sum();
     let found = sum / (sampled.len() as f64).max(1.0);
-    let table = (mean - found).clamp(0.0, TABLE_BYTES_MAX);
+    let table = (mean - found).clamp(0.0, TABLE_BYTES_MAX as f64);
     if found + table <= 0.0 {
         return [0.0, 1.0];
     }

@@ -76,6 +76,11 @@ pub fn as_glob(pattern: &str) -> Vec<u8> {
         .into_bytes()
 }
 
+/// Whether `name` belongs to the pattern of a sample.
+pub fn is_of_pattern(name: &[u8], pattern: &str) -> bool {
+    embedded_server::text::glob::matches(&as_glob(pattern), name)
+}
+
 /// The largest patterns of a sample, in the order in which names are compared with them. The last one is `*`.
 pub(crate) fn most_specific_first(capture: &Capture) -> Vec<String> {
     let mut shares = Vec::from_iter(

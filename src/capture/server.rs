@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 
 use super::bandwidth::Meter;
 use super::node::{Answers, Node, Reads};
+use cachebench_sizing::account::ReportedMemory;
 
 use super::replica::Replica;
 use super::topology::{Server, Topology};
@@ -320,19 +321,9 @@ impl<'a> Sampler<'a> {
         self.remark_rejections();
         let (name, version) = product(&info);
         let (maxmemory_bytes, maxmemory_policy) = self.limits();
-        let names: Vec<_> = self
-            .sampled
-            .iter_mut()
-            .map(|key| std::mem::take(&mut key.name))
-            .collect();
-        let patterns = key_pattern::patterns(&names);
-        self.ask_types(&names, &patterns);
-        let described = patterns.iter().zip(&names).zip(&self.sampled);
-        let kinds = names::kinds(
-            described
-                .map(|((pattern, name), key)| (pattern.as_str(), name.as_slice(), &key.content)),
-        );
+        let (patterns, kinds) = self.take_names();
         let [sampled, shared_integers] = self.take_keys(patterns);
+        let memory = self.reported_memory();
         let sample = KeySample {
             schema: SCHEMA.to_owned(),
             server: format!("{name} {version}").trim_end().to_owned(),
@@ -353,11 +344,52 @@ impl<'a> Sampler<'a> {
             kinds,
             network_bytes_per_s: client_bytes.map(|bytes| bytes / elapsed_s),
             memory_correction: correction,
+            memory,
             shared_integers,
             lacks_sizes: self.nodes.iter().any(Node::lacks_sizes),
             unreached_replicas: self.unreached_replicas,
             ..Capture::from(sample)
         })
+    }
+
+    /// Returns the pattern of each sampled key, and the kind of each pattern.
+    fn take_names(
+        &mut self,
+    ) -> (
+        Vec<String>,
+        BTreeMap<String, cachebench_sizing::capture::KeyKind>,
+    ) {
+        let names: Vec<_> = self
+            .sampled
+            .iter_mut()
+            .map(|key| std::mem::take(&mut key.name))
+            .collect();
+        let patterns = key_pattern::patterns(&names);
+        self.ask_types(&names, &patterns);
+        let described = patterns.iter().zip(&names).zip(&self.sampled);
+        let kinds = names::kinds(
+            described
+                .map(|((pattern, name), key)| (pattern.as_str(), name.as_slice(), &key.content)),
+        );
+        (patterns, kinds)
+    }
+
+    fn reported_memory(&mut self) -> Option<ReportedMemory> {
+        let (nodes, notes): (Vec<_>, Vec<_>) = self
+            .before
+            .iter()
+            .map(super::reported_memory::of)
+            .collect::<Option<_>>()?;
+        // The embedded server can count its keys as another server would, and then leaves its buffers out.
+        if product(self.before.first()?).0 != "cachebench" {
+            self.remarks.extend(notes.concat());
+        }
+        Some(
+            nodes
+                .into_iter()
+                .reduce(ReportedMemory::with)?
+                .add_to_server(self.histogram_bytes[0]),
+        )
     }
 
     fn client_bytes(&mut self, after: &[Info]) -> Option<f64> {

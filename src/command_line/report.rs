@@ -107,12 +107,15 @@ fn report_of_cache(arguments: &Arguments) -> anyhow::Result<Exit> {
     let sources = sources.filter(|path| !files.stale_logs.contains(path));
     let sources = Vec::from_iter(sources.map(|path| path.display().to_string()));
     match table {
-        Some(table) if files.logs.len() == sources.len() => {
-            publish(arguments, &table, &report::key_patterns::describe(&table))
-        }
+        Some(table) if files.logs.len() == sources.len() => publish(
+            arguments,
+            &table,
+            &report::key_patterns::describe(&table),
+            &[],
+        ),
         table => {
             let figures = ContentsReport::new(sources, contents, table);
-            publish(arguments, &figures, &figures.describe())
+            publish(arguments, &figures, &figures.describe(), &figures.plots())
         }
     }
 }
@@ -122,20 +125,20 @@ fn publish(
     arguments: &Arguments,
     figures: &impl serde::Serialize,
     report: &Document,
+    plots: &[cachebench_plot::Plot],
 ) -> anyhow::Result<Exit> {
-    arguments
-        .output
-        .png
-        .ignore("a report on keys or a log has no plots");
+    if plots.is_empty() {
+        arguments.output.png.ignore("this report has no plots");
+    }
     let format = arguments.output.format;
     let folder = super::run::folder(
         arguments.out.as_deref(),
         &key_patterns::name(&arguments.recording),
     );
-    let page = report::key_patterns::write(report, &folder)
+    let files = report::key_patterns::write(report, plots, &folder, arguments.output.png.wanted())
         .map_err(|error| format.print_unsaved(figures, report, error.into()))?;
-    let written = describe_files(&folder, std::slice::from_ref(&page));
-    format.print(figures, report, written, &page)?;
+    let written = describe_files(&folder, &files);
+    format.print(figures, report, written, &folder.join(report::PAGE_FILE))?;
     Ok(Exit::Done)
 }
 

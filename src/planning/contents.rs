@@ -3,13 +3,17 @@
 use std::collections::HashMap;
 
 use super::files::Files;
-use cachebench_capture::info::{Master, Saved};
+use cachebench_capture::hot_keys::KeyReads;
+use cachebench_capture::names;
+use cachebench_capture::saved::{Master, Saved};
 use cachebench_model::server_memory::ServerVersion;
 use cachebench_model::stats::format;
+use cachebench_sizing::capture::FoundKey;
 use cachebench_sizing::capture::{Capture, HotKey, WeightedKey, unreached_replicas};
 use cachebench_sizing::contents::{Contents, Counters, equally_weighted};
 use cachebench_sizing::policy::Policy;
 use cachebench_support::input::BadInput;
+use cachebench_traces::key_pattern::printable_name;
 use cachebench_traces::reactions::SampledSizes;
 
 /// `files` must come from [`Files::for_contents`]. Also returns the sizes for the analysis of logs.
@@ -17,7 +21,8 @@ pub fn read(files: &mut Files) -> Result<(Contents, Option<SampledSizes>), BadIn
     let mut contents = files.info()?.map(of_info).unwrap_or_default();
     let sampled = files.sampled()?;
     if let Some(capture) = &sampled.capture {
-        contents.add_sample(capture);
+        contents.add_sample(capture, sampled.live.as_ref());
+        name_large_keys(&mut contents, capture, &files.logs);
         let notes = &mut contents.notes;
         notes.extend(unreached_replicas(&capture.unreached_replicas));
         notes.extend(capture.slot_share.map(|share| {
@@ -29,7 +34,38 @@ pub fn read(files: &mut Files) -> Result<(Contents, Option<SampledSizes>), BadIn
         notes.extend_from_slice(&capture.sample.remarks);
     }
     contents.notes.extend(sampled.notes);
+    contents.add_account(
+        sampled
+            .capture
+            .as_ref()
+            .and_then(|capture| capture.memory.clone())
+            .or(sampled.info.and_then(|info| info.memory)),
+    );
     Ok((contents, sampled.capture.as_ref().map(sampled_sizes)))
+}
+
+/// A capture stores no names, but its logs may have those of its large keys.
+fn name_large_keys(contents: &mut Contents, capture: &Capture, logs: &[std::path::PathBuf]) {
+    let mut uses = KeyReads::default();
+    for log in logs
+        .iter()
+        .filter(|_| !capture.large_keys.is_empty())
+        .filter_map(|path| std::fs::File::open(path).ok())
+    {
+        uses.count(0, log);
+    }
+    let named = uses.most_named();
+    for FoundKey { key, checksum } in &capture.large_keys {
+        let name = named.iter().map(|place| &place.2).find(|name| {
+            HotKey::checksum(name) == *checksum && names::is_of_pattern(name, &key.pattern)
+        });
+        if let Some(listed) = contents.largest_keys.iter_mut().find(|one| {
+            one.name.is_none()
+                && (one.memory_bytes, &one.pattern) == (key.memory_bytes, &key.pattern)
+        }) {
+            listed.name = name.map(|name| printable_name(name));
+        }
+    }
 }
 
 pub(crate) fn sampled_sizes(capture: &Capture) -> SampledSizes {
@@ -60,12 +96,16 @@ fn of_info(info: Saved) -> Contents {
     let sum =
         |figure: fn(&Master) -> Option<f64>| info.masters.iter().map(figure).sum::<Option<f64>>();
     let keys_without_ttl = sum(|master| master.memory.keys_without_ttl).map(|keys| keys as u64);
+    let [hits, misses] = info.lifetime_reads;
     let mut contents = Contents {
-        keys: keys_without_ttl.map(|_| info.keys),
+        keys: info.keys,
+        part: info.part,
+        lifetime_hit_ratio: (!info.has_rates && hits + misses > 0.0)
+            .then(|| hits / (hits + misses)),
         keys_without_ttl,
         used_bytes: sum(|master| Some(master.memory.used_bytes as f64)).unwrap_or(0.0) as u64,
         maxmemory_bytes: info.maxmemory_bytes,
-        counters: Some(Counters {
+        counters: info.has_rates.then(|| Counters {
             seconds: info.activity.as_ref().map(|activity| activity.seconds),
             lookups_per_s: info.reads_per_s,
             misses_per_s: info.misses_per_s,

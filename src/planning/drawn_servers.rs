@@ -370,7 +370,7 @@ fn a_watch_counts_the_growth_of_keys_without_a_ttl() {
         .capture(600);
         capture.weighted = equally_weighted(&capture);
         let mut contents = Contents::default();
-        contents.add_sample(&capture);
+        contents.add_sample(&capture, None);
         contents
             .patterns
             .remove(0)

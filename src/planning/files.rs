@@ -5,9 +5,10 @@ use std::io::{BufRead, Read};
 use std::path::{Path, PathBuf};
 
 use super::stale_logs::{self, GivenLog, Relation};
-use cachebench_capture::info::{self, Saved};
 use cachebench_capture::names::WHOLE;
+use cachebench_capture::pasted;
 use cachebench_capture::rdb;
+use cachebench_capture::saved::{Saved, saved};
 use cachebench_model::stats::format;
 use cachebench_sizing::capture::Capture;
 use cachebench_sizing::{contents, key_sample};
@@ -18,6 +19,7 @@ use cachebench_traces::trace::LogStart;
 
 /// Far more than any output of INFO has.
 const INFO_BYTES_MAX: usize = 4 << 20;
+const INFO_START_BYTES: u64 = 256 << 10;
 /// Two files describe the same keys if their numbers of keys differ by less than this factor.
 const SAME_KEYS: f64 = 1.3;
 
@@ -38,6 +40,8 @@ pub struct Files {
 pub struct Sampled {
     pub capture: Option<Capture>,
     pub is_dump: bool,
+    /// The sample of the running server, if `capture` has the keys of its dump.
+    pub live: Option<Capture>,
     /// The outputs of INFO, if there is no sample to which they were added.
     pub info: Option<Saved>,
     pub notes: Vec<String>,
@@ -53,9 +57,11 @@ impl Files {
     }
 
     pub(super) fn info(&self) -> Result<Option<Saved>, BadInput> {
-        let info = (!self.infos.is_empty()).then(|| info::saved(&self.infos));
-        info.transpose()
-            .map_err(|error| BadInput(error.to_string()))
+        let info = (!self.infos.is_empty()).then(|| saved(&self.infos));
+        match info.as_ref().and_then(|info| info.flaw) {
+            Some(flaw) if !self.is_for_contents => Err(BadInput(flaw.to_string())),
+            _ => Ok(info),
+        }
     }
 
     /// Reads a sample or an output of INFO. Its extension and its first bytes tell what a file is.
@@ -64,12 +70,13 @@ impl Files {
         let text = decode(begin).unwrap_or_default();
         // A list of keys may begin with a hash tag, as in `{user}:1`.
         let object = text.trim_start().strip_prefix('{');
+        let (is_info, file) = peek_for_info(begin, file);
         let sample = if is_rdb(begin) {
             rdb::read(file, self.is_for_contents).map_err(|error| error.to_string())
-        } else if object.is_some_and(|rest| rest.trim_start().starts_with(['"', '}'])) {
+        } else if !is_info && object.is_some_and(|rest| rest.trim_start().starts_with(['"', '}'])) {
             key_sample::read(file).map_err(|error| error.to_string())
         } else {
-            match info::is_info(&text) {
+            match is_info {
                 true => self.infos.push(
                     read_text(path, INFO_BYTES_MAX, "an output of INFO")
                         .map_err(|error| BadInput(error.to_string()))?,
@@ -188,11 +195,8 @@ impl Files {
             )
         };
         let mut notes = self.stale_logs.iter().map(left_out).collect();
-        // A dump shows the memory better than a sample does, but it may lack idle times.
-        let mut keys = samples.iter().flat_map(|(_, sample)| &sample.weighted);
-        let prefers_dumps =
-            keys.any(|weighted| weighted.name.is_some() && weighted.key.idle_s.is_some());
-        let live = choose_kind(&mut samples, prefers_dumps, &mut notes)?;
+        // A dump shows the memory better than a sample does.
+        let live = choose_kind(&mut samples, self.is_for_contents, &mut notes)?;
         let is_dump = samples.iter().all(|(_, one)| one.is_dump());
         if let [(path, only)] = samples.as_slice()
             && self.logs.is_empty()
@@ -205,19 +209,12 @@ impl Files {
         let mut capture = joined(samples);
         if let Some(capture) = &mut capture {
             capture.slot_share = capture.slot_share.filter(|share| *share < WHOLE);
-            if let Some(live) = live {
+            if let Some(live) = live.clone() {
                 add_counters(capture, live);
             }
         }
         let mut info = self.info()?;
-        notes.extend(info.iter().filter(|info| info.missing_replicas > 0).map(|_| {
-            "INFO shows replicas whose reads are missing here. If clients read from them, add their INFO output too.".to_owned()
-        }));
-        notes.extend(info.iter().filter(|info| info.activity.is_none()).map(|_| {
-            "A single INFO output gives only averages since the server started. Save a second one from each master a minute \
-             later, at a busy time, and give both."
-                .to_owned()
-        }));
+        notes.extend(info.iter().flat_map(info_notes));
         if let Some(capture) = &mut capture
             && let Some(info) = info.take()
         {
@@ -226,10 +223,23 @@ impl Files {
         Ok(Sampled {
             is_dump: is_dump && capture.is_some(),
             capture,
+            live,
             info,
             notes,
         })
     }
+}
+
+/// Whether `file` is an output of INFO, and all of `file`. A question, or the other series of an exporter, can come before the first field.
+fn peek_for_info<R: Read>(
+    begin: &[u8],
+    mut file: R,
+) -> (bool, std::io::Chain<std::io::Cursor<Vec<u8>>, R>) {
+    let mut start = Vec::new();
+    // Whoever reads the file meets the error again.
+    let _ = (&mut file).take(INFO_START_BYTES).read_to_end(&mut start);
+    let is_info = !is_rdb(begin) && pasted::is_info(&decode(&start).unwrap_or_default());
+    (is_info, std::io::Cursor::new(start).chain(file))
 }
 
 fn is_rdb(begin: &[u8]) -> bool {
@@ -244,11 +254,12 @@ fn is_rdb(begin: &[u8]) -> bool {
 /// Whether `file`, whose first bytes are `begin`, is surely a sample, an RDB file or an output of
 /// INFO, and no trace.
 pub fn describes_server(begin: &[u8], file: Box<dyn BufRead + Send>) -> bool {
-    let text = decode(begin).unwrap_or_default();
+    let (is_info, file) = peek_for_info(begin, file);
+    let file: Box<dyn BufRead + Send> = Box::new(file);
     let decoded = input::decoded(file, begin.len() as u64).ok();
     let schema = decoded.and_then(|(_, mut text)| json::text_field(&mut text, "schema"));
     let is_sample = schema.is_some_and(|schema| schema.starts_with("cachebench.capture/"));
-    is_sample || is_rdb(begin) && !begin.is_ascii() || info::is_info(&text)
+    is_sample || is_rdb(begin) && !begin.is_ascii() || is_info
 }
 
 fn have_same_keys(one: &Capture, other: &Capture) -> bool {
@@ -341,21 +352,49 @@ fn add_counters(dump: &mut Capture, live: Capture) {
     dump.unreached_replicas = live.unreached_replicas;
     dump.log_cost = live.log_cost;
     dump.watch = live.watch;
+    dump.memory = live.memory;
+}
+
+fn info_notes(info: &Saved) -> Vec<String> {
+    let of_rates = [
+        (
+            info.missing_replicas > 0,
+            "INFO shows replicas whose reads are missing here. If clients read from them, add their INFO output too.",
+        ),
+        (
+            info.activity.is_none(),
+            "A single INFO output gives only averages since the server started. Save a second one from each master a minute \
+             later, at a busy time, and give both.",
+        ),
+    ];
+    let of_rates = of_rates
+        .into_iter()
+        .filter(|(applies, _)| *applies && info.has_rates);
+    info.notes
+        .iter()
+        .cloned()
+        .chain(of_rates.map(|(_, note)| note.to_owned()))
+        .collect()
 }
 
 fn add_info(capture: &mut Capture, info: Saved) -> Result<(), BadInput> {
     let sample = &mut capture.sample;
-    if info.keys > 0 && !is_same_size(info.keys as f64, sample.keys as f64) {
+    if let Some(keys @ 1..) = info.keys
+        && !is_same_size(keys as f64, sample.keys as f64)
+    {
         return Err(BadInput(format!(
             "according to INFO there are {} keys, but the other files contain {}; give the outputs of INFO of the same masters, from \
              the same time",
-            format::count(info.keys),
+            format::count(keys),
             format::count(sample.keys)
         )));
     }
     sample.maxmemory_bytes = info.maxmemory_bytes.or(sample.maxmemory_bytes);
-    sample.maxmemory_policy = info.policy;
-    if capture.activity.is_none() && info.reads_per_s > 0.0 {
+    if !info.policy.is_empty() {
+        sample.maxmemory_policy = info.policy;
+    }
+    capture.memory = info.memory.or(capture.memory.take());
+    if capture.activity.is_none() && info.has_rates && info.reads_per_s > 0.0 {
         sample.reads_per_s = Some(info.reads_per_s);
         sample.hit_ratio = Some(1.0 - info.misses_per_s / info.reads_per_s);
         capture.network_bytes_per_s = info.network_bytes_per_s;

@@ -24,6 +24,7 @@ mod latency_heatmap;
 pub mod latency_percentiles;
 mod mean_and_band;
 pub mod memory;
+pub mod memory_account;
 mod node_load;
 mod node_shares;
 mod panel;

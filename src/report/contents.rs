@@ -7,7 +7,7 @@ use serde::Serialize;
 
 use super::document::{Block, Cell, Column, Document, Notice, Section, TableOf, Tone};
 use super::document::{detail, literal, prose};
-use super::key_patterns;
+use super::{key_patterns, memory_account};
 use cachebench_model::stats::format;
 use cachebench_sizing::contents::{Contents, Counters, PatternContents};
 use cachebench_support::words::counted;
@@ -17,8 +17,6 @@ use cachebench_traces::usage::table::{KeyTable, PatternRow};
 const PATTERNS_SHOWN: usize = 5;
 /// Above this share of `maxmemory`, one large write or client buffer reaches the limit.
 const NEARLY_FULL: f64 = 0.95;
-/// The hash tables need up to 64 bytes for a key, and an empty server about 2 MiB.
-const OVERHEAD_BYTES: [f64; 2] = [64.0, 2_097_152.0];
 const CAPTURE: &str = "`cachebench capture redis://HOST --with-log --out keys.json`";
 
 /// What `cachebench report` finds in a sample, a dump or the output of INFO.
@@ -39,10 +37,11 @@ pub struct ContentsReport {
 impl ContentsReport {
     pub fn new(sources: Vec<String>, contents: Contents, log: Option<KeyTable>) -> Self {
         let sentences = [
+            memory_account::lead(&contents),
             Some(size(&contents)),
             fullest_master(&contents),
             refused_writes(&contents),
-            shares(&contents),
+            idle_shares(&contents),
             growth(&contents),
         ];
         Self {
@@ -54,11 +53,15 @@ impl ContentsReport {
         }
     }
 
+    pub fn plots(&self) -> Vec<cachebench_plot::Plot> {
+        Vec::from_iter(memory_account::plot(&self.contents.account))
+    }
+
     pub fn describe(&self) -> Document {
         let (contents, sources) = (&self.contents, format::list(&self.sources, 4));
         let of_logs = self.key_patterns.iter().flat_map(|table| &table.warnings);
-        let unexplained = unexplained(contents);
-        let warnings = unexplained.iter().chain(&contents.notes).chain(of_logs);
+        let large = memory_account::warnings(contents);
+        let warnings = large.iter().chain(&contents.notes).chain(of_logs);
         let document = Document {
             name: format!("{sources} – cachebench"),
             title: "What fills the cache?".into(),
@@ -66,7 +69,9 @@ impl ContentsReport {
             answer: prose(&self.answer),
             sections: vec![
                 Section::notices(warnings.map(Notice::warning)),
+                Section::plots(&self.plots()),
                 patterns(contents),
+                memory_account::section(&contents.account),
                 growing(contents),
                 largest(contents),
                 misses(contents, self.key_patterns.first()),
@@ -121,19 +126,23 @@ fn size(contents: &Contents) -> String {
         "" => String::new(),
         policy => format!(" ({policy})"),
     };
-    let keys = contents
-        .keys
-        .zip(contents.keys_without_ttl)
-        .map(|(keys, lasting)| {
-            format!(
-                " for {}, {} of them without a TTL",
-                counted(keys, "key"),
-                share(lasting, keys)
-            )
-        });
+    let keys = contents.keys.map(|keys| {
+        let lasting = contents
+            .keys_without_ttl
+            .filter(|_| keys > 0)
+            .map(|lasting| format!(", {} of them without a TTL", share(lasting, keys)));
+        format!(
+            " and has {}{}",
+            counted(keys, "key"),
+            lasting.unwrap_or_default()
+        )
+    });
+    let subject = contents
+        .part
+        .map_or("The cache".to_owned(), |part| format!("This one {part}"));
     format!(
-        "The cache uses {used} {limit}{policy}{}.",
-        keys.unwrap_or_default()
+        "{subject} uses {used} {limit}{policy}{}.",
+        keys.as_deref().unwrap_or("; the number of keys is unknown")
     )
 }
 
@@ -172,31 +181,14 @@ fn refused_writes(contents: &Contents) -> Option<String> {
     })
 }
 
-fn shares(contents: &Contents) -> Option<String> {
+fn idle_shares(contents: &Contents) -> Option<String> {
     let all = key_bytes(contents);
-    let first = contents.patterns.first().filter(|_| all > 0)?;
-    let idle = sum(contents, |pattern| pattern.idle_hour_bytes)
-        .zip(sum(contents, |pattern| pattern.idle_day_bytes));
-    let idle = idle.map(|(hour, day)| match hour {
-        0 => ", and nothing has been idle for an hour".to_owned(),
-        _ => format!(
-            ", {} has been idle for an hour, and {} for a day",
-            share(hour, all),
-            share(day, all)
-        ),
-    });
-    let place = match first.pattern.as_str() {
-        "*" => "keys without a common pattern (`*`)".to_owned(),
-        pattern => format!("`{pattern}`"),
-    };
-    let margin = match is_rough(first) {
-        true => format!(" (± {})", share(first.margin_bytes, all)),
-        false => String::new(),
-    };
+    let hour = sum(contents, |pattern| pattern.idle_hour_bytes).filter(|idle| *idle > 0)?;
+    let day = sum(contents, |pattern| pattern.idle_day_bytes)?;
     Some(format!(
-        "Of the keys' memory, {}{margin} is in {place}{}.",
-        share(first.memory_bytes, all),
-        idle.unwrap_or_default()
+        "Of the keys' memory, {} has been idle for an hour, and {} for a day.",
+        share(hour, all),
+        share(day, all)
     ))
 }
 
@@ -268,19 +260,6 @@ fn without_shown_growth(contents: &Contents) -> Option<String> {
     Some(sentence.to_owned())
 }
 
-/// Warns if a fifth of the memory is in no pattern, beyond the usual overhead.
-fn unexplained(contents: &Contents) -> Option<String> {
-    let rest = contents.used_bytes.saturating_sub(key_bytes(contents));
-    let usual = OVERHEAD_BYTES[0] * contents.keys? as f64 + OVERHEAD_BYTES[1];
-    let is_sample = contents.largest_keys.first()?.name.is_none();
-    (is_sample && rest as f64 - usual > contents.used_bytes as f64 / 5.0).then(|| {
-        format!(
-            "The sampled keys do not explain {} of the memory. It may be in buffers, or in a few large keys, which `cachebench report dump.rdb` finds.",
-            bytes(rest)
-        )
-    })
-}
-
 fn pattern_table(rows: &[PatternContents], all_bytes: u64) -> TableOf<&PatternContents> {
     let has_idle_times = rows.iter().any(|row| row.idle_hour_bytes.is_some());
     let idle = |idle: Option<u64>, all: u64| Cell::or_missing(idle.map(|idle| share(idle, all)));
@@ -330,11 +309,10 @@ fn patterns(contents: &Contents) -> Section {
         .reduce(u64::saturating_add);
     Section::new("Memory by key pattern")
         .caption(format!(
-            "From {}. Memory is counted like MEMORY USAGE, and ± is the margin of the sample at 95% confidence. The other {} are hash \
-             tables, buffers and what the sample has missed. “No TTL” is a share of the pattern's keys, “idle” a share of its memory, and \
+            "From {}. Memory is counted like MEMORY USAGE, and ± is the margin of the sample at 95% confidence. \
+             “No TTL” is a share of the pattern's keys, “idle” a share of its memory, and \
              “TTL left” the median.",
-            counted(contents.sampled_keys, "key"),
-            bytes(contents.used_bytes.saturating_sub(all))
+            counted(contents.sampled_keys, "key")
         ))
         .brief(pattern_table(shown, all))
         .brief(pattern_table(others, all))
@@ -363,13 +341,10 @@ fn growing(contents: &Contents) -> Section {
 
 fn largest(contents: &Contents) -> Section {
     let keys = &contents.largest_keys;
-    let named = keys
-        .first()
-        .and_then(|key| Some((key.name.as_ref()?, key.memory_bytes)));
-    let heading = if named.is_some() {
+    let heading = if contents.is_of_dump {
         "largest key"
     } else {
-        "largest sampled key"
+        "largest known key"
     };
     let table = TableOf::new(keys)
         .column(heading, |key| {
@@ -392,7 +367,8 @@ fn largest(contents: &Contents) -> Section {
 fn misses(contents: &Contents, log: Option<&KeyTable>) -> Section {
     let counted = contents
         .counters
-        .map(|counters| hit_ratio(contents, &counters));
+        .map(|counters| hit_ratio(contents, &counters))
+        .or_else(|| without_rates(contents));
     let sentences = Vec::from_iter(counted.into_iter().chain(log.and_then(log_shares)));
     let section = with_sentences(Section::new("Why lookups miss"), &sentences);
     let section = match contents.counters.and_then(|counters| counters.causes()).filter(|_| contents.watched_stores.is_none()) {
@@ -463,23 +439,59 @@ fn hit_ratio(contents: &Contents, counters: &Counters) -> String {
         1.0 => format!("{cause} all"),
         share => format!("{cause} {limit} {}", format::percent(share)),
     });
-    let is_full = highest_fill(contents) >= Some(NEARLY_FULL);
+
     let premise = if others > 0.0 && evicted + expired > 0.0 {
         ", if each miss is refilled"
     } else {
         ""
     };
-    let memory = match (evicted > 0.0, is_full) {
-        (true, _) => "More memory can only prevent misses of evicted keys.",
-        (false, true) => {
-            "Nothing is evicted, but a server is full or nearly full, so refused writes may cause misses."
-        }
-        (false, false) => "Nothing is evicted, so more memory will not raise the hit ratio.",
-    };
+    let memory = more_memory(contents, evicted > 0.0);
     format!(
         "{start} Of the misses, {}{premise}. {memory}",
         format::list(&Vec::from_iter(causes), 3)
     )
+}
+
+fn evicted_since_start(contents: &Contents) -> u64 {
+    contents
+        .account
+        .reported
+        .as_ref()
+        .map_or(0, |all| all.evicted_keys)
+}
+
+/// Rules memory out as a cause of misses only if no counter speaks for it.
+fn more_memory(contents: &Contents, evicts: bool) -> &'static str {
+    if refused_writes(contents).is_some() {
+        "A refused write is never stored either, so more memory may raise the hit ratio."
+    } else if evicts {
+        "More memory can only prevent misses of evicted keys."
+    } else if evicted_since_start(contents) > 0 {
+        "Nothing was evicted in that time, but keys were evicted earlier, and may miss now."
+    } else if highest_fill(contents) >= Some(NEARLY_FULL) {
+        "Nothing is evicted, but a server is full or nearly full, so refused writes may cause misses."
+    } else if contents.maxmemory_bytes.is_none()
+        || contents
+            .account
+            .reported
+            .as_ref()
+            .is_some_and(|all| all.has_been_full)
+    {
+        "Nothing is evicted, but the server may have been full and refused writes."
+    } else {
+        "Nothing is evicted, so more memory will not raise the hit ratio."
+    }
+}
+
+fn without_rates(contents: &Contents) -> Option<String> {
+    let evicted = match evicted_since_start(contents) {
+        0 => String::new(),
+        keys => format!(", and the server has evicted {}", counted(keys, "key")),
+    };
+    Some(format!(
+        "Since the counters began, the hit ratio was {}{evicted}.",
+        format::percent(contents.lifetime_hit_ratio?)
+    ))
 }
 
 fn known_misses(row: &PatternRow) -> u64 {
@@ -523,11 +535,6 @@ fn log_shares(log: &KeyTable) -> Option<String> {
     (!parts.is_empty()).then(|| format!("In the log, {}.", parts.join(", and ")))
 }
 
-/// Whether the margin is above 5%.
-fn is_rough(row: &PatternContents) -> bool {
-    row.margin_bytes > row.memory_bytes / 20
-}
-
 fn next_step(contents: &Contents) -> Option<String> {
     let is_large = |row: &&PatternContents| row.memory_bytes > key_bytes(contents) / 10;
     Some(match contents.counters {
@@ -537,7 +544,7 @@ fn next_step(contents: &Contents) -> Option<String> {
         None => {
             "For the memory limit and the misses, add the output of `redis-cli INFO`.".to_owned()
         }
-        Some(_) if contents.patterns.iter().filter(is_large).any(is_rough) => {
+        Some(_) if contents.patterns.iter().filter(is_large).any(PatternContents::is_rough) => {
             "For smaller margins, give a dump.rdb, or capture with `--rate 1500`, which loads the server more.".to_owned()
         }
         Some(counters) if counters.evicted_per_s > Some(0.0) && contents.watched_stores.is_none() => {

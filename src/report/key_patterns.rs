@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use super::document::{Block, Cell, Column, Document, Notice, Section, TableOf, Text, Tone};
 use super::document::{detail, either, html, literal, prose};
+use super::plot_files;
 use super::{PAGE_FILE, ReportError, reactions};
 use cachebench_files::own_files::finish_report;
 use cachebench_files::write::write_file;
@@ -41,13 +42,26 @@ pub fn describe(table: &KeyTable) -> Document {
 }
 
 /// Writes the page of a trace, or of the contents of a cache.
-pub fn write(report: &Document, folder: &Path) -> Result<PathBuf, ReportError> {
+pub fn write(
+    report: &Document,
+    plots: &[cachebench_plot::Plot],
+    folder: &Path,
+    pngs: plot_files::Pngs,
+) -> Result<Vec<PathBuf>, ReportError> {
     let page = html::render(report);
     let page = write_file(&folder.join(PAGE_FILE), |out| {
         out.write_all(page.as_bytes())
     })?;
-    finish_report(&page, std::slice::from_ref(&page), &|_| false)?;
-    Ok(page)
+    let mut files = Vec::new();
+    for plot in plots {
+        files.extend(plot_files::write(&plot.svg, plot.name, folder, pngs)?);
+    }
+    if !plots.is_empty() {
+        files.extend(plot_files::write_answer(report, folder)?);
+    }
+    files.push(page.clone());
+    finish_report(&page, &files, &|_| false)?;
+    Ok(files)
 }
 
 /// Adds the tables of the traces that a run or a simulation has replayed to its report.

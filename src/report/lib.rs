@@ -29,6 +29,7 @@ pub mod key_patterns;
 mod layout;
 mod load;
 mod lost_writes;
+mod memory_account;
 pub mod metric_values;
 mod needed_sizes;
 #[cfg(test)]

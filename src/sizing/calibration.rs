@@ -28,6 +28,15 @@ impl Calibration {
         let (usual, large) =
             sizes.split_at(sizes.partition_point(|bytes| *bytes as f64 <= large_bytes));
         let (usual, large) = (sum(usual), sum(large));
+        // Large keys that the sample contains already stand for all others.
+        let found = if large > 0.0 {
+            0.0
+        } else {
+            (share * capture.large_key_bytes() as f64)
+                .min(reported - usual / CHANCE_MAX.powi(2))
+                .max(0.0)
+        };
+        let reported = reported - found;
         let (factors, unsampled) = match reported / usual {
             _ if usual == 0.0 || reported == 0.0 => ([1.0; 2], 0.0),
             factor if large > 0.0 && factor > 1.0 => ([1.0, (reported - usual) / large], 0.0),
@@ -37,7 +46,7 @@ impl Calibration {
         Self {
             factors,
             large_bytes,
-            unsampled_bytes: unsampled,
+            unsampled_bytes: unsampled + found / share.max(f64::MIN_POSITIVE),
         }
     }
 

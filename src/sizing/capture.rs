@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::account::ReportedMemory;
 use super::key_sample::{KeySample, SampledKey};
 use super::reading::FIGURE_ERROR_MAX;
 use super::watch::record::{Lookups, Watch};
@@ -52,6 +53,12 @@ pub struct Capture {
     /// The keys that the logs of `--with-log` read most often. A log does not show their sizes, and a sample seldom contains them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub hot_keys: Vec<HotKey>,
+    /// Keys that are too large and too rare for a sample. Each was found in a log or by a search, and stands only for itself.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub large_keys: Vec<FoundKey>,
+    /// What the masters used their memory for at the start. Absent for an RDB file, and in the files of older versions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub memory: Option<ReportedMemory>,
     /// Hashes of the sampled names of an RDB file, which show whether two files contain the same keys. They are never written.
     #[serde(skip)]
     pub name_hashes: Vec<u64>,
@@ -91,6 +98,15 @@ pub struct HotKey {
     pub checksum: u16,
     /// The reply to MEMORY USAGE.
     pub memory_bytes: u64,
+}
+
+/// A large key without its name.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct FoundKey {
+    #[serde(flatten)]
+    pub key: SampledKey,
+    /// Like the checksum of a hot key.
+    pub checksum: u16,
 }
 
 impl HotKey {
@@ -255,6 +271,8 @@ impl From<KeySample> for Capture {
             lacks_sizes: false,
             network_bytes_per_s: None,
             hot_keys: Vec::new(),
+            large_keys: Vec::new(),
+            memory: None,
             name_hashes: Vec::new(),
             memory_correction: None,
             shared_integers: Vec::new(),
@@ -269,6 +287,26 @@ impl Capture {
         self.sample.maxmemory_bytes.is_none()
             && self.sample.reads_per_s.is_none()
             && !self.lacks_sizes
+    }
+
+    /// The memory of one node that counts towards `maxmemory` but belongs to no key.
+    pub(crate) fn other_bytes_of_node(&self) -> Option<u64> {
+        self.activity.as_ref().map(|one| one.other_bytes).or(self
+            .memory
+            .as_ref()
+            .map(ReportedMemory::other_bytes_of_node))
+    }
+
+    pub fn large_key_bytes(&self) -> u64 {
+        self.large_keys
+            .iter()
+            .fold(0, |sum, found| sum.saturating_add(found.key.memory_bytes))
+    }
+
+    /// The MEMORY USAGE of a sampled key, without the correction.
+    pub fn reported_bytes(&self, key: &SampledKey) -> u64 {
+        let [added_bytes, factor] = self.memory_correction.unwrap_or([0.0, 1.0]);
+        (key.memory_bytes as f64 / factor - added_bytes).round() as u64
     }
 
     /// Takes the lookups of the watch if the sample has counted none.
@@ -389,6 +427,8 @@ impl Capture {
             .zip(other.network_bytes_per_s)
             .map(|(a, b)| a + b);
         self.hot_keys.extend(other.hot_keys);
+        self.large_keys.extend(other.large_keys);
+        self.memory = self.memory.zip(other.memory).map(|(a, b)| a.with(b));
         self.kinds.extend(other.kinds);
         self.weighted.extend(other.weighted);
         self.unreached_replicas.extend(other.unreached_replicas);

@@ -8,6 +8,7 @@ use jiff::{SignedDuration, Timestamp};
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::account::{Account, ReportedMemory};
 use super::calibration::Calibration;
 use super::capture::{Activity, Capture, MasterMemory, WeightedKey};
 use super::chance::ENOUGH;
@@ -43,6 +44,14 @@ pub struct Contents {
     pub maxmemory_policy: String,
     /// The memory of each master; empty if unknown.
     pub masters: Vec<MasterMemory>,
+    /// Whether the keys are those of a dump, which misses no large key.
+    pub is_of_dump: bool,
+    /// What all memory is used for.
+    pub account: Account,
+    /// What the figures describe if it is not a whole cache: `cluster node` or `replica`.
+    pub part: Option<&'static str>,
+    /// The hit ratio since the start, if INFO lacks the uptime that `counters` needs.
+    pub lifetime_hit_ratio: Option<f64>,
     /// The patterns, those with the most memory first.
     pub patterns: Vec<PatternContents>,
     /// The largest keys of a dump, or the largest sampled keys of a server.
@@ -107,7 +116,7 @@ pub struct Growth {
 /// One of the largest keys.
 #[derive(Debug, Serialize, JsonSchema)]
 pub struct LargeKey {
-    /// Only a dump has names. Their ids are shortened, unless `--show-names` was given.
+    /// Only a dump or a log has names. Their ids are shortened, unless `--show-names` was given.
     pub name: Option<String>,
     /// The pattern to which it belongs.
     pub pattern: String,
@@ -156,9 +165,14 @@ impl Counters {
 
 impl Contents {
     /// Adds a sample to what INFO has shown, if anything.
-    pub fn add_sample(&mut self, capture: &Capture) {
+    /// If it is a dump, `live` can be a sample of the running server.
+    pub fn add_sample(&mut self, capture: &Capture, live: Option<&Capture>) {
         let (sample, activity) = (&capture.sample, capture.activity.as_ref());
         self.keys = Some(sample.keys);
+        self.is_of_dump = capture
+            .weighted
+            .iter()
+            .any(|weighted| weighted.name.is_some());
         self.sampled_keys = capture.weighted.len() as u64;
         self.maxmemory_bytes = sample.maxmemory_bytes;
         self.maxmemory_policy.clone_from(&sample.maxmemory_policy);
@@ -169,7 +183,11 @@ impl Contents {
                     .other_bytes
                     .saturating_mul(nodes.run_ids.len().max(1) as u64)
             });
-            self.used_bytes = sample.dataset_bytes.saturating_add(other_bytes);
+            let reported = capture.memory.as_ref().map(|all| {
+                all.key_bytes()
+                    .saturating_add(all.other_bytes_of_node().saturating_mul(all.nodes))
+            });
+            self.used_bytes = reported.unwrap_or(sample.dataset_bytes.saturating_add(other_bytes));
         }
         let may_pile_up = !(self.evicts() && Policy(self.maxmemory_policy.clone()).evicts_all());
         self.ages_show_growth = may_pile_up
@@ -197,9 +215,41 @@ impl Contents {
             .keys_without_ttl
             .or(lasting.reduce(u64::saturating_add));
         self.largest_keys = largest(capture);
+        if let Some(live) = live {
+            self.add_idle_times(live);
+        }
         self.add_activity(activity);
         self.add_watch(capture);
         self.add_full_date(&sample.taken_at);
+    }
+
+    /// A dump has the better sizes, but idle times only under an LRU policy.
+    fn add_idle_times(&mut self, live: &Capture) {
+        let mut sampled = Self::default();
+        sampled.add_sample(live, None);
+        self.ages_show_growth |= sampled.ages_show_growth;
+        for row in sampled.patterns {
+            let mut all = self.patterns.iter_mut();
+            if let Some(own) =
+                all.find(|own| own.pattern == row.pattern && own.idle_hour_bytes.is_none())
+            {
+                let factor = own.memory_bytes as f64 / row.memory_bytes.max(1) as f64;
+                [own.idle_hour_bytes, own.idle_day_bytes] =
+                    [row.idle_hour_bytes, row.idle_day_bytes]
+                        .map(|idle| Some((idle? as f64 * factor) as u64));
+                own.growth = row.growth;
+            }
+        }
+    }
+
+    /// Draws up the account, after all sources have been added.
+    pub fn add_account(&mut self, reported: Option<ReportedMemory>) {
+        let patterns = Vec::from_iter(
+            self.patterns
+                .iter()
+                .map(|row| (row.pattern.as_str(), row.memory_bytes)),
+        );
+        self.account = Account::new(reported, self.used_bytes, self.keys, &patterns);
     }
 
     /// Replaces what the sample suggests by what a watch has counted.
@@ -348,6 +398,11 @@ fn room_for_leak(masters: &[MasterMemory], keys: f64) -> u64 {
 }
 
 impl PatternContents {
+    /// Whether the margin is above 5%.
+    pub fn is_rough(&self) -> bool {
+        self.margin_bytes > self.memory_bytes / 20
+    }
+
     fn of(capture: &Capture, name: &str, keys: &[&WeightedKey]) -> Self {
         let total = |value: &dyn Fn(&SampledKey) -> f64| {
             keys.iter()
@@ -372,7 +427,7 @@ impl PatternContents {
                 .unwrap_or_default(),
             keys: total(&|_| 1.0).round() as u64,
             memory_bytes: bytes as u64,
-            margin_bytes: (Z_95 * variance(capture, keys, bytes).max(0.0).sqrt()) as u64,
+            margin_bytes: (Z_95 * variance(capture, keys).max(0.0).sqrt()) as u64,
             keys_without_ttl: lasting.round() as u64,
             remaining_ttl_s: remaining_ttls(keys),
             idle_hour_bytes: idle_bytes(HOUR_S),
@@ -382,8 +437,13 @@ impl PatternContents {
     }
 }
 
-/// The variance of the estimate `bytes`. A dump gives each key at most once (Horvitz-Thompson), but RANDOMKEY draws with replacement.
-fn variance(capture: &Capture, keys: &[&WeightedKey], bytes: f64) -> f64 {
+/// The variance of the estimated memory. A dump gives each key at most once (Horvitz-Thompson), but RANDOMKEY draws with replacement.
+fn variance(capture: &Capture, keys: &[&WeightedKey]) -> f64 {
+    let keys = Vec::from_iter(keys.iter().filter(|weighted| !is_found(capture, weighted)));
+    let bytes: f64 = keys
+        .iter()
+        .map(|weighted| weighted.weight * weighted.key.memory_bytes as f64)
+        .sum();
     let is_dump = keys.iter().any(|weighted| weighted.name.is_some());
     let squares = keys.iter().map(|WeightedKey { key, weight, .. }| {
         weight * (weight - f64::from(is_dump)) * (key.memory_bytes as f64).powi(2)
@@ -394,6 +454,14 @@ fn variance(capture: &Capture, keys: &[&WeightedKey], bytes: f64) -> f64 {
         } else {
             bytes * bytes / capture.weighted.len() as f64
         }
+}
+
+fn is_found(capture: &Capture, weighted: &WeightedKey) -> bool {
+    weighted.weight == 1.0
+        && capture
+            .large_keys
+            .iter()
+            .any(|found| found.key == weighted.key)
 }
 
 fn remaining_ttls(keys: &[&WeightedKey]) -> Option<[f64; 3]> {
@@ -440,12 +508,10 @@ fn largest(capture: &Capture) -> Vec<LargeKey> {
     let mut keys = Vec::from_iter(capture.weighted.iter().filter(|_| !capture.lacks_sizes));
     keys.sort_by_key(|weighted| std::cmp::Reverse(weighted.key.memory_bytes));
     // RANDOMKEY may have drawn the same key twice.
-    keys.dedup_by_key(|weighted| {
-        (
-            weighted.name.clone(),
-            weighted.key.pattern.clone(),
-            weighted.key.memory_bytes,
-        )
+    keys.dedup_by(|a, b| {
+        (&a.name, &a.key.pattern, a.key.memory_bytes)
+            == (&b.name, &b.key.pattern, b.key.memory_bytes)
+            && !is_found(capture, a)
     });
     let described = keys
         .into_iter()
@@ -464,10 +530,21 @@ pub fn equally_weighted(capture: &Capture) -> Vec<WeightedKey> {
     let mut reported = Capture::from(capture.sample.clone());
     let sample = &mut reported.sample;
     sample.sampled.extend_from_slice(&capture.shared_integers);
-    let [added_bytes, factor] = capture.memory_correction.unwrap_or([0.0, 1.0]);
     for key in &mut sample.sampled {
-        key.memory_bytes = (key.memory_bytes as f64 / factor - added_bytes).round() as u64;
+        key.memory_bytes = capture.reported_bytes(key);
     }
+    // A found key that was also drawn must not count twice. It may have grown in between.
+    let is_found = |key: &SampledKey| {
+        capture
+            .large_keys
+            .iter()
+            .any(|found| found.key.memory_bytes.abs_diff(key.memory_bytes) < key.memory_bytes / 4)
+    };
+    sample.sampled.retain(|key| !is_found(key));
+    sample.keys = sample.keys.saturating_sub(capture.large_keys.len() as u64);
+    sample.dataset_bytes = sample
+        .dataset_bytes
+        .saturating_sub(capture.large_key_bytes());
     let weight = sample.keys as f64 / sample.sampled.len() as f64;
     let calibration = Calibration::of(&reported);
     let weighted = reported.sample.sampled.into_iter().map(|key| WeightedKey {
@@ -475,7 +552,12 @@ pub fn equally_weighted(capture: &Capture) -> Vec<WeightedKey> {
         name: None,
         key,
     });
-    weighted.collect()
+    let found = capture.large_keys.iter().map(|found| WeightedKey {
+        key: found.key.clone(),
+        weight: 1.0,
+        name: None,
+    });
+    weighted.chain(found).collect()
 }
 
 #[cfg(test)]

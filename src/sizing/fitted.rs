@@ -280,7 +280,9 @@ impl Fitted {
             basis: basis(reader, &patterns),
             network: Network::of(reader, &patterns),
             server: sources.server,
-            other_bytes: activity.map(|one| one.other_bytes),
+            other_bytes: sources
+                .capture
+                .and_then(super::capture::Capture::other_bytes_of_node),
             clients: activity.and_then(|one| one.clients),
             rise_bytes: activity.and_then(|one| one.rise_bytes).unwrap_or(0) as f64
                 / sources.coverage(),

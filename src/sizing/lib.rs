@@ -4,6 +4,7 @@
 //! `model` to that, and check it against `today`. `forecast` computes caches of all sizes from the model, and [`plan::plan`] the
 //! [`answer`]. Nothing here uses files, sockets or clocks.
 
+pub mod account;
 mod anchor;
 pub mod answer;
 mod assumptions;

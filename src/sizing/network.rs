@@ -15,6 +15,9 @@ pub(super) struct Network {
     pub(super) mbit_per_s: Option<Compared>,
 }
 
+/// Protocol overhead and the errors of a sample account for a smaller gap between the measured traffic and the explained one.
+const EXPLAINED_MIN: f64 = 0.5;
+
 pub(super) fn mbit(bytes: f64) -> f64 {
     bytes * 8.0 / 1e6
 }
@@ -34,6 +37,10 @@ impl Network {
             let measured = per_read * today.reads_per_s;
             let explained =
                 std::mem::replace(&mut popularity.bytes_per_request, measured / recorded_per_s);
+            let share = explained / popularity.bytes_per_request;
+            if share < EXPLAINED_MIN {
+                popularity.give_to_one_key(1.0 - share);
+            }
             Compared {
                 server: mbit(measured),
                 model: mbit(explained * recorded_per_s),
@@ -53,10 +60,10 @@ impl Network {
         } else {
             RECORD
         };
-        (model < server / 2.0).then(|| {
+        (model < server * EXPLAINED_MIN).then(|| {
             format!(
                 "The server measured {} Mbit/s of network traffic, and the plan uses that figure. The known sizes of keys explain only \
-                 {} Mbit/s. If one large key causes the rest, more masters will not spread it. To find such a key, {advice}.",
+                 {} Mbit/s. One large key may cause the rest, so the plan puts it on one master. To find such a key, {advice}.",
                 format::short(server),
                 format::short(model)
             )

@@ -54,6 +54,12 @@ impl Popularity {
         }
     }
 
+    /// Adds a key with this share of the network traffic.
+    pub(super) fn give_to_one_key(&mut self, share: f64) {
+        self.traffic.iter_mut().for_each(|own| *own *= 1.0 - share);
+        self.traffic.insert(0, share);
+    }
+
     /// Returns the share of the requests that the most popular key gets, or nothing if this share is only assumed.
     pub(super) fn hottest(&self) -> Option<f64> {
         self.requests.first().copied().filter(|_| self.is_measured)
@@ -134,5 +140,12 @@ mod tests {
         // The network traffic is that of the large key, although it is requested rarely.
         assert_eq!(popularity.busiest_bytes_per_request(1), 200.0);
         assert!((90.0..120.0).contains(&popularity.busiest_bytes_per_request(30)));
+    }
+
+    #[test]
+    fn more_masters_do_not_spread_the_traffic_of_one_key() {
+        let mut popularity = Popularity::assumed(100.0);
+        popularity.give_to_one_key(0.9);
+        assert_eq!(popularity.busiest_bytes_per_request(10).round(), 91.0);
     }
 }

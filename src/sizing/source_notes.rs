@@ -37,10 +37,16 @@ pub(super) fn caveats(sources: &Sources<'_>, fitted: &Fitted) -> Vec<String> {
 capture.log_cost?.slowdown()?;
 Some(format!("The traffic fell during the log, so today's hit ratio is only that of the {} after it, and may not be typical.", format::long_seconds(capture.activity.as_ref()?.seconds.round())))
 });
-    [unreached, unknown_policy(fitted), changed, rough]
-        .into_iter()
-        .flatten()
-        .collect()
+    [
+        unreached,
+        sources.capture.and_then(other_memory),
+        unknown_policy(fitted),
+        changed,
+        rough,
+    ]
+    .into_iter()
+    .flatten()
+    .collect()
 }
 
 pub(super) fn source_notes(reader: &Reader<'_>, attempt: &Attempt, fitted: &Fitted) -> Vec<String> {
@@ -57,7 +63,10 @@ pub(super) fn source_notes(reader: &Reader<'_>, attempt: &Attempt, fitted: &Fitt
         unexplained(fitted),
         repeated_misses(fitted),
         stale_hits(fitted),
-        unsampled(fitted),
+        unsampled(
+            fitted,
+            sources.capture.map_or(0, |one| one.large_key_bytes()),
+        ),
         missing_fields(fitted),
         misfit(reader, attempt),
         only_sizes(reader, attempt),
@@ -222,7 +231,31 @@ fn bursts(fitted: &Fitted) -> Option<String> {
      during a burst; generated workloads have no bursts."))
 }
 
-fn unsampled(fitted: &Fitted) -> Option<String> {
+/// Freeing memory that holds no keys is cheaper than buying more.
+fn other_memory(capture: &super::capture::Capture) -> Option<String> {
+    let memory = capture.memory.as_ref()?;
+    let reducible = memory.parts.iter().filter(|part| part.0.advice().is_some());
+    let (used_for, bytes) = reducible.max_by_key(|part| part.1).filter(|part| {
+        part.1 > (memory.used_bytes / 4).max(memory.nodes.saturating_mul(USUAL_BUFFER_BYTES))
+    })?;
+    Some(format!(
+        "Of {} in use, {} is in {}, not in keys. The prediction assumes that this stays so; `cachebench report` says how to free it.",
+        format::bytes(memory.used_bytes as f64),
+        format::bytes(*bytes as f64),
+        used_for.name()
+    ))
+}
+
+/// Redis's default backlog, or the buffers of a hundred clients, take no more.
+const USUAL_BUFFER_BYTES: u64 = 2 << 20;
+
+fn unsampled(fitted: &Fitted, found_bytes: u64) -> Option<String> {
+    if fitted.unsampled_bytes > 0.0 && found_bytes as f64 > fitted.unsampled_bytes / 2.0 {
+        return Some(format!(
+            "A few large keys have {} of the memory, and the model assumes that they do not grow; `cachebench report` lists them.",
+            format::bytes(found_bytes as f64)
+        ));
+    }
     (fitted.unsampled_bytes > 0.0).then(|| {
         format!(
             "The sampled keys do not explain {} of the server's memory. The model attributes it to a few large keys that do not \

@@ -195,6 +195,7 @@ const PRIVILEGES: &[Privilege] = &[
         &[
             "runner::targets",
             "command_line",
+            "capture::names",
             "capture::rdb",
             "capture::watch::servers",
             "proxy",

@@ -140,6 +140,8 @@ pub fn read(mut file: impl Read, is_weighted: bool) -> Result<Capture, RdbError>
     let sample = keys.finish()?;
     let described = sample.sampled.iter().zip(&names).zip(&contents);
     Ok(Capture {
+        large_keys: Vec::new(),
+        memory: None,
         watch: None,
         log_cost: None,
         logs: None,

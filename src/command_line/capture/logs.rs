@@ -7,7 +7,7 @@ use std::time::Duration;
 use super::files;
 use crate::command_line::terminal;
 use cachebench_capture::CaptureError;
-use cachebench_capture::hot_keys::KeyReads;
+use cachebench_capture::hot_keys::{KeyReads, Place};
 use cachebench_capture::monitor::{OTHER_WAYS, Prepared, Recorded, USUAL_SHARE_MIN};
 use cachebench_capture::topology::Topology;
 use cachebench_files::write::Saved;
@@ -18,10 +18,12 @@ use cachebench_sizing::capture::{Capture, LogCost};
 use cachebench_support::input::BadInput;
 
 /// Records the logs while `sample` runs, into files next to `path`. A log that fails is a remark, because the sample is of use without it.
+/// `named` gets the keys that the logs name most often.
 pub(super) fn beside(
     topology: &Topology,
     (path, length): (&Path, Duration),
     interrupt: &StopFlag,
+    named: &mut Vec<Place>,
     sample: impl FnOnce() -> Result<Capture, CaptureError>,
 ) -> anyhow::Result<(Capture, Vec<Saved>)> {
     if log_path(path, 0, topology.masters()) == path {
@@ -67,7 +69,7 @@ pub(super) fn beside(
     });
     let mut capture = sample?;
     capture.sample.remarks.extend(remarks);
-    let files = add_logs(&mut capture, results, topology);
+    let files = add_logs(&mut capture, results, topology, named);
     Ok((capture, files))
 }
 
@@ -75,7 +77,12 @@ pub(super) fn beside(
 type Logged = (usize, anyhow::Result<(Saved, Recorded, LogCost)>);
 
 /// Adds to the sample what the logs have cost, and the sizes of their hottest keys.
-fn add_logs(capture: &mut Capture, results: Vec<Logged>, topology: &Topology) -> Vec<Saved> {
+fn add_logs(
+    capture: &mut Capture,
+    results: Vec<Logged>,
+    topology: &Topology,
+    named: &mut Vec<Place>,
+) -> Vec<Saved> {
     let (mut files, mut costs, mut reads) = (Vec::new(), Vec::new(), KeyReads::default());
     for (master, result) in results {
         match result {
@@ -107,6 +114,7 @@ fn add_logs(capture: &mut Capture, results: Vec<Logged>, topology: &Topology) ->
             .map(of_sample)
             .filter(|share| *share < USUAL_SHARE_MIN);
     }
+    *named = reads.most_named();
     match reads.sizes(topology) {
         Ok(keys) => capture.hot_keys = keys,
         Err(remark) => capture.sample.remarks.push(remark),

@@ -1,6 +1,7 @@
 //! `cachebench capture`: samples the keys of a production server or of an RDB file, or records the commands of all clients.
 
 mod files;
+mod large_keys;
 mod logs;
 mod watch;
 
@@ -242,10 +243,18 @@ fn take_sample(
             path,
         )
     };
+    let (mut named, length) = (Vec::new(), arguments.length());
     let (mut capture, logs) = match arguments.with_log {
-        true => logs::beside(&topology, (path, arguments.length()), interrupt, sample)?,
+        true => logs::beside(&topology, (path, length), interrupt, &mut named, sample)?,
         false => (sample()?, Vec::new()),
     };
+    large_keys::find(
+        &mut capture,
+        (endpoint, &topology),
+        &named,
+        length,
+        interrupt,
+    );
     let unreached = unreached_replicas(&capture.unreached_replicas)
         .filter(|text| Some(text) != early_warning.as_ref());
     unreached

@@ -87,6 +87,102 @@ fn memory_and_growth_are_those_of_a_real_server() {
 }
 
 #[test]
+fn the_answer_begins_with_the_cause_that_was_planted_in_a_real_server() {
+    let place = Place::with("");
+    let Some(server) = Server::start(Kind::Redis, &["--dir", place.folder().to_str().unwrap()])
+    else {
+        return;
+    };
+    let mut connection = server.connect();
+    let mut ask = |words: &[&str]| -> redis::Value {
+        redis::cmd(words[0])
+            .arg(&words[1..])
+            .query(&mut connection)
+            .unwrap()
+    };
+    let must_lead = |files: &str, words: &str, bytes: f64| {
+        let json = report(&place, files);
+        let (answer, items) = (
+            json["answer"].as_str().unwrap(),
+            json["account"]["items"].as_array().unwrap(),
+        );
+        assert!(
+            answer.starts_with(&format!("The largest item is {words}")),
+            "{answer}"
+        );
+        must_be_near(&items[0]["bytes"], bytes, 0.1);
+        assert_eq!(
+            items.iter().map(|item| number(&item["bytes"])).sum::<f64>(),
+            number(&json["account"]["total_bytes"])
+        );
+        assert!(place.folder().join("out/answer.png").exists());
+    };
+    let capture = format!(
+        "capture {} --for 1s --rate 500 --out keys.json",
+        server.url()
+    );
+    ask(&[
+        "EVAL",
+        "for i = 1, 3000 do redis.call('SET', 'item:' .. i, 'small') end",
+        "0",
+    ]);
+    let before = server.info("used_memory") as f64;
+    ask(&[
+        "EVAL",
+        "for i = 1, 8000 do redis.call('RPUSH', 'queue:mail', string.rep('y', 1000)) end",
+        "0",
+    ]);
+    let queue = server.info("used_memory") as f64 - before;
+    place.must_end(0, &capture).must_be(0, &["queue:mail"]);
+    assert!(!place.text("keys.json").contains("mail"));
+    must_lead("keys.json", "a single key in `queue:*`", queue);
+    ask(&["SAVE"]);
+    must_lead("keys.json dump.rdb", "a single key, `queue:mail`", queue);
+
+    let before = server.info("used_memory") as f64;
+    for number in 0..200 {
+        ask(&[
+            "SCRIPT",
+            "LOAD",
+            &format!("return {number} --{}", "x".repeat(100_000)),
+        ]);
+    }
+    place.must_end(0, &capture.replace("keys.json", "later.json"));
+    must_lead(
+        "later.json",
+        "Lua scripts",
+        server.info("used_memory") as f64 - before,
+    );
+}
+
+#[test]
+fn memory_is_not_ruled_out_against_a_counter() {
+    let place = Place::with("");
+    for counter in [
+        "errorstat_OOM:count=7",
+        "oom_rejections:7",
+        "total_oom_messages:7",
+    ] {
+        save(
+            &place,
+            "info.txt",
+            format!(
+                "uptime_in_seconds:10\nused_memory:500\nmaxmemory:1000\nkeyspace_hits:9\nkeyspace_misses:1\nevicted_keys:0\nexpired_keys:0\n{counter}"
+            ),
+        );
+        must_say(
+            &place,
+            "info.txt",
+            &[
+                "refused 7 writes",
+                "more memory may raise",
+                "number of keys is unknown",
+            ],
+        );
+    }
+}
+
+#[test]
 fn a_dump_without_idle_times_names_its_largest_key() {
     let place = Place::with("");
     save(

@@ -1,0 +1,268 @@
+//! Finds keys that are too large and too rare for a sample: among those that a log names, and with SCAN.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::{Duration, Instant};
+
+use super::hot_keys::Place;
+use super::node::{Node, Question};
+use super::topology::Topology;
+use super::{CaptureError, names};
+use cachebench_loadgen::StopFlag;
+use cachebench_model::stats::format;
+use cachebench_sizing::account::TABLE_BYTES_MAX;
+use cachebench_sizing::capture::{Capture, FoundKey, HotKey, KeyKind};
+use cachebench_sizing::key_sample::SampledKey;
+use cachebench_traces::key_pattern::{printable_name, with_short_ids};
+
+/// A large key has at least this part of the memory, so there are at most so many.
+const KEYS_MAX: u64 = 1000;
+/// It is also this many times as large as the median.
+const TIMES_MEDIAN: u64 = 100;
+/// Less memory than this is not worth a search.
+const BYTES_MIN: u64 = 2 << 20;
+/// A step delays other clients by about half a millisecond.
+const STEP_KEYS: usize = 200;
+/// After each step, the search waits this many times as long as the step took. A slow server therefore gets fewer commands.
+const REST: u32 = 9;
+
+pub struct Search<'a> {
+    topology: &'a Topology,
+    capture: &'a mut Capture,
+    least_bytes: u64,
+    /// The memory that the usual sampled keys and the hash tables can explain at most.
+    explained_bytes: u64,
+    seen: BTreeSet<Place>,
+    /// The size and the name of each found key. Names are shown once, and never stored.
+    found: Vec<(u64, String)>,
+}
+
+impl<'a> Search<'a> {
+    /// Returns nothing if the server does not tell the sizes of keys.
+    pub fn new(topology: &'a Topology, capture: &'a mut Capture) -> Option<Self> {
+        let (least_bytes, explained_bytes) = limits(capture).filter(|_| !capture.lacks_sizes)?;
+        Some(Self {
+            topology,
+            capture,
+            least_bytes,
+            explained_bytes,
+            seen: BTreeSet::new(),
+            found: Vec::new(),
+        })
+    }
+
+    /// The memory that no known key explains, if it is more than a twentieth.
+    pub fn unexplained_bytes(&self) -> Option<u64> {
+        let all = self.capture.sample.dataset_bytes;
+        all.checked_sub(self.explained_bytes + self.capture.large_key_bytes())
+            .filter(|rest| *rest > BYTES_MIN.max(all / 20))
+    }
+
+    /// Asks for the sizes of these keys. Connections start in `database`.
+    pub fn among(&mut self, places: &[Place], database: u32) -> Result<(), CaptureError> {
+        let mut groups = BTreeMap::<_, Vec<&[u8]>>::new();
+        for (master, number, name) in places {
+            groups.entry((*master, *number)).or_default().push(name);
+        }
+        for ((master, number), names) in groups {
+            let mut node = self.connect(master)?;
+            node.selects = number != database;
+            for step in names.chunks(STEP_KEYS) {
+                self.measure(&mut node, (master, number), step)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Scans all masters until the memory is explained, or `length` has passed.
+    pub fn scan(
+        &mut self,
+        database: u32,
+        length: Duration,
+        interrupt: &StopFlag,
+    ) -> Result<(), CaptureError> {
+        let (began, mut scanned) = (Instant::now(), 0);
+        let mut nodes = Vec::new();
+        for master in 0..self.topology.masters() {
+            let mut node = self.connect(master)?;
+            let info = node.control.info()?;
+            nodes.push((master, node, info));
+        }
+        nodes.sort_by_key(|(.., info)| std::cmp::Reverse(info.count("used_memory")));
+        for (master, mut node, info) in nodes {
+            let mut databases = node.databases(&info, database)?;
+            databases.sort_by_key(|(_, keys)| *keys);
+            for (number, _) in databases {
+                node.selects |= number != database;
+                let mut cursor = Some(b"0".to_vec());
+                while let Some(at) = cursor {
+                    let step = Instant::now();
+                    let (next, names) = node.scan_step(number, &at, STEP_KEYS)?;
+                    self.measure(
+                        &mut node,
+                        (master, number),
+                        &Vec::from_iter(names.iter().map(Vec::as_slice)),
+                    )?;
+                    (cursor, scanned) = (
+                        Some(next).filter(|next| next != b"0"),
+                        scanned + names.len(),
+                    );
+                    if self.unexplained_bytes().is_none() {
+                        return Ok(());
+                    }
+                    if interrupt
+                        .wait((step.elapsed() * REST).min(length.saturating_sub(began.elapsed())))
+                        || began.elapsed() >= length
+                    {
+                        let share = format::percent(
+                            (scanned as f64 / self.capture.sample.keys as f64).min(1.0),
+                        );
+                        self.capture.sample.remarks.push(format!("The search for large keys ended after {share} of the keys. A longer `--for` gives it more time."));
+                        return Ok(());
+                    }
+                }
+            }
+        }
+        self.capture.sample.remarks.push(format!(
+            "A search of all keys found no further key above {}.",
+            format::bytes(self.least_bytes as f64)
+        ));
+        Ok(())
+    }
+
+    /// The largest of the found keys with their sizes, as a list for a sentence.
+    pub fn into_list(mut self) -> Option<String> {
+        self.found.sort_by(|a, b| b.cmp(a));
+        let all = Vec::from_iter(
+            self.found
+                .iter()
+                .map(|(bytes, name)| format!("`{name}` ({})", format::bytes(*bytes as f64))),
+        );
+        (!all.is_empty()).then(|| format::list(&all, 5))
+    }
+
+    fn connect(&self, master: usize) -> Result<Node, CaptureError> {
+        let mut node = Node::connect(&self.topology.servers[master])?;
+        node.questions.push(Question::Memory);
+        Ok(node)
+    }
+
+    fn measure(
+        &mut self,
+        node: &mut Node,
+        (master, database): (usize, u32),
+        names: &[&[u8]],
+    ) -> Result<(), CaptureError> {
+        let Some((_, sizes)) = node.ask_each(database, &[Question::Memory], names)? else {
+            return Ok(());
+        };
+        for (name, size) in names.iter().zip(sizes) {
+            let size = size.map_or(0, i64::unsigned_abs);
+            if size < self.least_bytes
+                || self.seen.len() as u64 >= KEYS_MAX
+                || !self.seen.insert((master, database, name.to_vec()))
+            {
+                continue;
+            }
+            let mut ask = |question| {
+                u64::try_from(
+                    node.ask_each(database, &[question], &[name])
+                        .ok()??
+                        .1
+                        .pop()??,
+                )
+                .ok()
+            };
+            let key = SampledKey {
+                pattern: pattern(name, &names::most_specific_first(self.capture)),
+                memory_bytes: ask(Question::ThoroughMemory).unwrap_or(size),
+                idle_s: ask(Question::IdleTime).map(|seconds| seconds as f64),
+                ttl_s: ask(Question::Ttl).map(|ms| ms as f64 / 1e3),
+                frequency: None,
+            };
+            let value_type = node
+                .content(database, name)
+                .unwrap_or_default()
+                .value_type
+                .into_owned();
+            self.capture
+                .kinds
+                .entry(key.pattern.clone())
+                .or_insert(KeyKind {
+                    value_type,
+                    ..KeyKind::default()
+                });
+            self.found
+                .push((key.memory_bytes, with_short_ids(&printable_name(name), "*")));
+            self.capture.large_keys.push(FoundKey {
+                key,
+                checksum: HotKey::checksum(name),
+            });
+        }
+        Ok(())
+    }
+}
+
+/// The least size of a large key, and the most memory that the other keys can have according to the sample.
+fn limits(capture: &Capture) -> Option<(u64, u64)> {
+    let sample = &capture.sample;
+    let mut sizes = Vec::from_iter(
+        sample
+            .sampled
+            .iter()
+            .chain(&capture.shared_integers)
+            .map(|key| capture.reported_bytes(key)),
+    );
+    sizes.sort_unstable();
+    let least = (sample.dataset_bytes / KEYS_MAX)
+        .max(sizes.get(sizes.len() / 2)?.saturating_mul(TIMES_MEDIAN))
+        .max(1);
+    let usual = sizes
+        .iter()
+        .filter(|size| **size < least)
+        .map(|size| *size as f64);
+    let (sum, squares) = usual.fold((0.0, 0.0), |(sum, squares), size| {
+        (sum + size, squares + size * size)
+    });
+    let count = sizes.len() as f64;
+    let error = (squares - sum * sum / count).max(0.0).sqrt();
+    Some((
+        least,
+        (((sum + 2.0 * error) / count + TABLE_BYTES_MAX as f64) * sample.keys as f64) as u64,
+    ))
+}
+
+/// A known pattern of the name, or else its first word if that is a plain prefix.
+fn pattern(name: &[u8], known: &[String]) -> String {
+    let own = known
+        .iter()
+        .find(|pattern| *pattern != "*" && names::is_of_pattern(name, pattern));
+    let length = name
+        .iter()
+        .take_while(|byte| byte.is_ascii_lowercase() || **byte == b'_')
+        .count();
+    match (own, name.split_at(length)) {
+        (Some(own), _) => own.clone(),
+        (None, (word @ [_, ..], [b':', ..])) => format!("{}:*", String::from_utf8_lossy(word)),
+        _ => "*".to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_found_key_keeps_at_most_its_prefix() {
+        let known = ["shop:cart:*", "*"].map(str::to_owned);
+        let names = [
+            "shop:cart:7",
+            "queue:mail",
+            "ann@example.com:inbox",
+            "celery",
+        ];
+        assert_eq!(
+            names.map(|name| pattern(name.as_bytes(), &known)),
+            ["shop:cart:*", "queue:*", "*", "*"]
+        );
+    }
+}

@@ -1,0 +1,444 @@
+//! What the outputs of INFO that a user has saved say about their servers.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use thiserror::Error;
+
+use super::info::{activity, limit_bytes, memory};
+use super::node::Reads;
+use super::pasted::{self, Fields};
+use super::{bandwidth, reported_memory};
+use cachebench_model::stats::format;
+use cachebench_runner::InfoExt as _;
+use cachebench_runner::targets::Info;
+use cachebench_sizing::account::ReportedMemory;
+use cachebench_sizing::capture::{Activity, MasterMemory};
+
+/// Why no prediction follows from the outputs of INFO.
+#[derive(Debug, Clone, Copy, Error)]
+pub enum InfoError {
+    #[error(
+        "an output of INFO lacks `keyspace_hits` or `uptime_in_seconds`; save all of it, as with `redis-cli INFO > info.txt`"
+    )]
+    Incomplete,
+    #[error("an output of INFO is that of a replica; save that of each master instead")]
+    Replica,
+    #[error("the counters of a server were reset between its outputs of INFO; save both again")]
+    Reset,
+}
+
+/// What the saved outputs of INFO say about all their nodes together.
+#[derive(Debug, Clone, Default)]
+pub struct Saved {
+    /// Absent without the section `Keyspace`.
+    pub keys: Option<u64>,
+    pub memory: Option<ReportedMemory>,
+    /// What the outputs describe, if that is no whole cache.
+    pub part: Option<&'static str>,
+    pub flaw: Option<InfoError>,
+    pub notes: Vec<String>,
+    /// Whether the figures per second are known.
+    pub has_rates: bool,
+    /// The hits and the misses since the start.
+    pub lifetime_reads: [f64; 2],
+    /// Absent if a node hides it.
+    pub maxmemory_bytes: Option<u64>,
+    pub policy: String,
+    pub reads_per_s: f64,
+    pub misses_per_s: f64,
+    /// The traffic of the clients in both directions; absent if a node hides it.
+    pub network_bytes_per_s: Option<f64>,
+    /// The replicas that the servers count, minus those whose outputs are there.
+    pub missing_replicas: i64,
+    /// Absent unless there are two outputs of each node. The rates are then means since the start of the server.
+    pub activity: Option<Activity>,
+    pub masters: Vec<Master>,
+}
+
+/// A master's figures from one INFO reply. Fields that the server omits are `None` or 0.
+#[derive(Debug, Clone)]
+pub struct Master {
+    pub memory: MasterMemory,
+    pub evicted_per_s: Option<f64>,
+    pub expired_per_s: Option<f64>,
+}
+
+impl Master {
+    fn of(before: Option<&Info>, last: &Info, seconds: f64) -> Self {
+        let per_s = |name: &str| {
+            let more = last
+                .count(name)
+                .checked_sub(before.map_or(0, |before| before.count(name)))?;
+            last.has_field(name).then_some(more as f64 / seconds)
+        };
+        Self {
+            memory: memory(last),
+            evicted_per_s: per_s("evicted_keys"),
+            expired_per_s: per_s("expired_keys"),
+        }
+    }
+}
+
+fn uptime_s(info: &Info) -> u64 {
+    info.count("uptime_in_seconds")
+}
+
+fn is_replica(info: &Info) -> bool {
+    matches!(info.text("role"), "slave" | "replica")
+}
+
+/// The number of keys, and whether it is known how many have a TTL. A missing section says nothing about either.
+fn keys(info: &Info) -> (Option<u64>, bool) {
+    let listed = info.keys();
+    let total = info
+        .has_field("total_keys")
+        .then(|| info.count("total_keys"));
+    let has_ttls = info.values_ending(" expires").next().is_some();
+    match listed {
+        // A server with its keys on a disk counts them only on request.
+        0 if info.has_field("db_size") => (None, false),
+        0 if total.is_none() && (has_ttls || info.has_field(pasted::KEYSPACE)) => (Some(0), true),
+        0 => (total, false),
+        _ => (Some(listed), has_ttls),
+    }
+}
+
+/// The first and the last output of a server process.
+struct Node {
+    first: Info,
+    last: Info,
+}
+
+impl Node {
+    /// Whether `other` has taken the place of this process, after a restart or a failover.
+    fn is_replaced_by(&self, other: &Self) -> bool {
+        let (old, new) = (&self.last, &other.last);
+        let later_s = [("server_time_usec", 1e6), ("lru_clock", 1.0)]
+            .into_iter()
+            .find(|(name, _)| old.has_field(name) && new.has_field(name))
+            .map(|(name, per_s)| (new.count(name) as f64 - old.count(name) as f64) / per_s);
+        let later_s = later_s.or_else(|| {
+            let [from, to] = [old, new].map(|info| {
+                info.count("start_time_seconds")
+                    .saturating_add(uptime_s(info)) as f64
+            });
+            new.has_field("start_time_seconds").then_some(to - from)
+        });
+        // Uptimes are differences of whole seconds.
+        let is_restarted = later_s
+            .is_some_and(|later_s| later_s > 0.0 && later_s + 1.0 > uptime_s(new) as f64)
+            && old.text("tcp_port") == new.text("tcp_port");
+        let is_promoted = old.has_field("master_replid")
+            && old.text("master_replid") == new.text("master_replid2")
+            && !is_replica(new);
+        is_restarted && is_replica(old) == is_replica(new) || is_promoted
+    }
+}
+
+/// Sorts the outputs by their servers. Sections that name no server complete the output of the only one.
+fn nodes(texts: &[String], notes: &mut Vec<String>) -> Vec<Node> {
+    let (mut known, mut sections) = (BTreeMap::<_, Vec<Fields>>::new(), Vec::new());
+    for fields in texts.iter().flat_map(|text| pasted::outputs(text)) {
+        let info = fields.info();
+        let id = if info.has_field("run_id") {
+            "run_id"
+        } else {
+            "master_replid"
+        };
+        match info.has_field("run_id") || info.has_field("uptime_in_seconds") {
+            true => known
+                .entry((is_replica(&info), info.text(id).to_owned()))
+                .or_default()
+                .push(fields),
+            false => sections.push(fields),
+        }
+    }
+    let with_memory = sections
+        .iter()
+        .filter(|one| one.0.contains_key("used_memory_human"))
+        .count();
+    if known.len() > 1 && !sections.is_empty() {
+        notes.push("A section of INFO does not say to which server it belongs, and is left out. Save all of INFO for each master.".to_owned());
+        sections.clear();
+    } else if with_memory > 1 {
+        notes.push("The memory sections do not say whether they are of one server or of several, so only the last one is used. Save all of INFO for each master.".to_owned());
+    }
+    if known.is_empty() {
+        known.insert((false, String::new()), vec![Fields::default()]);
+    }
+    let all = Vec::from_iter(known.into_values().filter_map(|mut outputs| {
+        outputs.sort_by_cached_key(|one| uptime_s(&one.info()));
+        let last = Fields(
+            sections
+                .iter()
+                .chain(outputs.last())
+                .flat_map(|one| one.0.clone())
+                .collect(),
+        );
+        Some(Node {
+            first: outputs.first()?.info(),
+            last: last.info(),
+        })
+    }));
+    let is_replaced = Vec::from_iter(all.iter().map(|old| {
+        all.iter()
+            .any(|new| old.is_replaced_by(new) && !new.is_replaced_by(old))
+    }));
+    if is_replaced.contains(&true) {
+        notes.push("A server was restarted or replaced between the outputs of INFO, so its earlier ones are left out.".to_owned());
+    }
+    all.into_iter()
+        .zip(is_replaced)
+        .filter(|(_, is_replaced)| !is_replaced)
+        .map(|(node, _)| node)
+        .collect()
+}
+
+/// Evaluates outputs of INFO. Of those with the same `run_id`, the first and the last one give the rates of that node.
+pub fn saved(texts: &[String]) -> Saved {
+    let mut all = Saved {
+        maxmemory_bytes: Some(0),
+        network_bytes_per_s: Some(0.0),
+        keys: Some(0),
+        has_rates: true,
+        ..Saved::default()
+    };
+    let nodes = nodes(texts, &mut all.notes);
+    let masters = nodes
+        .iter()
+        .map(|node| &node.last)
+        .filter(|last| !is_replica(last));
+    let mut histories =
+        BTreeSet::from_iter(masters.map(|last| last.text("master_replid").to_owned()));
+    let has_masters = !histories.is_empty();
+    histories.remove("");
+    let (mut activities, mut memories) = (Vec::new(), Vec::new());
+    for Node { first, last } in &nodes {
+        let (before, seconds) = all.add_reads(first, last);
+        all.missing_replicas += last.count("connected_slaves").min(u32::MAX.into()) as i64;
+        if is_replica(last) {
+            all.missing_replicas -= 1;
+            let is_new = histories.insert(last.text("master_replid").to_owned());
+            if is_new {
+                all.flaw = Some(InfoError::Replica);
+            }
+            // Without its master, a replica stands for it.
+            if !is_new || has_masters && !last.has_field("master_replid") {
+                continue;
+            }
+        }
+        all.add_master(before, last, seconds);
+        let (reported, notes) = reported_memory::of(last).unzip();
+        all.notes.extend(notes.into_iter().flatten());
+        memories.push(reported);
+        activities.push(
+            before
+                .and_then(|before| activity(before, last, seconds))
+                .map(|mut activity| {
+                    activity
+                        .new_without_ttl_per_s
+                        .take_if(|_| !keys(last).1 || !keys(first).1);
+                    activity
+                }),
+        );
+    }
+    all.activity = Option::<Vec<_>>::from_iter(activities)
+        .and_then(|all| all.into_iter().reduce(Activity::with));
+    all.memory = Option::<Vec<_>>::from_iter(memories)
+        .and_then(|all| all.into_iter().reduce(ReportedMemory::with));
+    let in_cluster = |Node { last, .. }: &Node| {
+        last.is_cluster_node()
+            || [last.text("redis_mode"), last.text("server_mode")].contains(&"cluster")
+    };
+    all.name_part(nodes.iter().any(in_cluster));
+    all
+}
+
+impl Saved {
+    /// Returns the output from which the node's rates count, if not from its start, and the seconds since then.
+    fn add_reads<'a>(&mut self, first: &'a Info, last: &Info) -> (Option<&'a Info>, f64) {
+        let mut before = Some(first)
+            .filter(|first| uptime_s(first) < uptime_s(last) && Reads::of(first).is_some());
+        let since = |before: Option<&Info>| {
+            Reads::of(last)?.since(before.and_then(Reads::of).unwrap_or_default())
+        };
+        if since(before).is_none() && since(None).is_some() {
+            (before, self.flaw, self.has_rates) = (None, Some(InfoError::Reset), false);
+            self.notes.push("The counters of a server were reset between its outputs of INFO, so the rates are unknown.".to_owned());
+        }
+        let seconds =
+            match before.map(|before| [before, last].map(|one| one.count("server_time_usec"))) {
+                Some([from, to]) if 0 < from && from < to => (to - from) as f64 / 1e6,
+                _ => (uptime_s(last) - before.map_or(0, uptime_s)) as f64,
+            };
+        let Reads { hits, misses } = since(None).unwrap_or_default();
+        self.lifetime_reads = [
+            self.lifetime_reads[0] + hits as f64,
+            self.lifetime_reads[1] + misses as f64,
+        ];
+        match since(before).filter(|_| seconds > 0.0) {
+            Some(reads) => {
+                self.reads_per_s += (reads.hits as f64 + reads.misses as f64) / seconds;
+                self.misses_per_s += reads.misses as f64 / seconds;
+            }
+            None => (self.flaw, self.has_rates) = (Some(InfoError::Incomplete), false),
+        }
+        let bytes = bandwidth::client_bytes(before.unwrap_or(&Info::default()), last);
+        self.network_bytes_per_s = self
+            .network_bytes_per_s
+            .zip(bytes)
+            .map(|(sum, bytes)| sum + bytes as f64 / seconds);
+        (before, seconds)
+    }
+
+    fn add_master(&mut self, before: Option<&Info>, last: &Info, seconds: f64) {
+        let ((keys, has_ttls), mut master) = (keys(last), Master::of(before, last, seconds));
+        master.memory.keys_without_ttl.take_if(|_| !has_ttls);
+        if reported_memory::of(last).is_none() && last.has_field("used_memory") {
+            master.memory.used_bytes = 0;
+            self.notes
+                .push("INFO has an impossible `used_memory`, which is left out.".to_owned());
+        }
+        self.masters.push(master);
+        let add = |sum: Option<u64>, more: Option<u64>| Some(sum?.saturating_add(more?));
+        self.keys = add(self.keys, keys);
+        self.maxmemory_bytes = add(self.maxmemory_bytes, limit_bytes(last));
+        last.text("maxmemory_policy").clone_into(&mut self.policy);
+        if last.has_field("db_size") {
+            self.notes.push(format!("This server keeps its keys on a disk, where they take {}. Its number of keys is that of its last count.", format::bytes(last.count("db_size") as f64)));
+        }
+    }
+
+    fn name_part(&mut self, is_cluster: bool) {
+        let count = self.masters.len();
+        if matches!(self.flaw, Some(InfoError::Replica)) {
+            self.part = (count == 1).then_some("replica");
+            self.notes.push("INFO is that of a replica, whose buffers, lookups and evictions differ from those of its master.".to_owned());
+        }
+        if is_cluster && count == 1 {
+            self.part = Some("cluster node");
+            self.notes.push("INFO is that of one node of a cluster. For the whole cache, add that of each other master.".to_owned());
+        } else if count > 1 {
+            self.notes.push(format!("The outputs of INFO are added up as those of {count} masters. They do not show whether there are more."));
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn output(run_id: &str, uptime_s: u64) -> String {
+        format!(
+            "# Server\r\nrun_id:{run_id}\r\nuptime_in_seconds:{uptime_s}\r\nmaxmemory:1000\r\nmaxmemory_policy:volatile-lru\r\n\
+             keyspace_hits:{}\r\nkeyspace_misses:{}\r\nevicted_keys:{}\r\nexpired_keys:7\r\ndb0:keys={},expires=50,avg_ttl=1\r\n",
+            90 * uptime_s,
+            uptime_s * uptime_s,
+            3 * uptime_s,
+            100 + 2 * uptime_s
+        )
+    }
+
+    #[test]
+    fn the_limit_can_be_hidden_or_partly_reserved() {
+        let limit =
+            |fields| saved(&[output("a", 10).replace("maxmemory:1000", fields)]).maxmemory_bytes;
+        assert_eq!(limit(""), None);
+        assert_eq!(
+            limit(
+                "maxmemory:1000\nmaxmemory_reservation:100\nmaxfragmentationmemory_reservation:50"
+            ),
+            Some(850)
+        );
+    }
+
+    #[test]
+    fn one_file_can_have_the_outputs_of_several_nodes_between_prompts() {
+        let typed = |(id, uptime_s)| {
+            let sections = output(id, uptime_s)
+                .replace("keyspace_hits", "cache:6379> INFO stats\nkeyspace_hits");
+            format!("me@host:~$ redis-cli\ncache:6379> INFO server\n{sections}master_replid:{id}\n")
+        };
+        let masters = [("a", 10), ("b", 10), ("a", 30), ("b", 20)]
+            .map(typed)
+            .concat();
+        assert!(pasted::is_info(&masters));
+        let with_replica = |of: &str| {
+            saved(&[format!(
+                "{masters}{}role:slave\nmaster_replid:{of}",
+                output("c", 5)
+            )])
+        };
+        let all = with_replica("a");
+        assert_eq!(
+            (all.keys, all.reads_per_s, all.misses_per_s),
+            (Some(300), 345.0, 75.0)
+        );
+        assert!(matches!(with_replica("d").flaw, Some(InfoError::Replica)));
+    }
+
+    #[test]
+    fn two_outputs_of_each_node_give_the_rates_between_them() {
+        let outputs = [
+            output("a", 30),
+            output("b", 10),
+            output("a", 10),
+            output("b", 20),
+        ];
+        assert!(pasted::is_info(&outputs[0]));
+        let all = saved(&outputs);
+        assert_eq!(
+            (all.keys, all.maxmemory_bytes, all.policy.as_str()),
+            (Some(300), Some(2000), "volatile-lru")
+        );
+        assert_eq!((all.reads_per_s, all.misses_per_s), (250.0, 70.0));
+        let activity = all.activity.unwrap();
+        assert_eq!((activity.evicted_per_s, activity.expired_per_s), (6.0, 0.0));
+        assert_eq!(activity.new_without_ttl_per_s, Some(4.0));
+        let since_start = saved(&outputs[..1]);
+        assert_eq!(
+            (since_start.misses_per_s, since_start.activity),
+            (30.0, None)
+        );
+    }
+
+    #[test]
+    fn a_restart_is_no_second_master() {
+        let at = |id, uptime_s, now_s: u64| {
+            format!(
+                "{}lru_clock:{now_s}\ncluster_enabled:1",
+                output(id, uptime_s)
+            )
+        };
+        let restarted = saved(&[at("a", 500, 1000), at("c", 20, 1060)]);
+        assert_eq!(
+            (restarted.keys, restarted.part),
+            (Some(140), Some("cluster node"))
+        );
+        let two = saved(&[at("a", 500, 1000), at("c", 200, 1060)]);
+        assert_eq!((two.keys, two.part), (Some(1600), None));
+    }
+
+    #[test]
+    fn sections_complete_each_other_and_a_missing_one_is_unknown() {
+        let sections = [
+            "used_memory:500\noom_rejections:3",
+            "keyspace_hits:9\nkeyspace_misses:1",
+            "# Keyspace",
+        ]
+        .map(str::to_owned);
+        let some = saved(&sections[..2]);
+        assert_eq!(
+            (some.keys, some.has_rates, some.lifetime_reads),
+            (None, false, [9.0, 1.0])
+        );
+        assert_eq!(
+            (
+                some.masters[0].memory.keys_without_ttl,
+                some.masters[0].memory.refused_writes
+            ),
+            (None, 3)
+        );
+        assert_eq!(saved(&sections).keys, Some(0));
+    }
+}
