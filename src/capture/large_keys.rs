@@ -14,8 +14,8 @@ use cachebench_sizing::capture::{Capture, FoundKey, HotKey, KeyKind};
 use cachebench_sizing::key_sample::SampledKey;
 use cachebench_traces::key_pattern::{printable_name, with_short_ids};
 
-/// A large key has at least this part of the memory, so there are at most so many.
-const KEYS_MAX: u64 = 1000;
+/// A large key has at least this part of the memory. The second is for a key outside the patterns, of whose kind the sample says nothing.
+const PARTS: [u64; 2] = [1000, 10_000];
 /// It is also this many times as large as the median.
 const TIMES_MEDIAN: u64 = 100;
 /// Less memory than this is not worth a search.
@@ -24,11 +24,14 @@ const BYTES_MIN: u64 = 2 << 20;
 const STEP_KEYS: usize = 200;
 /// After each step, the search waits this many times as long as the step took. A slow server therefore gets fewer commands.
 const REST: u32 = 9;
+const LISTED_MAX: usize = 5;
 
 pub struct Search<'a> {
     topology: &'a Topology,
     capture: &'a mut Capture,
-    least_bytes: u64,
+    least_bytes: [u64; 2],
+    /// The patterns of the sample without `*`, the most specific first.
+    patterns: Vec<names::Pattern>,
     /// The memory that the usual sampled keys and the hash tables can explain at most.
     explained_bytes: u64,
     seen: BTreeSet<Place>,
@@ -40,9 +43,15 @@ impl<'a> Search<'a> {
     /// Returns nothing if the server does not tell the sizes of keys.
     pub fn new(topology: &'a Topology, capture: &'a mut Capture) -> Option<Self> {
         let (least_bytes, explained_bytes) = limits(capture).filter(|_| !capture.lacks_sizes)?;
+        let patterns = names::most_specific_first(capture)
+            .into_iter()
+            .filter(|text| text != "*")
+            .map(names::Pattern::new)
+            .collect();
         Some(Self {
             topology,
             capture,
+            patterns,
             least_bytes,
             explained_bytes,
             seen: BTreeSet::new(),
@@ -80,53 +89,93 @@ impl<'a> Search<'a> {
         length: Duration,
         interrupt: &StopFlag,
     ) -> Result<(), CaptureError> {
-        let (began, mut scanned) = (Instant::now(), 0);
-        let mut nodes = Vec::new();
+        let (began, mut parts, mut nodes) = (Instant::now(), Vec::new(), Vec::new());
         for master in 0..self.topology.masters() {
             let mut node = self.connect(master)?;
             let info = node.control.info()?;
-            nodes.push((master, node, info));
-        }
-        nodes.sort_by_key(|(.., info)| std::cmp::Reverse(info.count("used_memory")));
-        for (master, mut node, info) in nodes {
-            let mut databases = node.databases(&info, database)?;
-            databases.sort_by_key(|(_, keys)| *keys);
-            for (number, _) in databases {
+            for (number, keys) in node.databases(&info, database)? {
                 node.selects |= number != database;
+                parts.push((
+                    std::cmp::Reverse(info.count("used_memory")),
+                    keys,
+                    master,
+                    number,
+                ));
+            }
+            nodes.push(node);
+        }
+        parts.sort_unstable();
+        // A giant key seldom shares its pattern with many others. Leaving those for a second pass makes the first one several times as fast.
+        for has_pattern in [false, true] {
+            let mut scanned = 0;
+            for &(.., master, number) in &parts {
                 let mut cursor = Some(b"0".to_vec());
                 while let Some(at) = cursor {
-                    let step = Instant::now();
-                    let (next, names) = node.scan_step(number, &at, STEP_KEYS)?;
-                    self.measure(
-                        &mut node,
-                        (master, number),
-                        &Vec::from_iter(names.iter().map(Vec::as_slice)),
+                    let (node, step) = (&mut nodes[master], Instant::now());
+                    let (next, names) = node.scan_step(
+                        number,
+                        &at,
+                        if has_pattern {
+                            STEP_KEYS
+                        } else {
+                            2 * STEP_KEYS
+                        },
                     )?;
+                    let scanning = step.elapsed();
+                    let chosen = Vec::from_iter(
+                        names
+                            .iter()
+                            .map(Vec::as_slice)
+                            .filter(|name| self.pattern(name).is_some() == has_pattern),
+                    );
+                    let step = Instant::now();
+                    self.measure(node, (master, number), &chosen)?;
                     (cursor, scanned) = (
                         Some(next).filter(|next| next != b"0"),
                         scanned + names.len(),
                     );
-                    if self.unexplained_bytes().is_none() {
+                    // Where there are many large keys, the last ones hide in the margin of the sample.
+                    if self.unexplained_bytes().is_none() && self.found.len() < LISTED_MAX {
                         return Ok(());
                     }
-                    if interrupt
-                        .wait((step.elapsed() * REST).min(length.saturating_sub(began.elapsed())))
-                        || began.elapsed() >= length
-                    {
-                        let share = format::percent(
-                            (scanned as f64 / self.capture.sample.keys as f64).min(1.0),
-                        );
-                        self.capture.sample.remarks.push(format!("The search for large keys ended after {share} of the keys. A longer `--for` gives it more time."));
+                    let rest = ((scanning + step.elapsed()) * REST)
+                        .min(length.saturating_sub(began.elapsed()));
+                    if interrupt.wait(rest) || began.elapsed() >= length {
+                        self.remark_early_end(scanned, has_pattern);
                         return Ok(());
                     }
                 }
             }
+            if self.unexplained_bytes().is_none() {
+                return Ok(());
+            }
         }
+        let least = format::bytes(self.least_bytes[0] as f64);
         self.capture.sample.remarks.push(format!(
-            "A search of all keys found no further key above {}.",
-            format::bytes(self.least_bytes as f64)
+            "A search of all keys found no further key above {least}."
         ));
         Ok(())
+    }
+
+    fn remark_early_end(&mut self, scanned: usize, has_pattern: bool) {
+        let share = format::percent((scanned as f64 / self.capture.sample.keys as f64).min(1.0));
+        let done = match has_pattern {
+            true => format!("all keys with rare names, and {share} of the others"),
+            false => format!("only {share} of the keys with rare names"),
+        };
+        self.capture.sample.remarks.push(format!(
+            "The search for large keys has measured {done}. A longer `--for` gives it more time."
+        ));
+    }
+
+    fn pattern(&self, name: &[u8]) -> Option<&str> {
+        Some(
+            &self
+                .patterns
+                .iter()
+                .find(|pattern| pattern.matches(name))?
+                .text,
+        )
     }
 
     /// The largest of the found keys with their sizes, as a list for a sentence.
@@ -137,7 +186,7 @@ impl<'a> Search<'a> {
                 .iter()
                 .map(|(bytes, name)| format!("`{name}` ({})", format::bytes(*bytes as f64))),
         );
-        (!all.is_empty()).then(|| format::list(&all, 5))
+        (!all.is_empty()).then(|| format::list(&all, LISTED_MAX))
     }
 
     fn connect(&self, master: usize) -> Result<Node, CaptureError> {
@@ -157,8 +206,9 @@ impl<'a> Search<'a> {
         };
         for (name, size) in names.iter().zip(sizes) {
             let size = size.map_or(0, i64::unsigned_abs);
-            if size < self.least_bytes
-                || self.seen.len() as u64 >= KEYS_MAX
+            if size < self.least_bytes[1]
+                || size < self.least_bytes[0] && self.pattern(name).is_some()
+                || self.seen.len() as u64 >= PARTS[1]
                 || !self.seen.insert((master, database, name.to_vec()))
             {
                 continue;
@@ -173,7 +223,9 @@ impl<'a> Search<'a> {
                 .ok()
             };
             let key = SampledKey {
-                pattern: pattern(name, &names::most_specific_first(self.capture)),
+                pattern: self
+                    .pattern(name)
+                    .map_or_else(|| prefix(name), str::to_owned),
                 memory_bytes: ask(Question::ThoroughMemory).unwrap_or(size),
                 idle_s: ask(Question::IdleTime).map(|seconds| seconds as f64),
                 ttl_s: ask(Question::Ttl).map(|ms| ms as f64 / 1e3),
@@ -203,7 +255,7 @@ impl<'a> Search<'a> {
 }
 
 /// The least size of a large key, and the most memory that the other keys can have according to the sample.
-fn limits(capture: &Capture) -> Option<(u64, u64)> {
+fn limits(capture: &Capture) -> Option<([u64; 2], u64)> {
     let sample = &capture.sample;
     let mut sizes = Vec::from_iter(
         sample
@@ -213,12 +265,15 @@ fn limits(capture: &Capture) -> Option<(u64, u64)> {
             .map(|key| capture.reported_bytes(key)),
     );
     sizes.sort_unstable();
-    let least = (sample.dataset_bytes / KEYS_MAX)
-        .max(sizes.get(sizes.len() / 2)?.saturating_mul(TIMES_MEDIAN))
-        .max(1);
+    let median = *sizes.get(sizes.len() / 2)?;
+    let least = PARTS.map(|parts| {
+        (sample.dataset_bytes / parts)
+            .max(median.saturating_mul(TIMES_MEDIAN))
+            .max(1)
+    });
     let usual = sizes
         .iter()
-        .filter(|size| **size < least)
+        .filter(|size| **size < least[0])
         .map(|size| *size as f64);
     let (sum, squares) = usual.fold((0.0, 0.0), |(sum, squares), size| {
         (sum + size, squares + size * size)
@@ -231,18 +286,14 @@ fn limits(capture: &Capture) -> Option<(u64, u64)> {
     ))
 }
 
-/// A known pattern of the name, or else its first word if that is a plain prefix.
-fn pattern(name: &[u8], known: &[String]) -> String {
-    let own = known
-        .iter()
-        .find(|pattern| *pattern != "*" && names::is_of_pattern(name, pattern));
+/// The pattern of a key that fits none of the sample: its first word, if that is a plain prefix.
+fn prefix(name: &[u8]) -> String {
     let length = name
         .iter()
         .take_while(|byte| byte.is_ascii_lowercase() || **byte == b'_')
         .count();
-    match (own, name.split_at(length)) {
-        (Some(own), _) => own.clone(),
-        (None, (word @ [_, ..], [b':', ..])) => format!("{}:*", String::from_utf8_lossy(word)),
+    match name.split_at(length) {
+        (word @ [_, ..], [b':', ..]) => format!("{}:*", String::from_utf8_lossy(word)),
         _ => "*".to_owned(),
     }
 }
@@ -253,16 +304,9 @@ mod tests {
 
     #[test]
     fn a_found_key_keeps_at_most_its_prefix() {
-        let known = ["shop:cart:*", "*"].map(str::to_owned);
-        let names = [
-            "shop:cart:7",
-            "queue:mail",
-            "ann@example.com:inbox",
-            "celery",
-        ];
         assert_eq!(
-            names.map(|name| pattern(name.as_bytes(), &known)),
-            ["shop:cart:*", "queue:*", "*", "*"]
+            ["queue:mail", "ann@example.com:inbox", "celery"].map(|name| prefix(name.as_bytes())),
+            ["queue:*", "*", "*"]
         );
     }
 }

@@ -76,9 +76,23 @@ pub fn as_glob(pattern: &str) -> Vec<u8> {
         .into_bytes()
 }
 
-/// Whether `name` belongs to the pattern of a sample.
-pub fn is_of_pattern(name: &[u8], pattern: &str) -> bool {
-    embedded_server::text::glob::matches(&as_glob(pattern), name)
+/// The pattern of a sample, ready to be compared with many names.
+pub struct Pattern {
+    pub(crate) text: String,
+    glob: Vec<u8>,
+}
+
+impl Pattern {
+    pub fn new(text: String) -> Self {
+        Self {
+            glob: as_glob(&text),
+            text,
+        }
+    }
+
+    pub fn matches(&self, name: &[u8]) -> bool {
+        embedded_server::text::glob::matches(&self.glob, name)
+    }
 }
 
 /// The largest patterns of a sample, in the order in which names are compared with them. The last one is `*`.

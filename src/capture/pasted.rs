@@ -9,7 +9,7 @@ use std::fmt::Write as _;
 use cachebench_runner::targets::Info;
 
 /// An output has each of these fields once, so one that comes again begins the next output. Two of them identify a text as INFO.
-const ONCE: [&str; 13] = [
+const ONCE: [&str; 14] = [
     "redis_version",
     "run_id",
     "uptime_in_seconds",
@@ -17,6 +17,7 @@ const ONCE: [&str; 13] = [
     "used_memory",
     "used_memory_human",
     "used_memory_rss",
+    "used_memory_dataset",
     "used_memory_startup",
     "maxmemory",
     "maxmemory_human",
@@ -162,6 +163,7 @@ fn fields(text: &str) -> Vec<(String, String)> {
     lines.sort_by_cached_key(|line| label(line, "instance").or(label(line, "addr")));
     let mut reader = Reader::default();
     for line in lines {
+        let line = line.split(" //").next().unwrap_or(line);
         reader.line(&words(exported(line).as_deref().unwrap_or(line)));
     }
     reader.found
@@ -355,7 +357,7 @@ assert_eq!((figures, info.keys(), info.keys_with_ttl()), (["1048576", "2097152",
     #[test]
     fn memory_stats_is_read_as_redis_cli_prints_it() {
         for text in [
-            "total.allocated\n900\nstartup.allocated\n80",
+            "total.allocated // all\n900\nstartup.allocated\n80",
             " 3) \"total.allocated\"\r\n 4) (integer) 900\r\n 5) \"startup.allocated\"\n 6) (integer) 80",
             " 2# \"total.allocated\" => (integer) 900\n 3# \"startup.allocated\" => (integer) 80",
         ] {

@@ -20,6 +20,8 @@ const PARTS: [(Use, &[&[&str]]); 9] = [
 ];
 /// No node has a petabyte. Such a figure comes from a subtraction that went below zero.
 const BYTES_MAX: u64 = 1 << 50;
+/// Measured with 300,000 short names and one client.
+const TRACKED_KEY_BYTES: u64 = 94;
 
 fn bytes(info: &Info, name: &str) -> Option<u64> {
     info.text(name)
@@ -33,13 +35,7 @@ pub(super) fn of(info: &Info) -> Option<(ReportedMemory, Vec<String>)> {
     let (used_bytes, mut notes) = (bytes(info, "used_memory")?, Vec::new());
     let mut part = |name: &str| {
         let known = bytes(info, name).filter(|bytes| *bytes <= used_bytes);
-        if known.is_none() && info.has_field(name) {
-            notes.push(format!(
-                "INFO has `{name}:{}`, which is impossible with {} in use, so it is left out.",
-                info.text(name).escape_debug(),
-                format::bytes(used_bytes as f64)
-            ));
-        }
+        notes.extend((known.is_none() && info.has_field(name)).then(|| impossible(info, name)));
         known
     };
     let lua_bytes = bytes(info, "used_memory_vm_total")
@@ -79,16 +75,13 @@ pub(super) fn of(info: &Info) -> Option<(ReportedMemory, Vec<String>)> {
         .map(|part| part.1)
         .sum();
     let rest = overhead.map(|all| all.saturating_sub(in_overhead));
-    let memory = ReportedMemory {
+    let mut memory = ReportedMemory {
         nodes: 1,
         used_bytes,
         parts,
         hides_clients: !info.has_field("mem_clients_normal")
             && !info.has_field("object_used_memory"),
-        // Without the clients' figure, the rest of the overhead may as well be theirs.
-        table_bytes: rest
-            .filter(|_| info.has_field("mem_clients_normal"))
-            .or(part("table_used_memory")),
+        table_bytes: rest.or(part("table_used_memory")),
         resident_bytes: bytes(info, "used_memory_rss")
             .or(bytes(info, "mem_fragmentation_bytes").map(|more| used_bytes + more))
             .filter(|bytes| *bytes > 0),
@@ -97,7 +90,22 @@ pub(super) fn of(info: &Info) -> Option<(ReportedMemory, Vec<String>)> {
         evicted_keys: info.count("evicted_keys"),
         has_been_full: (1..=info.count("used_memory_peak")).contains(&info.count("maxmemory")),
     };
+    add_counted(info, &mut memory, &mut notes);
     Some((memory, notes))
+}
+
+/// Adds the uses for which INFO has a count, but no bytes.
+fn add_counted(info: &Info, memory: &mut ReportedMemory, notes: &mut Vec<String>) {
+    let tracked = info
+        .count("tracking_total_keys")
+        .saturating_mul(TRACKED_KEY_BYTES)
+        .min(memory.key_bytes() / 10 * 9);
+    memory
+        .parts
+        .extend((tracked > 0).then_some((Use::Tracking, tracked)));
+    if let replies @ 100.. = info.count("client_longest_output_list") {
+        notes.push(format!("A client has not read {} replies or blocks of them, which can take much of the memory; look for `omem` in `CLIENT LIST`.", format::count(replies)));
+    }
 }
 
 /// Redis counts Lua in `used_memory` since 7.4. Valkey, which calls itself Redis 7.2, does not.
@@ -112,6 +120,13 @@ fn counts_lua(info: &Info) -> bool {
     }
 }
 
+fn impossible(info: &Info, name: &str) -> String {
+    format!(
+        "INFO has `{name}:{}`, which is impossible with {} in use, so it is left out.",
+        info.text(name).escape_debug(),
+        format::bytes(info.count("used_memory") as f64)
+    )
+}
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -90,9 +90,9 @@ fn is_replica(info: &Info) -> bool {
 /// The number of keys, and whether it is known how many have a TTL. A missing section says nothing about either.
 fn keys(info: &Info) -> (Option<u64>, bool) {
     let listed = info.keys();
-    let total = info
-        .has_field("total_keys")
-        .then(|| info.count("total_keys"));
+    let total = ["total_keys", "num_entries"]
+        .into_iter()
+        .find_map(|name| info.text(name).parse().ok());
     let has_ttls = info.values_ending(" expires").next().is_some();
     match listed {
         // A server with its keys on a disk counts them only on request.
@@ -153,10 +153,13 @@ fn nodes(texts: &[String], notes: &mut Vec<String>) -> Vec<Node> {
             false => sections.push(fields),
         }
     }
-    let with_memory = sections
+    // INFO and MEMORY STATS of one server complete each other.
+    let of_memory = sections
         .iter()
-        .filter(|one| one.0.contains_key("used_memory_human"))
-        .count();
+        .filter(|one| one.0.contains_key("used_memory"));
+    let (of_info, of_stats): (Vec<_>, Vec<_>) =
+        of_memory.partition(|one| one.0.contains_key("used_memory_human"));
+    let with_memory = of_info.len().max(of_stats.len());
     if known.len() > 1 && !sections.is_empty() {
         notes.push("A section of INFO does not say to which server it belongs, and is left out. Save all of INFO for each master.".to_owned());
         sections.clear();

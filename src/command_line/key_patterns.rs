@@ -48,8 +48,18 @@ pub(super) struct NameArgs {
 }
 
 impl NameArgs {
-    pub(super) fn apply_to_keys(self, keys: &mut [LargeKey]) {
-        for key in keys.iter_mut().filter(|_| !self.show_names) {
+    /// A name that the `table` of a log shows as a pattern has no id.
+    pub(super) fn apply_to_keys(self, keys: &mut [LargeKey], table: Option<&KeyTable>) {
+        let is_pattern = |key: &LargeKey| {
+            table
+                .iter()
+                .flat_map(|table| &table.patterns)
+                .any(|row| Some(&row.pattern) == key.name.as_ref())
+        };
+        for key in keys
+            .iter_mut()
+            .filter(|key| !self.show_names && !is_pattern(key))
+        {
             key.name = key
                 .name
                 .as_ref()

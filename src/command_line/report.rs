@@ -99,7 +99,9 @@ fn report_of_cache(arguments: &Arguments) -> anyhow::Result<Exit> {
     let mut table = (!files.logs.is_empty())
         .then(|| key_patterns::table(&files.logs, sizes.as_ref()))
         .transpose()?;
-    arguments.names.apply_to_keys(&mut contents.largest_keys);
+    arguments
+        .names
+        .apply_to_keys(&mut contents.largest_keys, table.as_ref());
     table
         .iter_mut()
         .for_each(|table| arguments.names.apply(table));

@@ -57,7 +57,8 @@ fn name_large_keys(contents: &mut Contents, capture: &Capture, logs: &[std::path
     let named = uses.most_named();
     for FoundKey { key, checksum } in &capture.large_keys {
         let name = named.iter().map(|place| &place.2).find(|name| {
-            HotKey::checksum(name) == *checksum && names::is_of_pattern(name, &key.pattern)
+            HotKey::checksum(name) == *checksum
+                && names::Pattern::new(key.pattern.clone()).matches(name)
         });
         if let Some(listed) = contents.largest_keys.iter_mut().find(|one| {
             one.name.is_none()

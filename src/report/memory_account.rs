@@ -56,9 +56,10 @@ fn described(account: &Account, item: &Item) -> String {
         account.reported.clone().unwrap_or_default(),
     );
     match item.used_for {
-        Use::Keys if reported.hides_clients => {
-            format!("{size} of keys and buffers, which this INFO does not tell apart")
-        }
+        Use::Replicas | Use::AofBuffer => format!(
+            "{}, with {size} on top of what counts towards `maxmemory`",
+            item.used_for.name()
+        ),
         Use::Fragmentation => format!(
             "fragmentation: the process holds {size} more than the server uses{}",
             reported
@@ -123,7 +124,7 @@ fn unexplained_advice(contents: &Contents) -> &'static str {
         true => {
             "It is in no key, so look at modules, client tracking and `lazyfree_pending_objects` in `INFO everything`."
         }
-        false => "It may be in a few large keys, which `cachebench report dump.rdb` finds.",
+        false => "`cachebench report` of a dump.rdb shows whether it is in keys at all.",
     }
 }
 
@@ -162,6 +163,7 @@ fn bars(account: &Account, patterns: usize) -> Vec<Bar> {
         name: item
             .pattern
             .as_deref()
+            .or((is_beyond && item.used_for == Use::Scripts).then_some("Lua interpreter"))
             .unwrap_or(item.used_for.name().trim_start_matches("the "))
             .to_owned(),
         bytes: item.bytes,

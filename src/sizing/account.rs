@@ -37,6 +37,12 @@ pub enum Use {
     Indexes,
     /// The write buffers and caches of a server that keeps its keys on a disk.
     DiskCaches,
+    /// The names of the keys that clients cache. INFO has only their number, so this is an estimate.
+    Tracking,
+    /// Hash tables and buffers, if INFO has only their sum.
+    Overhead,
+    /// Keys and buffers, if INFO has only their sum.
+    KeysAndBuffers,
     /// What an empty server needs.
     Server,
     /// What no source explains.
@@ -189,18 +195,32 @@ impl Account {
         let at_most = keys
             .filter(|_| !patterns.is_empty())
             .map(|keys| keys.saturating_mul(TABLE_BYTES_MAX));
-        let tables = known.table_bytes.or(at_most).unwrap_or(0).min(rest);
-        let rest_is = if patterns.is_empty() && keys != Some(0) {
-            Use::Keys
+        // INFO also counts parts of each key as tables, which MEMORY USAGE has counted already.
+        let beyond_usage =
+            |all: u64| at_most.map_or(all, |most| all.min(most.max(all.saturating_sub(most))));
+        let tables = known
+            .table_bytes
+            .map(beyond_usage)
+            .or(at_most)
+            .unwrap_or(0)
+            .min(rest);
+        let is_summed = known.hides_clients && known.table_bytes.is_some();
+        let rest_is = match patterns.is_empty() && keys != Some(0) {
+            true if known.hides_clients && !is_summed => Use::KeysAndBuffers,
+            true => Use::Keys,
+            false => Use::Unexplained,
+        };
+        let tables_are = if is_summed {
+            Use::Overhead
         } else {
-            Use::Unexplained
+            Use::Tables
         };
         items.extend(
             known
                 .parts
                 .iter()
                 .copied()
-                .chain([(Use::Tables, tables), (rest_is, rest - tables)])
+                .chain([(tables_are, tables), (rest_is, rest - tables)])
                 .map(Item::of),
         );
         items.retain(|item| item.bytes > 0);
@@ -261,6 +281,10 @@ impl Account {
             )
         });
         all.dedup();
+        all.retain(|item| {
+            item.used_for != Use::Fragmentation
+                || item.bytes > nodes.saturating_mul(PROCESS_BYTES_MAX)
+        });
         all
     }
 }
@@ -279,6 +303,9 @@ impl Use {
             Self::Indexes => "search indexes",
             Self::DiskCaches => "caches for the data on disk",
             Self::Server => "the empty server",
+            Self::Tracking => "client tracking (estimated)",
+            Self::Overhead => "hash tables and buffers",
+            Self::KeysAndBuffers => "keys and buffers",
             Self::Unexplained => "unexplained memory",
             Self::Fragmentation => "fragmentation and program code",
         }
@@ -288,7 +315,7 @@ impl Use {
     pub fn advice(self) -> Option<&'static str> {
         Some(match self {
             Self::Clients => {
-                "Look for a large `omem` or `tot-mem` in `CLIENT LIST`, such as that of a subscriber that has stopped reading; `client-output-buffer-limit` would disconnect it."
+                "Find the client in `CLIENT LIST`: a large `omem` means unread replies, as with a stalled subscriber, and a large `qbuf` or `multi-mem` unfinished requests."
             }
             Self::Scripts => {
                 "Pass changing values in KEYS and ARGV, not in the script's text; `SCRIPT FLUSH` frees the memory, but clients must then load their scripts again."
@@ -305,12 +332,18 @@ impl Use {
             Self::ClusterLinks => {
                 "`CLUSTER LINKS` shows which node is behind; PUBLISH goes to all nodes, and SPUBLISH only to one shard."
             }
+            Self::Tracking => {
+                "A lower `tracking-table-max-keys` frees it, but clients then lose cached keys earlier."
+            }
+            Self::Overhead | Self::KeysAndBuffers => {
+                "This INFO does not tell them apart; `MEMORY STATS` or `CLIENT LIST` does."
+            }
             Self::Indexes => "`FT.INFO` shows the size of each index.",
             Self::Tables => {
                 "The keys are so small that grouping them into hashes would save memory."
             }
             Self::Fragmentation => {
-                "Try `MEMORY PURGE`, and then `activedefrag yes`, which costs CPU time but no keys."
+                "On Redis and Valkey, try `MEMORY PURGE`, and then `activedefrag yes`, which costs CPU time but no keys."
             }
             Self::Keys | Self::DiskCaches | Self::Server | Self::Unexplained => return None,
         })
@@ -337,7 +370,7 @@ mod tests {
     #[test]
     fn the_items_add_up_whatever_the_sample_estimates() {
         for (estimate, expected) in [(2, [2, 1, 4]), (6, [6, 1, 0]), (9, [7, 0, 0])] {
-            let account = Account::new(reported(12), 0, Some(100), &[("a:*", estimate * MIB)]);
+            let account = Account::new(reported(12), 0, Some(20_000), &[("a:*", estimate * MIB)]);
             assert_eq!(
                 [Use::Keys, Use::Tables, Use::Unexplained].map(|one| account.bytes(one) / MIB),
                 expected
@@ -356,5 +389,27 @@ mod tests {
         assert_eq!(first(22, None), Item::of((Use::Keys, 6 * MIB)));
         assert_eq!(first(22, Some(0)), Item::of((Use::Unexplained, 6 * MIB)));
         assert_eq!(first(90, None), Item::of((Use::Fragmentation, 80 * MIB)));
+    }
+
+    #[test]
+    fn what_info_only_sums_up_is_not_called_keys_or_tables() {
+        let first = |table_bytes| {
+            let known = ReportedMemory {
+                used_bytes: 100,
+                hides_clients: true,
+                table_bytes,
+                ..ReportedMemory::default()
+            };
+            Account::new(Some(known), 0, None, &[]).ranked().remove(0)
+        };
+        assert_eq!(
+            [Some(70), Some(20), None].map(first),
+            [
+                (Use::Overhead, 70),
+                (Use::Keys, 80),
+                (Use::KeysAndBuffers, 100)
+            ]
+            .map(Item::of)
+        );
     }
 }

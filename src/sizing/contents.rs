@@ -534,11 +534,21 @@ pub fn equally_weighted(capture: &Capture) -> Vec<WeightedKey> {
         key.memory_bytes = capture.reported_bytes(key);
     }
     // A found key that was also drawn must not count twice. It may have grown in between.
+    let least = capture
+        .large_keys
+        .iter()
+        .map(|found| found.key.memory_bytes)
+        .min()
+        .unwrap_or(u64::MAX);
     let is_found = |key: &SampledKey| {
-        capture
-            .large_keys
-            .iter()
-            .any(|found| found.key.memory_bytes.abs_diff(key.memory_bytes) < key.memory_bytes / 4)
+        key.memory_bytes > least / 2
+            && capture
+                .large_keys
+                .iter()
+                .filter(|found| ["*", &found.key.pattern].contains(&key.pattern.as_str()))
+                .any(|found| {
+                    found.key.memory_bytes.abs_diff(key.memory_bytes) < key.memory_bytes / 4
+                })
     };
     sample.sampled.retain(|key| !is_found(key));
     sample.keys = sample.keys.saturating_sub(capture.large_keys.len() as u64);

@@ -110,7 +110,7 @@ pub enum SizingError {
     /// The keys were accessed more often than the number of requests allows.
     #[error(
         "according to their idle times, the keys are accessed at least {} times per second, but today's requests are given as {} \
-         per second; give the real number of requests, such as `--rate 35k/s`",
+         per second; give the real number of requests, such as `--rate 35k/s`, or capture again if the keys have just been loaded",
         format::estimated_count(*accesses_per_s),
         format::estimated_count(*requests_per_s)
     )]
