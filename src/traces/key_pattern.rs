@@ -28,6 +28,10 @@ const HEX_WITH_NUMBER_MIN: usize = 4;
 const WORDS_MAX: usize = 20;
 /// Among too many words, one stays if at least one in this number of keys has it.
 const COMMON_WORD_IN: usize = 4;
+/// A word is small if fewer than one in this number of keys have it.
+const SMALL_WORD_IN: usize = 200;
+/// Small words say nothing about the others if together they have at most one in this number of keys. Users have a longer tail.
+const SMALL_WORDS_IN: usize = 10;
 
 /// Returns the pattern of each name. Names may be cut after 200 bytes.
 #[must_use]
@@ -86,10 +90,7 @@ fn mask_varying_words(patterns: &mut [String]) {
             true => words.values().filter(|keys| **keys >= KEYS_MIN).count() > PATTERNS_MAX,
             false => words.len() > WORDS_MAX,
         });
-        for words in counts.values_mut() {
-            let all: usize = words.values().sum();
-            words.retain(|_, keys| *keys * COMMON_WORD_IN < all);
-        }
+        counts.values_mut().for_each(keep_data);
         for (pattern, done) in &mut open {
             let word = next_word(pattern, *done).unwrap_or_default();
             let varying = counts.get(&pattern[..word.start]);
@@ -102,6 +103,18 @@ fn mask_varying_words(patterns: &mut [String]) {
                 *done = word.start + 1;
             }
         }
+    }
+}
+
+/// Of too many words in one place, each with its number of keys, keeps those that are taken for data.
+fn keep_data(words: &mut BTreeMap<String, usize>) {
+    let all: usize = words.values().sum();
+    let is_small = |keys: usize| keys < KEYS_MIN || keys * SMALL_WORD_IN < all;
+    let large_words = words.values().filter(|keys| !is_small(**keys)).count();
+    words.retain(|_, keys| *keys * COMMON_WORD_IN < all);
+    let in_small: usize = words.values().filter(|keys| is_small(**keys)).sum();
+    if large_words <= WORDS_MAX && in_small * SMALL_WORDS_IN <= words.values().sum() {
+        words.retain(|_, keys| is_small(*keys));
     }
 }
 
@@ -301,5 +314,24 @@ mod tests {
     fn the_number_of_patterns_is_limited() {
         let name = |number| format!("{}:{}:{number}", word(number % 15), word(number / 15 % 15));
         assert_eq!(stored(6750, name).len(), PATTERNS_MAX + 9);
+    }
+
+    #[test]
+    fn small_groups_do_not_merge_large_ones() {
+        let name = |number| match number {
+            0..1500 => format!("site:{}:{number}", word(number % 5)),
+            _ => format!("site:{}:{number}", word(number / 3)),
+        };
+        assert_eq!(
+            stored(1590, name),
+            [
+                "site:*:*",
+                "site:xaa:*",
+                "site:xba:*",
+                "site:xca:*",
+                "site:xda:*",
+                "site:xea:*"
+            ]
+        );
     }
 }
