@@ -67,6 +67,18 @@ fn counted_bytes(info: &Info) -> u64 {
         .saturating_sub(info.count("mem_not_counted_for_evict"))
 }
 
+/// Redis and Valkey have different names for this count.
+pub(super) fn hashes_with_expiring_fields(info: &Info, database: u32) -> u64 {
+    let counts = info
+        .text(&format!("db{database}"))
+        .split(',')
+        .filter_map(|count| count.split_once('='));
+    counts
+        .filter(|(name, _)| matches!(*name, "subexpiry" | "keys_with_volatile_items"))
+        .find_map(|(_, count)| count.parse().ok())
+        .unwrap_or(0)
+}
+
 fn keys_without_ttl(info: &Info) -> f64 {
     info.keys() as f64 - info.keys_with_ttl() as f64
 }

@@ -7,6 +7,7 @@
 mod bandwidth;
 mod error;
 pub mod hot_keys;
+mod id_range;
 pub mod info;
 mod key_memory;
 pub mod key_sizes;

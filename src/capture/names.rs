@@ -53,6 +53,7 @@ pub fn kinds<'a>(
             encoding: most_frequent(contents().map(|one| &*one.encoding)),
             name_bytes: mean(keys.iter().map(|(bytes, _)| bytes).sum()),
             elements: mean(contents().map(|one| one.elements).sum()),
+            ..KeyKind::default()
         };
         (pattern.to_owned(), kind)
     });

@@ -86,6 +86,8 @@ pub(super) struct Answers {
     pub(super) is_shared: bool,
     pub(super) memory_bytes: Option<u64>,
     pub(super) ttl_ms: Option<u64>,
+    /// For each replica, by its name, the idle time there and when it was asked.
+    pub(super) on_replicas: Vec<(String, u64, Instant)>,
     /// It is only asked for some keys.
     pub(super) content: Content,
 }

@@ -7,14 +7,22 @@ use super::node::{Answers, Reads};
 use super::read_counts::ReadCounts;
 use super::topology::{Server, without_advice};
 use cachebench_loadgen::resp::value::Value;
+use cachebench_model::stats::format;
 use cachebench_runner::InfoExt as _;
 use cachebench_runner::targets::{Control, Info};
+
+/// The keys of one sync have the same time of access, but idle times are whole seconds of a clock that lags.
+const SYNC_SPREAD_S: f64 = 2.0;
+/// If no key has been idle for so long, clients may simply read all of them all the time.
+const SYNC_AGE_MIN_S: f64 = 10.0;
 
 pub(super) struct Replica<'a> {
     pub(super) server: &'a Server,
     control: Control,
     meter: Meter<'a>,
     is_cluster_node: bool,
+    /// Whether it had served too few hits before the capture to have read most of its keys.
+    is_hardly_read: bool,
     /// The server's counters after our last commands, which it counts as reads too.
     counted: Reads,
     /// The reads of other clients since the start of the capture.
@@ -34,6 +42,7 @@ impl<'a> Replica<'a> {
             server,
             control,
             is_cluster_node: info.is_cluster_node(),
+            is_hardly_read: info.count("keyspace_hits") < info.keys() / 2,
             counted: Reads::of(&info)
                 .ok_or_else(|| failure(server, "INFO does not count its reads"))?,
             served: Reads::default(),
@@ -52,7 +61,7 @@ impl<'a> Replica<'a> {
         self.meter.bytes_until(&info.ok()?)
     }
 
-    /// Counts the reads since the last call, and shortens the idle times of those `keys` that were last read here.
+    /// Counts the reads since the last call, and notes the idle times that `keys` have here.
     pub(super) fn sample(
         &mut self,
         database: Option<u32>,
@@ -89,7 +98,8 @@ impl<'a> Replica<'a> {
         }
         for (key, reply) in keys.into_iter().rev().zip(replies.iter().rev().skip(1)) {
             if let Value::Integer(idle_s) = reply {
-                key.idle_s = key.idle_s.min(Some(idle_s.unsigned_abs()));
+                key.on_replicas
+                    .push((self.server.name(), idle_s.unsigned_abs(), Instant::now()));
             }
         }
         let reads = |reply: Option<&Value>| Reads::of(&Info::parse(reply?.text()?));
@@ -109,6 +119,43 @@ impl<'a> Replica<'a> {
     }
 }
 
+/// Shortens the idle times of the keys that were last read on a replica. Returns a remark for each replica whose sync hides reads.
+///
+/// Without an LRU policy, a full sync or a restart makes all keys look as if they had just been read.
+pub(super) fn merge_idle_times(
+    replicas: &[Replica<'_>],
+    keys: &mut [Answers],
+    began: Instant,
+) -> Vec<String> {
+    let of_master = Vec::from_iter(keys.iter().map(|key| key.idle_s));
+    let remarks = replicas.iter().filter_map(|replica| {
+let name = replica.server.name();
+let asked = Vec::from_iter(keys.iter_mut().zip(&of_master).filter_map(|(key, of_master)| {
+let &(_, idle_s, at) = key.on_replicas.iter().find(|one| one.0 == name)?;
+// Keys from before a disturbance were asked before `began`.
+let age_s = idle_s as f64 - at.duration_since(began).as_secs_f64() + began.duration_since(at).as_secs_f64();
+Some((key, idle_s, (age_s, (*of_master)? as f64 > idle_s as f64 + SYNC_SPREAD_S)))
+}));
+let synced_s = sync_age_s(&Vec::from_iter(asked.iter().map(|one| one.2)), replica.is_hardly_read);
+for (key, idle_s, (age_s, _)) in asked {
+if synced_s.is_none_or(|synced_s| age_s < synced_s - SYNC_SPREAD_S) { key.idle_s = key.idle_s.min(Some(idle_s)); }
+}
+Some(format!("The replica {name} seems to have synced or restarted {} before the capture, so the idle times lack its earlier reads.", format::long_seconds(synced_s?.max(1.0).round())))
+});
+    remarks.collect()
+}
+
+/// The highest age, if many keys share it that are older on the master. Each item has the seconds from a key's last access on the
+/// replica to the start of the capture, and whether the key is older on the master.
+fn sync_age_s(keys: &[(f64, bool)], is_hardly_read: bool) -> Option<f64> {
+    let oldest_s = keys.iter().map(|key| key.0).reduce(f64::max)?;
+    let reset = keys
+        .iter()
+        .filter(|(age_s, is_older)| *is_older && *age_s >= oldest_s - SYNC_SPREAD_S);
+    (reset.count() > 1 + keys.len() / 50 && (is_hardly_read || oldest_s >= SYNC_AGE_MIN_S))
+        .then_some(oldest_s)
+}
+
 /// Other errors concern single keys, as while their slot moves.
 fn is_refusal(reply: &Value) -> bool {
     matches!(reply, Value::Error(text) if text.starts_with("NOPERM"))
@@ -116,4 +163,20 @@ fn is_refusal(reply: &Value) -> bool {
 
 fn failure(server: &Server, why: &str) -> String {
     format!("{} ({why})", server.name())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_sync_is_told_from_reads() {
+        let ages =
+            |most: u32| Vec::from_iter((0..1000).map(|key| (f64::from(key.min(most)), true)));
+        assert_eq!(
+            [600, 1000, 3].map(|most| sync_age_s(&ages(most), false)),
+            [Some(600.0), None, None]
+        );
+        assert_eq!(sync_age_s(&ages(3), true), Some(3.0));
+    }
 }

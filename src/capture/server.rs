@@ -11,9 +11,9 @@ use super::bandwidth::Meter;
 use super::node::{Answers, Node, Reads};
 use cachebench_sizing::account::ReportedMemory;
 
-use super::replica::Replica;
+use super::replica::{self, Replica};
 use super::topology::{Server, Topology};
-use super::{CaptureError, info, key_memory, names};
+use super::{CaptureError, id_range, info, key_memory, names};
 use cachebench_loadgen::StopFlag;
 use cachebench_model::plan::Endpoint;
 use cachebench_model::stats::format;
@@ -315,6 +315,11 @@ impl<'a> Sampler<'a> {
         let traffic = after.and_then(|after| self.traffic(after, elapsed_s));
         let activity = after.and_then(|after| self.activity(after, elapsed_s));
         self.remarks.extend(check_uptime(&self.before));
+        self.remarks.extend(replica::merge_idle_times(
+            &self.replicas,
+            &mut self.sampled,
+            self.began,
+        ));
         let info = self.before.first().cloned().unwrap_or_default();
         let keys = self.parts.iter().map(|part| part.keys).sum();
         let (dataset_bytes, correction) = self.correct_memory(keys);
@@ -367,10 +372,35 @@ impl<'a> Sampler<'a> {
         let patterns = key_pattern::patterns(&names);
         self.ask_types(&names, &patterns);
         let described = patterns.iter().zip(&names).zip(&self.sampled);
-        let kinds = names::kinds(
+        let mut kinds = names::kinds(
             described
+                .clone()
                 .map(|((pattern, name), key)| (pattern.as_str(), name.as_slice(), &key.content)),
         );
+        id_range::add(
+            &mut kinds,
+            described
+                .clone()
+                .map(|((pattern, name), key)| (pattern.as_str(), name.as_slice(), key.idle_s)),
+        );
+        let expiring: f64 = self
+            .parts
+            .iter()
+            .map(|part| {
+                info::hashes_with_expiring_fields(&self.before[part.node], part.database) as f64
+            })
+            .sum();
+        let weight =
+            self.parts.iter().map(|part| part.keys as f64).sum::<f64>() / self.sampled.len() as f64;
+        for (name, kind) in kinds
+            .iter_mut()
+            .filter(|(_, kind)| kind.value_type == "hash")
+        {
+            let lasting = described
+                .clone()
+                .filter(|((pattern, _), key)| *pattern == name && key.ttl_ms.is_none());
+            kind.fields_may_expire = 2.0 * expiring > weight * lasting.count() as f64;
+        }
         (patterns, kinds)
     }
 

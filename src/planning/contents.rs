@@ -9,7 +9,9 @@ use cachebench_capture::saved::{Master, Saved};
 use cachebench_model::server_memory::ServerVersion;
 use cachebench_model::stats::format;
 use cachebench_sizing::capture::FoundKey;
-use cachebench_sizing::capture::{Capture, HotKey, WeightedKey, unreached_replicas};
+use cachebench_sizing::capture::{
+    Capture, HotKey, UNSIZED_VALUES, WeightedKey, unreached_replicas,
+};
 use cachebench_sizing::contents::{Contents, Counters, equally_weighted};
 use cachebench_sizing::policy::Policy;
 use cachebench_support::input::BadInput;
@@ -32,6 +34,9 @@ pub fn read(files: &mut Files) -> Result<(Contents, Option<SampledSizes>), BadIn
             notes.push("With this policy, idle times count from the last write, so idle keys may still be read.".to_owned());
         }
         notes.extend_from_slice(&capture.sample.remarks);
+        if contents.has_sampled_modules {
+            notes.retain(|note| !note.starts_with(UNSIZED_VALUES));
+        }
     }
     contents.notes.extend(sampled.notes);
     contents.add_account(

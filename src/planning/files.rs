@@ -11,6 +11,7 @@ use cachebench_capture::rdb;
 use cachebench_capture::saved::{Saved, saved};
 use cachebench_model::stats::format;
 use cachebench_sizing::capture::Capture;
+use cachebench_sizing::idle_clock::{self, AFTER_LFU};
 use cachebench_sizing::{contents, key_sample};
 use cachebench_support::input::BadInput;
 use cachebench_support::input::{decode, read_text};
@@ -86,6 +87,7 @@ impl Files {
             return Ok(());
         };
         let mut sample = sample.map_err(|error| BadInput(format!("{name}: {error}")))?;
+        idle_clock::check(&mut sample);
         if self.is_for_contents && sample.weighted.is_empty() {
             sample.weighted = contents::equally_weighted(&sample);
         }
@@ -203,6 +205,9 @@ impl Files {
             && is_dump
             && !self.is_for_contents
         {
+            if only.sample.remarks.iter().any(|remark| remark == AFTER_LFU) {
+                return Err(BadInput(format!("{}: {AFTER_LFU}", path.display())));
+            }
             rdb::check_accesses(&only.sample)
                 .map_err(|error| BadInput(format!("{}: {error}", path.display())))?;
         }

@@ -245,6 +245,9 @@ fn without_shown_growth(contents: &Contents) -> Option<String> {
             format::estimated_count(per_s)
         ));
     }
+    if contents.open_growth.is_some() {
+        return contents.open_growth.clone();
+    }
     let sentence = match sum(contents, |pattern| pattern.idle_hour_bytes) {
         _ if contents.patterns.is_empty() => return None,
         _ if contents.watched_stores.is_some() && contents.keys_without_ttl != Some(0) => {

@@ -17,6 +17,8 @@ pub(crate) const PATTERNS_MAX: usize = 10;
 /// Chance and the errors of MEMORY USAGE explain up to this factor between the mean memory of the sampled keys and that of all keys. A
 /// larger one is due to a few large keys.
 pub const CHANCE_MAX: f64 = 1.3;
+/// The start of a remark that a sample of the running server makes needless.
+pub const UNSIZED_VALUES: &str = "A dump does not show the memory of module values and arrays";
 
 /// A sample of the keys of a server.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -255,6 +257,12 @@ pub struct KeyKind {
     /// Mean number of elements of a collection; 0 if unknown. Asking a running server for it would change idle times.
     #[serde(default)]
     pub elements: u32,
+    /// How many names the range of their ids allows; 0 if the names show no bound. Absent in the files of older versions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub possible_keys: Option<u64>,
+    /// Whether INFO counts enough hashes with expiring fields for most of these keys. Asking a key would change its idle time.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub fields_may_expire: bool,
 }
 
 impl From<KeySample> for Capture {

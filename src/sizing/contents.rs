@@ -12,12 +12,14 @@ use super::account::{Account, ReportedMemory};
 use super::calibration::Calibration;
 use super::capture::{Activity, Capture, MasterMemory, WeightedKey};
 use super::chance::ENOUGH;
+use super::idle_clock;
 use super::key_sample::SampledKey;
-use super::leak::{HISTORY_MIN_S, Leak};
+use super::leak::{Bound, HISTORY_MIN_S, Leak};
 use super::model::day::DAY_S;
 use super::policy::Policy;
 use super::watch::census::{Census, Stores};
 use super::watch::record::Lookups;
+use cachebench_model::stats::format;
 
 /// What MEMORY USAGE leaves out for a key without a TTL, as measured on Redis 7.0.
 const TABLE_BYTES: f64 = 18.0;
@@ -56,8 +58,14 @@ pub struct Contents {
     pub patterns: Vec<PatternContents>,
     /// The largest keys of a dump, or the largest sampled keys of a server.
     pub largest_keys: Vec<LargeKey>,
-    /// Whether the idle times can show growth. They cannot if they are missing, shorter than an hour, or cut off by evictions.
+    /// Whether the idle times can show growth. They cannot if they are missing, shorter than an hour, cut off by evictions, or reset.
     pub ages_show_growth: bool,
+    /// What to say instead of denying growth, if no pattern has any.
+    #[serde(skip)]
+    pub open_growth: Option<String>,
+    /// Whether a sample has given the memory of all patterns of module values in a dump.
+    #[serde(skip)]
+    pub has_sampled_modules: bool,
     /// By how many the server's count of keys without a TTL rose per second; absent if it hardly rose or is unknown.
     pub new_without_ttl_per_s: Option<f64>,
     /// The seconds from the sample until the growing patterns have filled the first master; absent without growth or a limit.
@@ -167,6 +175,18 @@ impl Contents {
     /// Adds a sample to what INFO has shown, if anything.
     /// If it is a dump, `live` can be a sample of the running server.
     pub fn add_sample(&mut self, capture: &Capture, live: Option<&Capture>) {
+        self.add_patterns(capture);
+        self.check_idle_times(capture);
+        if let Some(live) = live {
+            self.add_live(live);
+        }
+        self.add_activity(capture.activity.as_ref());
+        self.add_watch(capture);
+        self.leave_out_bounded(capture, live);
+        self.add_full_date(&capture.sample.taken_at);
+    }
+
+    fn add_patterns(&mut self, capture: &Capture) {
         let (sample, activity) = (&capture.sample, capture.activity.as_ref());
         self.keys = Some(sample.keys);
         self.is_of_dump = capture
@@ -210,23 +230,125 @@ impl Contents {
         self.limit_memory(sample.dataset_bytes);
         self.patterns
             .sort_by_key(|pattern| std::cmp::Reverse(pattern.memory_bytes));
-        let lasting = self.patterns.iter().map(|pattern| pattern.keys_without_ttl);
-        self.keys_without_ttl = self
-            .keys_without_ttl
-            .or(lasting.reduce(u64::saturating_add));
+        self.count_lasting(sample.keys);
         self.largest_keys = largest(capture);
-        if let Some(live) = live {
-            self.add_idle_times(live);
-        }
-        self.add_activity(activity);
-        self.add_watch(capture);
-        self.add_full_date(&sample.taken_at);
     }
 
-    /// A dump has the better sizes, but idle times only under an LRU policy.
-    fn add_idle_times(&mut self, live: &Capture) {
+    fn count_lasting(&mut self, keys: u64) {
+        let sum = |count: fn(&PatternContents) -> u64| {
+            self.patterns
+                .iter()
+                .map(|row| count(row) as f64)
+                .sum::<f64>()
+        };
+        let share = sum(|row| row.keys_without_ttl) / sum(|row| row.keys);
+        let estimated = share
+            .is_finite()
+            .then(|| (share * keys as f64).round() as u64);
+        // INFO is exact, but includes the hashes that expire with their fields. A dump's estimate is within 1% of the keys.
+        let is_too_high =
+            |told: &u64| self.is_of_dump && Some(told.saturating_sub(keys / 100)) > estimated;
+        self.keys_without_ttl = self
+            .keys_without_ttl
+            .filter(|told| !is_too_high(told))
+            .or(estimated);
+    }
+
+    fn check_idle_times(&mut self, capture: &Capture) {
+        let wrapped = idle_clock::wrapped(capture)
+            .map(|_| "Some keys are too old for their idle times to show growth.".to_owned());
+        let reset = idle_clock::reset_s(capture).map(|idle_s| format!(
+"The idle times cannot rule out growth: many begin {} ago, as after a restart, a replica's sync or a bulk load.", format::long_seconds(idle_s)));
+        self.open_growth = wrapped.or(reset).filter(|_| {
+            self.ages_show_growth && capture.watch.is_none() && self.keys_without_ttl != Some(0)
+        });
+        self.ages_show_growth &=
+            self.open_growth.is_none() || self.patterns.iter().any(|row| row.growth.is_some());
+    }
+
+    /// Replaces the growth of the patterns that need not leak by a note.
+    fn leave_out_bounded(&mut self, capture: &Capture, live: Option<&Capture>) {
+        let limit = self
+            .maxmemory_bytes
+            .filter(|limit| *limit > 0)
+            .unwrap_or(u64::MAX);
+        let free_bytes = limit.saturating_sub(self.used_bytes) as f64;
+        let mut by_reason = BTreeMap::<&str, Vec<String>>::new();
+        for row in self.patterns.iter_mut().filter(|row| row.growth.is_some()) {
+            let (name, keys) = (&row.pattern, row.keys as f64);
+            let bound = |source: &Capture| Bound::of(name, source.kinds.get(name)?, keys);
+            let sized = |possible: f64| {
+                let bytes = row.memory_bytes as f64 * possible / keys;
+                let excess = if bytes - row.memory_bytes as f64 > free_bytes {
+                    ", which will not fit"
+                } else {
+                    ""
+                };
+                format!(
+                    "`{name}` (about {} when complete{excess})",
+                    format::bytes(bytes)
+                )
+            };
+            // A dump shows which fields expire.
+            let (reason, item) = match bound(capture).or(live
+                .and_then(bound)
+                .filter(|bound| *bound != Bound::ExpiringFields))
+            {
+                Some(Bound::Ids(possible)) => (
+                    "new keys have ids within the range of the old ones, as in a set that is still filling",
+                    sized(possible),
+                ),
+                Some(Bound::ShortIds) => (
+                    "their short ids suggest a set that is still filling, which a dump would show",
+                    format!("`{name}`"),
+                ),
+                Some(Bound::ExpiringFields) => (
+                    "INFO counts hashes whose fields expire, and only a dump shows which",
+                    format!("`{name}`"),
+                ),
+                None => continue,
+            };
+            by_reason.entry(reason).or_default().push(item);
+            row.growth = None;
+        }
+        for (reason, names) in by_reason {
+            self.notes.push(format!(
+                "The keys {} are not counted as a leak: {reason}.",
+                format::list(&names, 4)
+            ));
+            self.open_growth =
+                Some("The only keys that seem to pile up may be bounded in number.".to_owned());
+        }
+    }
+
+    /// A dump has the better sizes, except for the values of modules, but idle times only under an LRU policy.
+    fn add_live(&mut self, live: &Capture) {
         let mut sampled = Self::default();
-        sampled.add_sample(live, None);
+        sampled.add_patterns(live);
+        sampled.check_idle_times(live);
+        self.open_growth = self.open_growth.take().or(sampled.open_growth);
+        let mut measured = Vec::new();
+        for own in self
+            .patterns
+            .iter_mut()
+            .filter(|own| own.is_of_module() && !live.lacks_sizes)
+        {
+            let row = sampled
+                .patterns
+                .iter()
+                .find(|row| row.pattern == own.pattern && row.keys > 0);
+            measured.push(row.is_some());
+            if let Some(row) = row {
+                // The dump has the exact number of keys.
+                let factor = own.keys as f64 / row.keys as f64;
+                [own.memory_bytes, own.margin_bytes] = [row.memory_bytes, row.margin_bytes]
+                    .map(|bytes| (bytes as f64 * factor) as u64);
+                (own.idle_hour_bytes, own.idle_day_bytes) = (None, None);
+            }
+        }
+        self.has_sampled_modules = measured.contains(&true) && !measured.contains(&false);
+        self.patterns
+            .sort_by_key(|pattern| std::cmp::Reverse(pattern.memory_bytes));
         self.ages_show_growth |= sampled.ages_show_growth;
         for row in sampled.patterns {
             let mut all = self.patterns.iter_mut();
@@ -237,7 +359,9 @@ impl Contents {
                 [own.idle_hour_bytes, own.idle_day_bytes] =
                     [row.idle_hour_bytes, row.idle_day_bytes]
                         .map(|idle| Some((idle? as f64 * factor) as u64));
-                own.growth = row.growth;
+                own.growth = row
+                    .growth
+                    .filter(|_| own.keys_without_ttl > row.keys_without_ttl / 2);
             }
         }
     }
@@ -398,6 +522,13 @@ fn room_for_leak(masters: &[MasterMemory], keys: f64) -> u64 {
 }
 
 impl PatternContents {
+    fn is_of_module(&self) -> bool {
+        !matches!(
+            self.value_type.as_str(),
+            "" | "string" | "list" | "set" | "zset" | "hash" | "stream"
+        )
+    }
+
     /// Whether the margin is above 5%.
     pub fn is_rough(&self) -> bool {
         self.margin_bytes > self.memory_bytes / 20

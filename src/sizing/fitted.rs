@@ -93,6 +93,8 @@ pub(super) struct FittedPattern {
 #[derive(Debug, Clone, Default)]
 pub(super) struct FixedKeys {
     pub(super) new_per_s: f64,
+    /// The most keys that can be added; absent without a known bound.
+    pub(super) room: Option<f64>,
     /// The idle times of the sampled keys in ascending order.
     pub(super) idle_s: Vec<f64>,
 }
@@ -551,6 +553,7 @@ impl FittedPattern {
             }),
             fixed: is_fixed(&known).then(|| FixedKeys {
                 new_per_s: reader.new_fixed_keys_per_s(known, attempt.reading),
+                room: reader.room_for_keys(known),
                 idle_s: known.idle_s.clone(),
             }),
         }

@@ -515,7 +515,8 @@ impl FittedPattern {
             KeyGrowth::PerVisitor => (factor - 1.0) * used_share * self.keys_today,
             _ => 0.0,
         };
-        let measured = fixed.new_per_s * factor * scenario.piles_up_s();
+        let measured = (fixed.new_per_s * factor * scenario.piles_up_s())
+            .min(fixed.room.unwrap_or(f64::INFINITY));
         Some(Row {
             keys: Members::all(self.keys_today + of_visitors.max(measured)),
             misses_per_s: Members::all(self.misses_per_s.unwrap_or(0.0) * factor),

@@ -3,9 +3,10 @@
 //! Keys that are written and then abandoned leave the same number behind in every hour, so their idle times are spread evenly. In a
 //! bounded key space, long idle times are rarer than short ones. A catalogue that was loaded once has a peak at the time of the load.
 
-use super::capture::Activity;
+use super::capture::{Activity, KeyKind};
 use super::chance::{ENOUGH, is_more};
 use super::evidence::Known;
+use super::idle_clock;
 use super::model::day::DAY_S;
 use super::reading::{Reader, Reading};
 
@@ -22,6 +23,37 @@ const PAUSE_GAPS: f64 = 8.0;
 /// With more batches, it hardly matters on which side of a period's end one of them falls.
 const BATCHES_MAX: f64 = 30.0;
 
+/// The shares of its possible keys between which a set counts as filling. A bound that is further away protects no server. A fuller
+/// set would gain keys ever more slowly, so its range must be growing too.
+const FILLING: std::ops::Range<f64> = 0.02..0.75;
+
+/// Why keys that seem to pile up need not be a leak.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(super) enum Bound {
+    /// Their ids stay in a range of this size.
+    Ids(f64),
+    /// The sample has only the length of their ids, which is that of a small range.
+    ShortIds,
+    ExpiringFields,
+}
+
+impl Bound {
+    pub(super) fn of(pattern: &str, kind: &KeyKind, keys: f64) -> Option<Self> {
+        if kind.fields_may_expire {
+            return Some(Self::ExpiringFields);
+        }
+        if let Some(possible) = kind.possible_keys {
+            return FILLING
+                .contains(&(keys / possible as f64))
+                .then_some(Self::Ids(possible as f64));
+        }
+        let possible = 10_f64.powf(f64::from(kind.name_bytes) + 1.0 - pattern.len() as f64);
+        // A counter reaches this number of digits only after a tenth of the possible ids.
+        (pattern.matches('*').count() == 1 && (FILLING.start..0.1).contains(&(keys / possible)))
+            .then_some(Self::ShortIds)
+    }
+}
+
 /// The steady growth of keys without a TTL.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Leak {
@@ -35,7 +67,7 @@ pub(super) struct Leak {
 impl Leak {
     /// `idle_s` are the ascending idle times of a uniform sample from so many `keys`.
     pub(super) fn find(idle_s: &[f64], keys: f64, activity: Option<&Activity>) -> Option<Self> {
-        if idle_s.len() < SAMPLED_MIN {
+        if idle_s.len() < SAMPLED_MIN || idle_clock::wraps(idle_s) {
             return None;
         }
         let weight = keys / idle_s.len() as f64;
@@ -68,6 +100,22 @@ impl Leak {
 }
 
 impl Reader<'_> {
+    fn bound(&self, pattern: &Known<'_>) -> Option<Bound> {
+        Bound::of(
+            &pattern.name,
+            self.sources.capture?.kinds.get(&pattern.name)?,
+            pattern.keys,
+        )
+    }
+
+    /// How many more keys a pattern can get, if its ids tell that.
+    pub(super) fn room_for_keys(&self, pattern: &Known<'_>) -> Option<f64> {
+        match self.bound(pattern)? {
+            Bound::Ids(possible) => Some(possible - pattern.keys),
+            Bound::ShortIds | Bound::ExpiringFields => None,
+        }
+    }
+
     /// How fast a pattern of fixed keys grows. The counted growth that no idle times explain is divided among the other patterns.
     pub(super) fn new_fixed_keys_per_s(&self, pattern: &Known<'_>, reading: Reading) -> f64 {
         let activity = self
@@ -76,7 +124,8 @@ impl Reader<'_> {
             .and_then(|capture| capture.activity.as_ref());
         let shown_per_s = |pattern: &Known<'_>| {
             let leak = Leak::find(&pattern.idle_s, pattern.keys, activity)?;
-            (!leak.is_doubtful).then_some(leak.keys_per_s)
+            (!leak.is_doubtful && self.bound(pattern) != Some(Bound::ExpiringFields))
+                .then_some(leak.keys_per_s)
         };
         shown_per_s(pattern).unwrap_or_else(|| {
             let fixed = self
@@ -227,6 +276,29 @@ mod tests {
             leak(|_, share| Some(share), Some(&without_new_keys()))
                 .unwrap()
                 .is_doubtful
+        );
+    }
+
+    #[test]
+    fn a_set_is_filling_while_its_range_of_ids_is_partly_used() {
+        let bound = |possible_keys, name_bytes| {
+            Bound::of(
+                "post:*",
+                &KeyKind {
+                    name_bytes,
+                    possible_keys,
+                    ..KeyKind::default()
+                },
+                500.0,
+            )
+        };
+        assert_eq!(
+            [0, 500, 3000, 1 << 30].map(|ids| bound(Some(ids), 9)),
+            [None, None, Some(Bound::Ids(3000.0)), None]
+        );
+        assert_eq!(
+            [8, 9, 37].map(|bytes| bound(None, bytes)),
+            [None, Some(Bound::ShortIds), None]
         );
     }
 }

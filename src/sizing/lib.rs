@@ -38,6 +38,7 @@ mod footprint_curve;
 mod forecast;
 pub mod growth;
 mod habits;
+pub mod idle_clock;
 mod invariants;
 pub mod key_growth;
 pub mod key_sample;

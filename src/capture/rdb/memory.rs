@@ -13,6 +13,7 @@ const DOUBT_BYTES_MAX: u64 = 600_000;
 /// A server that has used this much memory in bytes for other things than keys, and a fifth as much as for the keys, gets a remark.
 const REMARKABLE_BYTES: u64 = 4 << 20;
 
+const NOTHING: SavedBytes = SavedBytes { usual: 0, least: 0 };
 const TABLES: [TableOf; 2] = [TableOf::Keys, TableOf::Expires];
 
 /// The memory of the keys that were read so far.
@@ -23,6 +24,9 @@ pub(super) struct Memory {
     /// The sums over all keys, without the hash tables.
     usual_bytes: u64,
     least_bytes: u64,
+    /// The memory of the earlier slices of the next key, and their elements that have an entry in a hash table.
+    sliced: SavedBytes,
+    sliced_entries: u64,
     /// The hash slot of the following keys, if a node of a cluster has saved the file.
     pub(super) slot: Option<u16>,
     /// The hash tables of the current database.
@@ -35,8 +39,8 @@ pub(super) struct Memory {
 pub(super) struct Total {
     /// The memory of all keys with the hash tables in bytes.
     pub(super) bytes: u64,
-    /// The memory in bytes that the server has used beyond that, if it is much.
-    pub(super) unexplained_bytes: Option<u64>,
+    /// The memory in bytes that the server has used beyond that.
+    pub(super) unexplained_bytes: u64,
     /// How far the values are from their usual memory (0) towards their least (1).
     compactness: f64,
     /// The share of one key in the table of all keys, and in that of the keys with a TTL, in bytes.
@@ -51,6 +55,8 @@ impl Memory {
             used_bytes: None,
             usual_bytes: 0,
             least_bytes: 0,
+            sliced: NOTHING,
+            sliced_entries: 0,
             slot: None,
             tables: KeyTables::new(Model::Redis70),
             table_sums: [(0, 0); 2],
@@ -76,6 +82,33 @@ impl Memory {
         })
     }
 
+    /// Adds some elements to the next key.
+    pub(super) fn add_slice(&mut self, value: &Value) {
+        let key = Key {
+            name_length: 0,
+            value: value.view(),
+            has_ttl: false,
+        };
+        let bytes = self.rules.saved_bytes(key, false);
+        let bare = self.rules.model.key_without_value_bytes(0, false);
+        self.sliced.usual += bytes.usual - bare;
+        self.sliced.least += bytes.least - bare;
+        self.sliced_entries += table_entries(value);
+    }
+
+    /// Adds a string of this length to the next key.
+    pub(super) fn add_string(&mut self, length: u64) {
+        let bytes = self.rules.model.string_bytes(length);
+        self.sliced = SavedBytes {
+            usual: bytes,
+            least: bytes,
+        };
+    }
+
+    pub(super) fn forget_slices(&mut self) {
+        (self.sliced, self.sliced_entries) = (NOTHING, 0);
+    }
+
     /// Adds a key, and returns its memory without the hash tables. `is_compact` tells its encoding in the file.
     pub(super) fn add(&mut self, entry: &Entry, is_compact: bool) -> SavedBytes {
         let key = Key {
@@ -85,7 +118,9 @@ impl Memory {
         };
         // Only a server with an LRU or LFU policy saves these, and only such a server may do without shared integers.
         self.rules.shares_integers = entry.idle_s.is_none() && entry.frequency.is_none();
-        let bytes = self.rules.saved_bytes(key, is_compact);
+        let mut bytes = self.rules.saved_bytes(key, is_compact);
+        bytes.usual += self.sliced.usual;
+        bytes.least += self.sliced.least;
         self.usual_bytes += bytes.usual;
         self.least_bytes += bytes.least;
         for table in TABLES.into_iter().take(1 + usize::from(key.has_ttl)) {
@@ -98,13 +133,10 @@ impl Memory {
     /// Returns the bytes of a key that MEMORY USAGE leaves out, besides the buckets of the hash tables.
     pub(super) fn unreported_bytes(&self, entry: &Entry, is_compact: bool) -> u64 {
         let has_ttl = entry.expire_ms.is_some();
-        let elements = match &entry.value {
-            Value::Object(value)
-                if !is_compact && matches!(value.type_name(), "hash" | "set" | "zset") =>
-            {
-                value.len() as u64
-            }
-            _ => 0,
+        let elements = if is_compact {
+            0
+        } else {
+            self.sliced_entries + table_entries(&entry.value)
         };
         let model = self.rules.model;
         let ttl_entry =
@@ -139,10 +171,9 @@ impl Memory {
         } else {
             modelled
         };
-        let beyond = told.saturating_sub(bytes);
         Total {
             bytes,
-            unexplained_bytes: (beyond > REMARKABLE_BYTES.max(bytes / 5)).then_some(beyond),
+            unexplained_bytes: told.saturating_sub(bytes),
             compactness: (usual - modelled) as f64 / usual.saturating_sub(least).max(1) as f64,
             table_bytes: tables.map(|(bytes, keys)| bytes as f64 / keys.max(1) as f64),
             factor: bytes as f64 / modelled.max(1) as f64,
@@ -150,7 +181,22 @@ impl Memory {
     }
 }
 
+fn table_entries(value: &Value) -> u64 {
+    match value {
+        Value::Object(value) if matches!(value.type_name(), "hash" | "set" | "zset") => {
+            value.len() as u64
+        }
+        _ => 0,
+    }
+}
+
 impl Total {
+    /// The memory beyond that of the keys, if it is much.
+    pub(super) fn remarkable_bytes(&self) -> Option<u64> {
+        (self.unexplained_bytes > REMARKABLE_BYTES.max(self.bytes / 5))
+            .then_some(self.unexplained_bytes)
+    }
+
     /// Returns the memory of a key in bytes, with its share of the hash tables.
     pub(super) fn of_key(&self, bytes: SavedBytes, has_ttl: bool) -> u64 {
         let [keys, volatile] = self.table_bytes;

@@ -1,35 +1,39 @@
 //! Samples the keys of an RDB file, such as `dump.rdb`, which contains the idle times or LFU counters of all keys if the server
 //! has an LRU or LFU policy.
 //!
-//! The file is read once, and only one key with its value is in memory at a time.
+//! The file is read once, and only one value, or one slice of a large one, is in memory at a time.
 
 mod by_size;
+mod input;
 mod memory;
+mod slices;
+mod values;
 
+use std::collections::BTreeSet;
 use std::io::Read;
 
 use embedded_server::memory_model::SavedBytes;
-use embedded_server::rdb::Value;
-use embedded_server::rdb::reader::Reader;
 use embedded_server::rdb::writer::{Entry, FileError, Record};
-use embedded_server::types::Limits;
 use jiff::Timestamp;
 use rand::rngs::Xoshiro256PlusPlus;
 use rand::{RngExt as _, SeedableRng as _};
 
 use self::by_size::BySize;
-use self::memory::Memory;
+use self::memory::{Memory, Total};
+use self::slices::Piece;
+use self::values::Elements;
+use super::id_range;
 use super::names::{self, Content};
 use cachebench_model::server_memory::unmeasured;
 use cachebench_model::stats::format;
-use cachebench_sizing::capture::{Capture, WeightedKey};
+use cachebench_sizing::capture::{Capture, UNSIZED_VALUES, WeightedKey};
 use cachebench_sizing::key_sample::{KeySample, SCHEMA, SampledKey};
 use cachebench_traces::key_pattern;
 
 /// Maximum number of sampled keys.
 const KEYS_MAX: usize = 100_000;
-/// Number of bytes that are read from the RDB file at once.
-const PIECE_BYTES: usize = 1 << 20;
+/// Far more types than the modules of one server have.
+const OPAQUE_TYPES_MAX: usize = 100;
 /// Seed of the sample, so that the same file always gives the same sample.
 const SEED: u64 = 1;
 
@@ -109,26 +113,22 @@ pub fn capture(file: impl Read) -> Result<Capture, RdbError> {
 }
 
 /// With `is_weighted`, a second sample fills [`Capture::weighted`].
-pub fn read(mut file: impl Read, is_weighted: bool) -> Result<Capture, RdbError> {
-    let mut reader = Reader::new(Limits::default());
-    let mut piece = vec![0; PIECE_BYTES];
+pub fn read(file: impl Read, is_weighted: bool) -> Result<Capture, RdbError> {
     let mut keys = Keys::new();
     keys.by_size = is_weighted.then(BySize::new);
-    while !reader.is_over() {
-        while let Some(record) = reader.next() {
+    slices::read(file, &mut |piece| match piece {
+        Piece::Record(record, reader) => {
             keys.memory.slot = reader.slot().or(keys.memory.slot);
-            keys.accept(record?, reader.was_compact());
+            keys.accept(record, reader.was_compact());
+            keys.memory.forget_slices();
+            keys.elements = Elements::default();
         }
-        if reader.is_over() {
-            break;
+        Piece::Slice(entry) => {
+            keys.memory.add_slice(&entry.value);
+            keys.elements.add(&entry.value);
         }
-        match file.read(&mut piece) {
-            Ok(0) => reader.close(),
-            Ok(length) => reader.feed(piece.get(..length).unwrap_or_default()),
-            Err(error) if error.kind() == std::io::ErrorKind::Interrupted => {}
-            Err(error) => return Err(error.into()),
-        }
-    }
+        Piece::Bytes(length) => keys.memory.add_string(length),
+    })?;
     let (names, contents) = (
         keys.sampled
             .iter()
@@ -139,6 +139,21 @@ pub fn read(mut file: impl Read, is_weighted: bool) -> Result<Capture, RdbError>
     let weighted = keys.weighted();
     let sample = keys.finish()?;
     let described = sample.sampled.iter().zip(&names).zip(&contents);
+    let mut kinds = names::kinds(
+        described
+            .clone()
+            .map(|((key, name), content)| (key.pattern.as_str(), name.as_slice(), content)),
+    );
+    id_range::add(
+        &mut kinds,
+        described.map(|((key, name), _)| {
+            (
+                key.pattern.as_str(),
+                name.as_slice(),
+                key.idle_s.map(|idle_s| idle_s as u64),
+            )
+        }),
+    );
     Ok(Capture {
         large_keys: Vec::new(),
         memory: None,
@@ -146,10 +161,7 @@ pub fn read(mut file: impl Read, is_weighted: bool) -> Result<Capture, RdbError>
         log_cost: None,
         logs: None,
         unreached_replicas: Vec::new(),
-        kinds: names::kinds(
-            described
-                .map(|((key, name), content)| (key.pattern.as_str(), name.as_slice(), content)),
-        ),
+        kinds,
         lacks_sizes: false,
         network_bytes_per_s: None,
         hot_keys: Vec::new(),
@@ -179,6 +191,13 @@ struct Keys {
     count: u64,
     sampled: Vec<Drawn>,
     by_size: Option<BySize>,
+    /// Those of the key that is being read.
+    elements: Elements,
+    /// The types without a memory model, and the bytes with which their keys are counted.
+    opaque_types: BTreeSet<String>,
+    opaque_bytes: u64,
+    /// Whether a hash without a TTL of its own ends with its fields.
+    has_expiring_hashes: bool,
 }
 
 /// A sampled key with its name and its estimated memory, from which its pattern and its memory are computed at the end.
@@ -188,6 +207,8 @@ struct Drawn {
     bytes: SavedBytes,
     /// See [`Memory::unreported_bytes`].
     unreported_bytes: u64,
+    /// Whether the key itself has a TTL, and not only its fields.
+    has_ttl: bool,
     key: SampledKey,
 }
 
@@ -202,6 +223,10 @@ impl Keys {
             count: 0,
             sampled: Vec::new(),
             by_size: None,
+            elements: Elements::default(),
+            opaque_types: BTreeSet::new(),
+            opaque_bytes: 0,
+            has_expiring_hashes: false,
         }
     }
 
@@ -222,7 +247,11 @@ impl Keys {
                     _ => {}
                 }
             }
-            Record::Entry(entry) | Record::Unsupported(entry, _) => self.add(*entry, is_compact),
+            Record::Entry(entry) => self.add(*entry, is_compact, None),
+            Record::Unsupported(entry, why) => {
+                let name = values::opaque_type(&entry.value, &why);
+                self.add(*entry, is_compact, name);
+            }
             Record::Select(_) => self.memory.select(),
             Record::Sizes { .. } | Record::Function(_) | Record::Empty(_) => {}
         }
@@ -233,14 +262,28 @@ impl Keys {
         self.server = format!("{name} {version}");
     }
 
-    fn add(&mut self, entry: Entry, is_compact: bool) {
-        let ttl_ms = entry.expire_ms.map(|at| at - self.saved_at_s * 1000);
+    fn add(&mut self, entry: Entry, is_compact: bool, opaque_type: Option<String>) {
+        self.elements.add(&entry.value);
+        let expire_ms = entry
+            .expire_ms
+            .into_iter()
+            .chain(self.elements.expire_ms())
+            .min();
+        let ttl_ms = expire_ms.map(|at| at.saturating_sub(self.saved_at_s.saturating_mul(1000)));
         if ttl_ms.is_some_and(|ttl_ms| ttl_ms <= 0) {
             return;
         }
         let bytes = self.memory.add(&entry, is_compact);
         let unreported_bytes = self.memory.unreported_bytes(&entry, is_compact);
         self.count += 1;
+        let has_ttl = entry.expire_ms.is_some();
+        self.has_expiring_hashes |= ttl_ms.is_some() && !has_ttl;
+        if let Some(name) = &opaque_type {
+            self.opaque_bytes += bytes.usual;
+            if self.opaque_types.len() < OPAQUE_TYPES_MAX {
+                self.opaque_types.insert(name.clone());
+            }
+        }
         let mut name = entry.key;
         name.truncate(key_pattern::NAME_BYTES_MAX + 1);
         let key = SampledKey {
@@ -254,6 +297,7 @@ impl Keys {
             name,
             bytes,
             unreported_bytes,
+            has_ttl,
             key,
         };
         if let Some(by_size) = &mut self.by_size {
@@ -268,24 +312,7 @@ impl Keys {
         }
         self.contents
             .resize(self.contents.len().max(place + 1), Content::default());
-        self.contents[place] = match &entry.value {
-            Value::String(_) => Content {
-                value_type: "string".into(),
-                ..Content::default()
-            },
-            Value::Object(value) => Content {
-                value_type: value.type_name().into(),
-                // The reader chooses the encodings of the embedded server, and the file tells those of its own.
-                encoding: match (value.type_name(), value.encoding(), is_compact) {
-                    ("list" | "stream", own, _) | (_, own @ "intset", true) => own,
-                    (.., true) => "listpack",
-                    ("zset", ..) => "skiplist",
-                    _ => "hashtable",
-                }
-                .into(),
-                elements: value.len(),
-            },
-        };
+        self.contents[place] = self.elements.content(&entry.value, is_compact, opaque_type);
         match self.sampled.get_mut(place) {
             Some(replaced) => *replaced = drawn,
             None => self.sampled.push(drawn),
@@ -304,16 +331,48 @@ impl Keys {
         })
     }
 
+    fn remarks(&self, total: &Total) -> Vec<String> {
+        let remark = total.remarkable_bytes().map(|bytes| {
+            format!(
+                "The server used {} more than its keys explain, for example for clients, the replication backlog, or unused capacity \
+                 in strings that APPEND has extended. To measure the keys, sample the running server (cachebench capture \
+                 redis://HOST).",
+                format::bytes(bytes as f64)
+            )
+        });
+        let of_modules = (self.opaque_bytes > 0).then(|| {
+let rest = match total.unexplained_bytes {
+0 => String::new(),
+bytes => format!(" They may also hold the {} that no key explains.", format::bytes(bytes as f64)),
+};
+format!("{UNSIZED_VALUES} ({}). They count with their size in the file, {}, but can \
+                 need several times as much.{rest} To measure them, add a sample of the running server (cachebench capture redis://HOST).",
+format::list(&Vec::from_iter(self.opaque_types.iter().cloned()), 3), format::bytes(self.opaque_bytes as f64))
+});
+        let of_fields = self.has_expiring_hashes.then(|| {
+"Hashes whose fields all expire count as keys with a TTL, although a `volatile-*` policy does not evict them.".to_owned()
+});
+        [of_modules.or(remark), of_fields, unmeasured(&self.server)]
+            .into_iter()
+            .flatten()
+            .collect()
+    }
+
     fn finish(self) -> Result<KeySample, RdbError> {
         if self.count == 0 {
             return Err(RdbError::Empty);
         }
         let total = self.memory.total();
+        let remarks = self.remarks(&total);
         let sampled = self.sampled.into_iter().map(
             |Drawn {
-                 name, bytes, key, ..
+                 name,
+                 bytes,
+                 has_ttl,
+                 key,
+                 ..
              }| {
-                let memory_bytes = total.of_key(bytes, key.ttl_s.is_some());
+                let memory_bytes = total.of_key(bytes, has_ttl);
                 (
                     name,
                     SampledKey {
@@ -327,15 +386,6 @@ impl Keys {
         let patterns = key_pattern::patterns(&names);
         let sampled = sampled.into_iter().zip(patterns);
         let sampled = sampled.map(|(key, pattern)| SampledKey { pattern, ..key });
-        let remark = total.unexplained_bytes.map(|bytes| {
-            format!(
-                "The server used {} more than its keys explain, for example for clients, the replication backlog, or unused capacity \
-                 in strings that APPEND has extended. To measure the keys, sample the running server (cachebench capture \
-                 redis://HOST).",
-                format::bytes(bytes as f64)
-            )
-        });
-        let remarks = remark.into_iter().chain(unmeasured(&self.server)).collect();
         let taken_at = Timestamp::from_second(self.saved_at_s).unwrap_or_default();
         Ok(KeySample {
             schema: SCHEMA.to_owned(),
