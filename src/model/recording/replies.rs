@@ -7,6 +7,8 @@ use super::counts::{Merge, Portion};
 
 /// The largest number of different values that are counted for an operation.
 pub const VALUES_MAX: usize = 32;
+/// These are counted in addition.
+const EMPTY: [&str; 4] = ["nil", "0", "(empty)", "(error)"];
 
 /// The replies to one operation of a phase.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -16,7 +18,7 @@ pub struct Replies {
     pub operation: String,
     /// The number of replies that were nil.
     pub nil: u64,
-    /// The first 32 different values, each with its number of replies. Only with `check` or `count_replies`.
+    /// Up to 32 different values, each with its number of replies. Only with `check` or `count_replies`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub values: Vec<(String, u64)>,
     /// The number of counted replies that are not in `values`.
@@ -29,10 +31,19 @@ pub struct Replies {
 impl Replies {
     /// Allocates only for a new value.
     pub fn count(&mut self, value: &str, times: u64) {
+        let has_room = self.values.len() < VALUES_MAX || EMPTY.contains(&value);
         if let Some((_, count)) = self.values.iter_mut().find(|(known, _)| known == value) {
             *count = count.saturating_add(times);
-        } else if self.values.len() < VALUES_MAX {
+        } else if has_room {
             self.values.push((value.to_owned(), times));
+        } else if let Some((rare, count)) =
+            self.values.iter_mut().rfind(|(_, count)| *count <= times)
+        {
+            // A frequent value can come late, as nil does when a queue runs empty.
+            value.clone_into(rare);
+            self.other_values = self
+                .other_values
+                .saturating_add(std::mem::replace(count, times));
         } else {
             self.other_values = self.other_values.saturating_add(times);
         }
@@ -86,5 +97,12 @@ mod tests {
             (2, 16, 80)
         );
         assert_eq!(sums[0].passed, Some(Portion { some: 20, all: 80 }));
+        for value in ["late", "late", "nil", "nil"] {
+            one.count(value, 1);
+        }
+        assert_eq!(
+            one.values[31..],
+            [("late".to_owned(), 2), ("nil".to_owned(), 2)]
+        );
     }
 }
