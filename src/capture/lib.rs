@@ -12,6 +12,7 @@ pub mod info;
 mod key_memory;
 pub mod key_sizes;
 pub mod large_keys;
+pub mod memcached;
 pub mod monitor;
 pub mod names;
 mod node;

@@ -198,9 +198,8 @@ fn planned(arguments: &Arguments) -> anyhow::Result<Result<Planned, Mismatch>> {
     rules.ttl(&arguments.ttl)?;
     rules.constant(&arguments.constant)?;
     let _step = LongStep::begin("analysing the traffic", false);
-    let loaded = arguments.sources.read(rules)?;
-    (request.server, request.requests_per_s) =
-        (loaded.server.memory(), loaded.given.requests_per_s);
+    let loaded = sources(arguments, rules, &mut request)?;
+
     let planned = loaded.fit(request.traffic_factor, |sources, fitted| {
         match fitted.mismatch() {
             Some(mismatch) => Ok(Err(mismatch)),
@@ -220,6 +219,24 @@ fn planned(arguments: &Arguments) -> anyhow::Result<Result<Planned, Mismatch>> {
         });
     planned.answer.notes.extend(note);
     Ok(Ok(planned))
+}
+
+/// Reads the sources, and completes the `request` from them.
+fn sources(
+    arguments: &Arguments,
+    rules: PatternRules,
+    request: &mut PlanRequest,
+) -> anyhow::Result<cachebench_planning::loaded::Loaded> {
+    let loaded = arguments.sources.read(rules)?;
+    (request.server, request.requests_per_s) =
+        (loaded.server.memory(), loaded.given.requests_per_s);
+    if cachebench_report::server_words::is_memcached() {
+        request.replicas_per_master = 0;
+        terminal::warning(
+            "memcached has no replicas, so the plan has none, whatever --replicas says. The speed and the memory reserve of a node are those of Redis.",
+        );
+    }
+    Ok(loaded)
 }
 
 fn rise_s(arguments: &Arguments) -> Result<f64, BadInput> {

@@ -126,9 +126,12 @@ impl SourceArgs {
             terminal::ignored("--sizes", why);
             return Ok(None);
         }
-        super::file_kind::check(path)?;
+        if !describes_server(path) {
+            super::file_kind::check(path)?;
+        }
         let mut own = Files::default();
         add(&mut own, path)?;
+        own.join_texts()?;
         match own.into_sample().filter(|one| !one.sample.sampled.is_empty()) { None => Err(BadInput(format!(
                 "--sizes {}: this is not a sample of keys; write one with `cachebench capture redis://HOST --out keys.json`",
                 path.display()
@@ -209,6 +212,10 @@ pub(super) fn add_all(files: &mut Files, first: &Path, more: &[PathBuf]) -> anyh
             )),
             false => add(files, path)?,
         }
+    }
+    files.join_texts()?;
+    if files.is_of_memcached() {
+        cachebench_report::server_words::speak_of_memcached();
     }
     for warning in files.leave_out_stale_logs() {
         terminal::warning(&warning);

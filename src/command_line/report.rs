@@ -53,8 +53,8 @@ pub(super) struct Output {
 pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     let source = &arguments.recording;
     if !arguments.more.is_empty()
-        || key_patterns::is_log(source)
         || file_kind::describes_server(source)
+        || key_patterns::is_log(source)
         || super::workload_source::is_server(&source.to_string_lossy()) && !source.exists()
     {
         return report_of_cache(arguments);

@@ -25,6 +25,9 @@ pub fn read(files: &mut Files) -> Result<(Contents, Option<SampledSizes>), BadIn
     if let Some(capture) = &sampled.capture {
         contents.add_sample(capture, sampled.live.as_ref());
         name_large_keys(&mut contents, capture, &files.logs);
+        if capture.slabs.is_some() && capture.activity.is_none() {
+            contents.lifetime_hit_ratio = capture.sample.hit_ratio;
+        }
         let notes = &mut contents.notes;
         notes.extend(unreached_replicas(&capture.unreached_replicas));
         notes.extend(capture.slot_share.map(|share| {

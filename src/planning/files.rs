@@ -5,6 +5,7 @@ use std::io::{BufRead, Read};
 use std::path::{Path, PathBuf};
 
 use super::stale_logs::{self, GivenLog, Relation};
+use cachebench_capture::memcached::texts::{self, Texts};
 use cachebench_capture::names::WHOLE;
 use cachebench_capture::pasted;
 use cachebench_capture::rdb;
@@ -33,6 +34,8 @@ pub struct Files {
     pub stale_logs: Vec<PathBuf>,
     samples: Vec<(PathBuf, Capture)>,
     infos: Vec<String>,
+    /// The saved replies of a memcached, with the first of their files.
+    memcached: Option<(PathBuf, Texts)>,
     is_for_contents: bool,
 }
 
@@ -68,6 +71,14 @@ impl Files {
     /// Reads a sample or an output of INFO. Its extension and its first bytes tell what a file is.
     pub fn add(&mut self, path: &Path, begin: &[u8], file: impl Read) -> Result<(), BadInput> {
         let name = path.display();
+        if !is_rdb(begin) && texts::is_text(begin) {
+            let (_, texts) = self
+                .memcached
+                .get_or_insert_with(|| (path.to_owned(), Texts::default()));
+            return texts
+                .read(&mut std::io::BufReader::new(file))
+                .map_err(|error| BadInput(format!("cannot read {name}: {error}")));
+        }
         let text = decode(begin).unwrap_or_default();
         // A list of keys may begin with a hash tag, as in `{user}:1`.
         let object = text.trim_start().strip_prefix('{');
@@ -93,6 +104,26 @@ impl Files {
         }
         self.samples.push((path.to_owned(), sample));
         Ok(())
+    }
+
+    /// Makes one sample of the replies of a memcached, after all files have been added.
+    pub fn join_texts(&mut self) -> Result<(), BadInput> {
+        if let Some((path, texts)) = self.memcached.take() {
+            self.samples.push((path, texts.capture()?));
+        }
+        match self.is_of_memcached()
+            && (!self.infos.is_empty() || self.samples.iter().any(|(_, one)| one.slabs.is_none()))
+        {
+            true => Err(BadInput(
+                "some files are of memcached and some of another server; give those of one cache"
+                    .to_owned(),
+            )),
+            false => Ok(()),
+        }
+    }
+
+    pub fn is_of_memcached(&self) -> bool {
+        self.samples.iter().any(|(_, one)| one.slabs.is_some())
     }
 
     /// Leaves out the logs of other captures. Returns warnings about all logs that do not fit.
@@ -264,7 +295,7 @@ pub fn describes_server(begin: &[u8], file: Box<dyn BufRead + Send>) -> bool {
     let decoded = input::decoded(file, begin.len() as u64).ok();
     let schema = decoded.and_then(|(_, mut text)| json::text_field(&mut text, "schema"));
     let is_sample = schema.is_some_and(|schema| schema.starts_with("cachebench.capture/"));
-    is_sample || is_rdb(begin) && !begin.is_ascii() || is_info
+    texts::is_text(begin) || is_sample || is_rdb(begin) && !begin.is_ascii() || is_info
 }
 
 fn have_same_keys(one: &Capture, other: &Capture) -> bool {

@@ -37,6 +37,7 @@ pub struct ContentsReport {
 impl ContentsReport {
     pub fn new(sources: Vec<String>, contents: Contents, log: Option<KeyTable>) -> Self {
         let sentences = [
+            contents.slabs.as_ref().and_then(super::slabs::lead),
             memory_account::lead(&contents),
             Some(size(&contents)),
             fullest_master(&contents),
@@ -72,6 +73,7 @@ impl ContentsReport {
                 Section::plots(&self.plots()),
                 patterns(contents),
                 memory_account::section(&contents.account),
+                super::slabs::section(contents.slabs.as_ref()),
                 growing(contents),
                 largest(contents),
                 misses(contents, self.key_patterns.first()),
@@ -124,6 +126,7 @@ fn size(contents: &Contents) -> String {
     };
     let policy = match contents.maxmemory_policy.as_str() {
         "" => String::new(),
+        _ if contents.slabs.is_some() => String::new(),
         policy => format!(" ({policy})"),
     };
     let keys = contents.keys.map(|keys| {
@@ -544,7 +547,8 @@ fn next_step(contents: &Contents) -> Option<String> {
         _ if contents.patterns.is_empty() => format!(
             "To see which keys fill the cache and which grow, run {CAPTURE} and then `cachebench report keys.json keys*.monitor`."
         ),
-        None => {
+        None if contents.slabs.is_some() && contents.maxmemory_bytes.is_some() => return None,
+None => {
             "For the memory limit and the misses, add the output of `redis-cli INFO`.".to_owned()
         }
         Some(_) if contents.patterns.iter().filter(is_large).any(PatternContents::is_rough) => {

@@ -43,6 +43,10 @@ pub enum Use {
     Overhead,
     /// Keys and buffers, if INFO has only their sum.
     KeysAndBuffers,
+    /// The chunks of memcached's pages that hold no item.
+    FreeChunks,
+    /// What memcached loses by rounding items up to chunks, and chunks to pages.
+    SlabRounding,
     /// What an empty server needs.
     Server,
     /// What no source explains.
@@ -302,6 +306,8 @@ impl Use {
             Self::ClusterLinks => "cluster bus buffers",
             Self::Indexes => "search indexes",
             Self::DiskCaches => "caches for the data on disk",
+            Self::FreeChunks => "free chunks",
+            Self::SlabRounding => "slab rounding",
             Self::Server => "the empty server",
             Self::Tracking => "client tracking (estimated)",
             Self::Overhead => "hash tables and buffers",
@@ -337,6 +343,10 @@ impl Use {
             }
             Self::Overhead | Self::KeysAndBuffers => {
                 "This INFO does not tell them apart; `MEMORY STATS` or `CLIENT LIST` does."
+            }
+            Self::FreeChunks => "Only items of the same slab class can use them.",
+            Self::SlabRounding => {
+                "A lower growth factor (`-f`) wastes less, but needs a restart, which empties the cache."
             }
             Self::Indexes => "`FT.INFO` shows the size of each index.",
             Self::Tables => {

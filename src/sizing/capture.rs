@@ -61,6 +61,9 @@ pub struct Capture {
     /// What the masters used their memory for at the start. Absent for an RDB file, and in the files of older versions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub memory: Option<ReportedMemory>,
+    /// Present for memcached. Of several servers, these are the classes of the one that loses the most items.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub slabs: Option<super::slabs::Slabs>,
     /// Hashes of the sampled names of an RDB file, which show whether two files contain the same keys. They are never written.
     #[serde(skip)]
     pub name_hashes: Vec<u64>,
@@ -281,6 +284,7 @@ impl From<KeySample> for Capture {
             hot_keys: Vec::new(),
             large_keys: Vec::new(),
             memory: None,
+            slabs: None,
             name_hashes: Vec::new(),
             memory_correction: None,
             shared_integers: Vec::new(),
@@ -299,6 +303,10 @@ impl Capture {
 
     /// The memory of one node that counts towards `maxmemory` but belongs to no key.
     pub(crate) fn other_bytes_of_node(&self) -> Option<u64> {
+        if self.slabs.is_some() {
+            // The limit of memcached covers only its pages, whose waste the sample charges to the keys.
+            return Some(0);
+        }
         self.activity.as_ref().map(|one| one.other_bytes).or(self
             .memory
             .as_ref()
@@ -438,6 +446,11 @@ impl Capture {
         self.large_keys.extend(other.large_keys);
         self.memory = self.memory.zip(other.memory).map(|(a, b)| a.with(b));
         self.kinds.extend(other.kinds);
+        self.slabs = self
+            .slabs
+            .into_iter()
+            .chain(other.slabs)
+            .max_by_key(|slabs| slabs.sum(super::slabs::SlabClass::lost));
         self.weighted.extend(other.weighted);
         self.unreached_replicas.extend(other.unreached_replicas);
         self.log_cost = self

@@ -50,6 +50,8 @@ pub struct Contents {
     pub is_of_dump: bool,
     /// What all memory is used for.
     pub account: Account,
+    /// The slab classes of memcached; of several servers, those of the one that loses the most items.
+    pub slabs: Option<super::slabs::Slabs>,
     /// What the figures describe if it is not a whole cache: `cluster node` or `replica`.
     pub part: Option<&'static str>,
     /// The hit ratio since the start, if INFO lacks the uptime that `counters` needs.
@@ -189,6 +191,7 @@ impl Contents {
     fn add_patterns(&mut self, capture: &Capture) {
         let (sample, activity) = (&capture.sample, capture.activity.as_ref());
         self.keys = Some(sample.keys);
+        self.slabs.clone_from(&capture.slabs);
         self.is_of_dump = capture
             .weighted
             .iter()
@@ -575,7 +578,7 @@ fn variance(capture: &Capture, keys: &[&WeightedKey]) -> f64 {
         .iter()
         .map(|weighted| weighted.weight * weighted.key.memory_bytes as f64)
         .sum();
-    let is_dump = keys.iter().any(|weighted| weighted.name.is_some());
+    let is_dump = capture.slabs.is_some() || keys.iter().any(|weighted| weighted.name.is_some());
     let squares = keys.iter().map(|WeightedKey { key, weight, .. }| {
         weight * (weight - f64::from(is_dump)) * (key.memory_bytes as f64).powi(2)
     });

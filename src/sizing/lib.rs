@@ -77,6 +77,7 @@ pub mod scaled_traffic;
 mod self_test;
 mod situation;
 mod sizes_by_use;
+pub mod slabs;
 mod source_notes;
 pub mod start;
 mod steady_state;

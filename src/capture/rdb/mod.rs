@@ -165,6 +165,7 @@ pub fn read(file: impl Read, is_weighted: bool) -> Result<Capture, RdbError> {
         lacks_sizes: false,
         network_bytes_per_s: None,
         hot_keys: Vec::new(),
+        slabs: None,
         slot_share: names::slot_share(names.iter()),
         name_hashes: names
             .iter()

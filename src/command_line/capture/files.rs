@@ -168,7 +168,7 @@ fn or_elsewhere(
 }
 
 /// Only the user can read the file, because it describes a production server. The permissions of a device stay as they are.
-fn write_private(
+pub(super) fn write_private(
     path: &Path,
     content: impl FnOnce(&mut File) -> io::Result<()>,
 ) -> Result<PathBuf, WriteError> {

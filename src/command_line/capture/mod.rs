@@ -3,6 +3,7 @@
 mod files;
 mod large_keys;
 mod logs;
+mod memcached;
 mod watch;
 
 use std::path::{Path, PathBuf};
@@ -37,7 +38,7 @@ const PROGRESS_INTERVAL: Duration = Duration::from_millis(500);
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
     /// The server to sample, or an RDB file such as dump.rdb. A server is redis://[user:password@]host[:port],
-    /// rediss://…[?ca=FILE] (TLS), unix:///path or host:port. For a cluster, give any node to capture all masters and replicas
+    /// rediss://…[?ca=FILE] (TLS), unix:///path, host:port or memcached://host. For a cluster, give any node to capture all masters and replicas
     #[arg(value_name = "URL|FILE")]
     source: String,
     /// After the sample, follow a fixed slice of the keys for this long, such as 30m, to see which evicted keys come back. `simulate`
@@ -117,9 +118,14 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     // Without a client name, cachebench does not send CLIENT SETNAME, the only command that would change something on the
     // server.
     endpoint.client_name.clear();
-    password::fill_endpoint(&mut endpoint, &Timeouts::default())?;
+    let is_memcached = endpoint.deployment.wire.is_memcached();
+    if !is_memcached {
+        password::fill_endpoint(&mut endpoint, &Timeouts::default())?;
+    }
     let interrupt = signals::on_signals();
-    if arguments.monitor {
+    if is_memcached {
+        sample_memcached(arguments, &endpoint, &interrupt)?;
+    } else if arguments.monitor {
         record(arguments, &endpoint, &interrupt)?;
     } else {
         sample(arguments, &endpoint, &interrupt)?;
@@ -198,6 +204,37 @@ fn sample(arguments: &Arguments, endpoint: &Endpoint, interrupt: &StopFlag) -> a
     };
     terminal::result(&text)?;
     check_places([saved].into_iter().chain(logs))
+}
+
+fn sample_memcached(
+    arguments: &Arguments,
+    endpoint: &Endpoint,
+    interrupt: &StopFlag,
+) -> anyhow::Result<()> {
+    if let Some(option) = arguments
+        .watch
+        .map(|_| "--watch")
+        .or(arguments.monitor.then_some("--monitor"))
+    {
+        return Err(BadInput(format!(
+            "{option} does not work on memcached; log its requests with --with-log"
+        ))
+        .into());
+    }
+    if arguments.rate.is_some() {
+        terminal::ignored("--rate", "memcached lists its keys at its own pace");
+    }
+    let path = out(arguments, &host(endpoint), "json");
+    let (capture, logs) = memcached::sample(
+        endpoint,
+        (&path, arguments.length()),
+        arguments.with_log,
+        interrupt,
+    )?;
+    let capture = fit_to_replace(capture, &path)?;
+    let saved = files::save_sample(&path, &capture)?;
+    terminal::result(&summary(&capture, &saved.path, &logs))?;
+    check_places([saved])
 }
 
 fn take_sample(

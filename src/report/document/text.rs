@@ -2,6 +2,8 @@
 
 use std::ops::Add;
 
+use crate::server_words::worded;
+
 /// Stands for a figure that was not measured.
 pub(crate) const MISSING: &str = "–";
 
@@ -36,7 +38,7 @@ pub(super) enum Shown {
 
 impl Text {
     fn of(kind: Kind, text: impl Into<String>) -> Self {
-        let (text, shown) = (text.into(), Shown::Everywhere);
+        let (text, shown) = (worded(text), Shown::Everywhere);
         Self(vec![Span { kind, text, shown }])
     }
 
@@ -65,7 +67,8 @@ impl Text {
 
 /// A sentence in which pairs of backticks enclose code.
 pub(crate) fn prose(sentence: &str) -> Text {
-    let (mut text, mut rest) = (Text::default(), sentence);
+    let sentence = worded(sentence);
+    let (mut text, mut rest) = (Text::default(), sentence.as_str());
     while let Some((before, after)) = rest.split_once('`')
         && let Some((code, after)) = after.split_once('`')
     {

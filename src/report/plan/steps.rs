@@ -71,6 +71,10 @@ fn settings(answer: &Answer, details: &Details) -> String {
         .any(|one| one.is_planned && one.options.contains("--policy"));
     let has_lasting_keys = details.patterns.iter().any(|one| one.ttl_s.is_none());
     match &details.policy_today {
+        _ if crate::server_words::is_memcached() => format!(
+            "Start memcached with `-m {}` on each node.",
+            answer.order.maxmemory_bytes / MEGABYTE
+        ),
         Some(today) if today == policy => format!(
             "Set `maxmemory {maxmemory}` on each node, and keep `maxmemory-policy {policy}`."
         ),

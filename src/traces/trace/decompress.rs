@@ -28,6 +28,11 @@ pub(super) type Bytes = Box<dyn BufRead + Send>;
 pub(super) fn unpacked(bytes: impl Read + Send + 'static) -> Result<Bytes, Fault> {
     let (begin, unpacked) = decompressed(bytes)?;
     refuse_others(&begin)?;
+    if let Some(started_us) = super::memcached_watch::started_us(&begin) {
+        return Ok(Box::new(BufReader::new(
+            super::memcached_watch::AsTrace::new(unpacked, started_us)?,
+        )));
+    }
     Ok(unpacked)
 }
 

@@ -18,6 +18,7 @@ mod fault;
 pub mod json_line;
 mod key_list;
 mod lcs;
+pub mod memcached_watch;
 mod monitor;
 pub mod no_traffic;
 mod operation;
@@ -226,7 +227,7 @@ impl Trace {
         let open = |(bytes, part)| {
             let mut bytes = decompress::unpacked(bytes)?;
             if recorded::is_trace(bytes.fill_buf()?) {
-                let what = "traces of cachebench record cannot be merged; give one file at a time";
+                let what = "logs of memcached and traces of cachebench record cannot be merged; give one file at a time";
                 return Err(Fault::malformed(0, what.to_owned()));
             }
             monitor::Log::new(text::text(bytes)?, &part)

@@ -17,8 +17,7 @@ const REDIS_KEYS: &str = concat!(
     monitor_risk!()
 );
 const MEMCACHED: &str = "the file is a list of keys or counters of memcached, not traffic, so no hit ratio or cache size follows from it; \
-                         log the requests, for example with `watch fetchers mutations`, and convert them to a table with the headings \
-                         time,key,size,op";
+                         give a log of `watch fetchers mutations`, or record the server with `cachebench capture memcached://HOST --with-log`";
 
 /// Says what a file that begins like this is, and what to bring instead.
 pub fn no_traffic(begin: &[u8]) -> Option<&'static str> {

@@ -26,6 +26,12 @@ impl LogStart {
     /// Returns `None` unless `file` is a log of MONITOR or a trace of `cachebench record`.
     pub fn read(file: impl Read + Send + 'static) -> Option<Self> {
         let (begin, text) = decompressed(file).ok()?;
+        if let Some(started_us) = crate::trace::memcached_watch::started_us(&begin) {
+            return Some(Self {
+                started_us,
+                sampled_us: None,
+            });
+        }
         let (_, text) = decoded(text, begin.len() as u64).ok()?;
         let mut lines = text.take(START_BYTES).split(b'\n').map_while(Result::ok);
         if is_trace(&begin) {

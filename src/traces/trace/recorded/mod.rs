@@ -32,6 +32,9 @@ pub const DISORDER_MAX_US: u64 = 100_000;
 /// The byte of which the stand-ins for values consist.
 pub const FILLER: u8 = b'x';
 
+/// The `program` of a trace that stands for a log of memcached.
+pub(super) const MEMCACHED_WATCH: &str = "memcached's watch";
+
 /// The first byte of each record.
 mod tag {
     pub(super) const CONTEXT: u8 = 1;

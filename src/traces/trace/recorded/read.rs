@@ -368,6 +368,12 @@ impl Records {
     }
 
     pub(in crate::trace) fn description(&self) -> String {
+        if self.header.program == super::MEMCACHED_WATCH {
+            return format!(
+                "{}, in which touch, incr and delete can look like reads",
+                self.header.program
+            );
+        }
         let mut text = format!("{NAME}{VERSION}");
         if self.header.pattern_words.is_some() {
             text.push_str(", with hashed names");

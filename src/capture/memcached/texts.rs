@@ -1,0 +1,334 @@
+//! Makes a sample from what one memcached replies to `stats` and `lru_crawler metadump`.
+
+use std::collections::BTreeMap;
+use std::io::{self, BufRead};
+
+use cachebench_model::stats::format;
+use cachebench_sizing::capture::{CHANCE_MAX, Capture, WeightedKey};
+use cachebench_sizing::key_sample::{KeySample, SCHEMA, SampledKey};
+use cachebench_sizing::slabs::{SlabClass, Slabs};
+use cachebench_support::input::{BadInput, decode};
+use cachebench_traces::key_pattern;
+use cachebench_traces::trace::memcached_watch::{field, key, next_line};
+
+use super::stats::Stats;
+use crate::names::{self, Content};
+
+/// Maximum number of sampled keys.
+pub const KEYS_MAX: usize = 100_000;
+
+/// A line of a metadump. Its times are Unix times.
+struct Item {
+    name: Vec<u8>,
+    expires_s: Option<u64>,
+    accessed_s: u64,
+    class: u8,
+    bytes: u32,
+}
+
+impl Item {
+    fn of(line: &str) -> Option<Self> {
+        Some(Self {
+            name: key(line).filter(|_| line.starts_with("key="))?,
+            expires_s: field(line, "exp")?.parse().ok().filter(|at| *at > 0),
+            accessed_s: field(line, "la")?.parse().ok()?,
+            class: field(line, "cls")?.parse().ok()?,
+            bytes: field(line, "size")?.parse().ok()?,
+        })
+    }
+}
+
+fn stat(line: &str) -> Option<(&str, &str)> {
+    line.strip_prefix("STAT ")?.split_once(' ')
+}
+
+/// Whether a file that begins like this has such replies.
+pub fn is_text(begin: &[u8]) -> bool {
+    decode(begin)
+        .unwrap_or_default()
+        .lines()
+        .map(str::trim)
+        .any(|line| {
+            stat(line).is_some_and(|(_, value)| value.parse::<u64>().is_ok())
+                || Item::of(line).is_some()
+        })
+}
+
+/// The replies so far.
+#[derive(Default)]
+pub struct Texts {
+    stats: Stats,
+    /// The items with the lowest hashes. They are a fair sample even if the crawler meets an item twice.
+    items: BTreeMap<u64, Item>,
+    has_dropped_items: bool,
+    is_dump_open: bool,
+    /// Whether the dump is in the order of the hash table, so that its start is a fair sample too.
+    pub(super) is_shuffled: bool,
+}
+
+impl Texts {
+    pub fn read(&mut self, text: &mut dyn BufRead) -> io::Result<()> {
+        let mut line = Vec::new();
+        while next_line(text, &mut line)? {
+            self.add(&String::from_utf8_lossy(&line));
+            line.clear();
+        }
+        Ok(())
+    }
+
+    /// Returns whether the line has a figure or an item.
+    pub(super) fn add(&mut self, line: &str) -> bool {
+        let line = line.trim();
+        if let Some((name, value)) = stat(line) {
+            self.stats.add(name, value);
+        } else if let Some(item) = Item::of(line) {
+            self.items
+                .insert(xxhash_rust::xxh3::xxh3_64(&item.name), item);
+            self.has_dropped_items |=
+                self.items.len() > KEYS_MAX && self.items.pop_last().is_some();
+            self.is_dump_open = true;
+        } else {
+            self.is_dump_open &= line != "END";
+            return false;
+        }
+        true
+    }
+
+    fn dumped_keys(&self) -> u64 {
+        match self
+            .items
+            .last_key_value()
+            .filter(|_| self.has_dropped_items)
+        {
+            Some((highest, _)) => (KEYS_MAX as f64 * u64::MAX as f64 / *highest as f64) as u64,
+            None => self.items.len() as u64,
+        }
+    }
+
+    fn now_s(&self) -> u64 {
+        self.items
+            .values()
+            .map(|item| item.accessed_s)
+            .chain(self.stats.get("time"))
+            .max()
+            .unwrap_or(0)
+    }
+
+    fn weighted(&self, weight: f64) -> Vec<WeightedKey> {
+        let (now_s, names) = (
+            self.now_s(),
+            Vec::from_iter(self.items.values().map(|item| item.name.clone())),
+        );
+        let weighted = |(item, pattern): (&Item, String)| WeightedKey {
+            key: SampledKey {
+                pattern,
+                idle_s: Some((now_s - item.accessed_s) as f64),
+                frequency: None,
+                memory_bytes: item.bytes.into(),
+                ttl_s: item.expires_s.map(|at| at.saturating_sub(now_s) as f64),
+            },
+            weight,
+            name: Some(key_pattern::printable_name(&item.name)),
+        };
+        self.items
+            .values()
+            .zip(key_pattern::patterns(&names))
+            .map(weighted)
+            .collect()
+    }
+
+    fn slabs(&self, weight: f64) -> Slabs {
+        let (mut slabs, now_s) = (self.stats.slabs(), self.now_s());
+        if let Some(least_s) = slabs.neediest().map(SlabClass::far_older_s) {
+            for class in &mut slabs.classes {
+                let idle = self.items.values().filter(|item| {
+                    item.class == class.id && (now_s - item.accessed_s) as f64 >= least_s
+                });
+                class.idle_bytes = idle
+                    .map(|item| weight * class.chunk_bytes.max(item.bytes.into()) as f64)
+                    .sum::<f64>() as u64;
+            }
+        }
+        slabs
+    }
+
+    fn remarks(&self, keys: u64, slabs: &Slabs) -> Vec<String> {
+        let (stats, dumped) = (&self.stats, self.dumped_keys());
+        let is_fair_part = self.is_shuffled && self.is_dump_open;
+        let differs = dumped > 0
+            && !is_fair_part
+            && !(1.0 / CHANCE_MAX..CHANCE_MAX).contains(&(keys as f64 / dumped as f64));
+        let difference = format!(
+            "The metadump has {} keys, but the server counts {}. The dump is incomplete or from another time, or many keys have expired, so the figures by pattern may be wrong.",
+            format::count(dumped),
+            format::count(keys)
+        );
+        let all = [
+            (differs, difference.as_str()),
+            (
+                self.is_dump_open && !is_fair_part && !differs,
+                "The metadump does not end with END, so keys may be missing.",
+            ),
+            (
+                dumped > 0 && stats.get("time").is_none(),
+                "Without `stats`, TTLs and idle times count from the latest access in the metadump.",
+            ),
+            (
+                stats.get("uptime").is_some() && stats.seconds().is_none(),
+                "One output of `stats` gives only averages since the server started. Save a second one a minute later, and give both.",
+            ),
+            (
+                keys > 0
+                    && stats.get("evictions") != Some(0)
+                    && slabs.classes.iter().all(|class| class.evicted.is_none()),
+                "To see which slab classes evict, give the outputs of both `stats slabs` and `stats items`.",
+            ),
+            (
+                stats
+                    .get("limit_maxbytes")
+                    .is_some_and(|limit| slabs.sum(|class| class.bytes) > limit),
+                "memcached exceeds its limit, because each slab class gets its first page in any case.",
+            ),
+            (
+                stats.get("extstore_bytes_used") > Some(0),
+                "The values that extstore keeps on a disk are not counted.",
+            ),
+        ];
+        all.into_iter()
+            .filter(|(applies, _)| *applies)
+            .map(|(_, text)| text.to_owned())
+            .collect()
+    }
+
+    pub fn capture(&self) -> Result<Capture, BadInput> {
+        let stats = &self.stats;
+        if !stats.is_of_one_process() {
+            return Err(BadInput("the outputs of `stats` are of several servers, or from before and after a restart or a reset; give those of one memcached, or capture it again".to_owned()));
+        }
+        let Some(keys) = stats
+            .keys()
+            .or(Some(self.dumped_keys()).filter(|keys| *keys > 0))
+        else {
+            return Err(BadInput("the output of memcached does not show its keys; add all of `stats`, or `lru_crawler metadump all`".to_owned()));
+        };
+        let weight = keys as f64 / self.items.len().max(1) as f64;
+        let (weighted, slabs) = (self.weighted(weight), self.slabs(weight));
+        let dumped_bytes = self
+            .items
+            .values()
+            .map(|item| weight * f64::from(item.bytes))
+            .reduce(|a, b| a + b);
+        let memory = stats.memory(
+            &slabs,
+            stats
+                .get("bytes")
+                .or(dumped_bytes.map(|bytes| bytes as u64)),
+        );
+        let limit = stats.get("limit_maxbytes").or(stats.get("maxbytes"));
+        // For predictions, a key costs its chunk. A server that evicts has shown that its keys cost all of the limit.
+        let in_chunks = memory.used_bytes - slabs.sum(|class| class.free_bytes);
+        let dataset_bytes = limit
+            .filter(|_| stats.per_s(&["evictions"]) > Some(0.0))
+            .unwrap_or(in_chunks);
+        let factor = dataset_bytes.max(1) as f64 / memory.key_bytes().max(1) as f64;
+        let charged = |one: &WeightedKey| SampledKey {
+            memory_bytes: (one.key.memory_bytes as f64 * factor).round() as u64,
+            ..one.key.clone()
+        };
+        let reads_per_s = stats.per_s(&["get_hits", "get_misses"]);
+        let sample = KeySample {
+            schema: SCHEMA.to_owned(),
+            server: format!("memcached {}", stats.version),
+            taken_at: jiff::Timestamp::from_second(self.now_s().cast_signed())
+                .unwrap_or_default()
+                .to_string(),
+            maxmemory_bytes: limit,
+            maxmemory_policy: if stats.refuses_writes {
+                "noeviction"
+            } else {
+                "allkeys-lru"
+            }
+            .to_owned(),
+            keys,
+            dataset_bytes,
+            reads_per_s,
+            hit_ratio: reads_per_s
+                .filter(|all| *all > 0.0)
+                .and_then(|all| Some(stats.per_s(&["get_hits"])? / all)),
+            remarks: self.remarks(keys, &slabs),
+            sampled: weighted.iter().map(charged).collect(),
+        };
+        Ok(Capture {
+            activity: stats.activity(memory.used_bytes),
+            kinds: self.kinds(&weighted),
+            network_bytes_per_s: stats.per_s(&["bytes_read", "bytes_written"]),
+            memory: Some(memory),
+            memory_correction: Some([0.0, factor]),
+            slabs: Some(slabs),
+            weighted,
+            ..Capture::from(sample)
+        })
+    }
+
+    fn kinds(&self, keys: &[WeightedKey]) -> BTreeMap<String, cachebench_sizing::capture::KeyKind> {
+        let content = Content {
+            value_type: "string".into(),
+            ..Content::default()
+        };
+        names::kinds(
+            keys.iter()
+                .zip(self.items.values())
+                .map(|(one, item)| (one.key.pattern.as_str(), item.name.as_slice(), &content)),
+        )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use cachebench_sizing::account::Use;
+
+    fn capture(stats: &str, dump: &str) -> Result<Capture, BadInput> {
+        let (mut texts, text) = (
+            Texts::default(),
+            format!("STAT {}\r\n{dump}", stats.replace(',', "\r\nSTAT ")),
+        );
+        texts.read(&mut text.as_bytes()).unwrap();
+        texts.capture()
+    }
+
+    #[test]
+    fn a_page_consists_of_items_rounding_and_free_chunks() {
+        let dump = "key=a%3A1 exp=160 la=70 cas=1 fetch=no cls=3 size=1000\n".repeat(2);
+        let found = capture(
+            "time 100,3:chunk_size 1024,3:total_pages 1,3:free_chunks 1023",
+            &dump,
+        )
+        .unwrap();
+        assert_eq!(
+            found.memory.unwrap().parts,
+            [(Use::FreeChunks, 1023 << 10), (Use::SlabRounding, 24)]
+        );
+        let key = &found.sample.sampled[0];
+        assert_eq!(
+            (found.sample.keys, key.memory_bytes, key.idle_s, key.ttl_s),
+            (1, 1024, Some(30.0), Some(60.0))
+        );
+    }
+
+    #[test]
+    fn two_outputs_of_one_process_give_rates_in_either_order() {
+        let (early, late) = (
+            "time 100,uptime 10,curr_items 1,get_hits 5,get_misses 50",
+            "time 110,uptime 20,curr_items 2,get_hits 35,get_misses 60",
+        );
+        for both in [[early, late], [late, early]] {
+            let sample = capture(&both.join(","), "").unwrap().sample;
+            assert_eq!(
+                (sample.keys, sample.reads_per_s, sample.hit_ratio),
+                (2, Some(4.0), Some(0.75))
+            );
+        }
+        assert!(capture(&format!("{early},time 200,uptime 20"), "").is_err());
+    }
+}
