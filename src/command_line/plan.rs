@@ -117,6 +117,12 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         Err(mismatch) => return Err(refusal(&mismatch, &folder, pngs).into()),
     };
     planned.details.key_spaces = names::of(&planned.sale, arguments.sources.pattern_names);
+    if cachebench_report::server_words::is_memcached() {
+        // memcached cannot write a value and keep its TTL, and would refuse a workload that does.
+        for pattern in &mut planned.sale.patterns {
+            pattern.usage.renews = pattern.usage.renews.max(1.0 - pattern.usage.reads);
+        }
+    }
     let written = save(&mut planned, &folder, pngs);
     let (answer, details) = (planned.answer, planned.details);
     let report = report::sections::describe(&answer, &details, &[]);

@@ -9,10 +9,18 @@ static IS_MEMCACHED: AtomicBool = AtomicBool::new(false);
 
 /// They are replaced in this order. Each is specific enough to be no name of a key or a JSON field.
 const COUNTERPARTS: &[(&str, &str)] = &[
+    ("To observe that, run", "For a closer estimate, run"),
+    ("to observe larger sizes, run", "for a closer estimate, run"),
+    ("to observe them, run", "for a closer estimate, run"),
+    ("--watch` observes them", "--with-log` improves that"),
     ("redis://HOST --watch", "redis://HOST --with-log --for"),
     ("redis://HOST --monitor", "redis://HOST --with-log"),
     ("redis://HOST:6379", "redis://HOST"),
     ("redis://HOST", "memcached://HOST"),
+    (
+        "the capture does not show whether evicted keys",
+        "a capture shows only in part whether evicted keys",
+    ),
     ("capture --watch`", "capture --with-log --for 30m`"),
     ("redis-cli INFO", "stats"),
     ("redis-cli --memkeys", "lru_crawler metadump all"),

@@ -42,7 +42,8 @@ pub(super) fn lead(slabs: &Slabs) -> Option<String> {
             "`slab_automove` is on, but slow; `slabs reassign -1 {}` moves a page at once",
             class.id
         ),
-        _ => "`slabs automove 1` lets memcached move pages".to_owned(),
+        None => format!("`slabs reassign -1 {}` moves a page to it", class.id),
+        Some(false) => "`slabs automove 1` lets memcached move pages".to_owned(),
     };
     Some(format!(
         "Slab class {} (items of up to {}) is starved: it has {} and {loss} {}, while other classes could spare {}. {advice}, which can evict items of those classes.",

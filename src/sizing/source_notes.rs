@@ -80,7 +80,13 @@ pub(super) fn source_notes(reader: &Reader<'_>, attempt: &Attempt, fitted: &Fitt
         sources
             .capture
             .filter(|one| !one.is_dump())
-            .and_then(|one| unmeasured(&one.sample.server)),
+            .and_then(|one| match one.slabs {
+                Some(_) => Some(
+                    "The model has one LRU list, while memcached evicts within each slab class."
+                        .to_owned(),
+                ),
+                None => unmeasured(&one.sample.server),
+            }),
         partial_collections(reader, fitted),
         only_sample(reader, attempt),
     ];
@@ -236,7 +242,11 @@ fn bursts(fitted: &Fitted) -> Option<String> {
 
 /// Freeing memory that holds no keys is cheaper than buying more.
 fn other_memory(capture: &super::capture::Capture) -> Option<String> {
-    let memory = capture.memory.as_ref()?;
+    // The waste in the pages of memcached is no fixed amount.
+    let memory = capture
+        .memory
+        .as_ref()
+        .filter(|_| capture.slabs.is_none())?;
     let reducible = memory.parts.iter().filter(|part| part.0.advice().is_some());
     let (used_for, bytes) = reducible.max_by_key(|part| part.1).filter(|part| {
         part.1 > (memory.used_bytes / 4).max(memory.nodes.saturating_mul(USUAL_BUFFER_BYTES))

@@ -152,3 +152,42 @@ pub fn wait(until: Instant, stop: &StopFlag) {
         std::thread::sleep(POLL);
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::io::Read as _;
+
+    #[test]
+    fn a_busy_crawler_is_asked_again_and_an_old_one_for_all_classes() {
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let (port, mut texts) = (listener.local_addr().unwrap().port(), Texts::default());
+        let mock = std::thread::spawn(move || {
+            let (mut socket, mut received) = (listener.accept().unwrap().0, String::new());
+            socket
+                .write_all(b"BUSY\r\nBADCLASS\r\nkey=a exp=-1 la=5 cls=1 size=70\nEND\r\n")
+                .unwrap();
+            socket.read_to_string(&mut received).unwrap();
+            received
+        });
+        Server {
+            host: "127.0.0.1",
+            port,
+        }
+        .dump(&mut texts)
+        .unwrap();
+        assert_eq!(
+            mock.join().unwrap(),
+            ["hash", "hash", "all"]
+                .map(|what| format!("lru_crawler metadump {what}\r\n"))
+                .concat()
+        );
+        assert_eq!(
+            (
+                texts.is_shuffled,
+                texts.capture().unwrap().sample.dataset_bytes
+            ),
+            (false, 70)
+        );
+    }
+}
