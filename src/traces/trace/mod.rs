@@ -202,7 +202,7 @@ enum Records {
     Columns(Box<csv::Records>),
     Ids(key_list::Ids),
     Monitor(monitor::Records),
-    Recorded(Box<recorded::Records>),
+    Recorded(Box<recorded::read::Records>),
 }
 
 /// Reads the requests of a trace.
@@ -486,7 +486,7 @@ fn records(
 ) -> Result<(Records, Option<String>), Fault> {
     // No other format begins like such a trace, so the format need not be named.
     if recorded::is_trace(bytes.fill_buf()?) {
-        let records = recorded::Records::new(bytes)?;
+        let records = recorded::read::Records::new(bytes)?;
         return Ok((Records::Recorded(Box::new(records)), None));
     }
     let records = match format {

@@ -83,7 +83,7 @@ impl Survey {
     ) -> Result<(), Fault> {
         let mut bytes = open()?;
         if recorded::is_trace(bytes.fill_buf()?) {
-            self.block_fault = recorded::Records::new(bytes)?.find_block_fault();
+            self.block_fault = recorded::read::Records::new(bytes)?.find_block_fault();
             return Ok(());
         }
         if *format != Format::Monitor {

@@ -4,14 +4,12 @@
 //! off anywhere, and the writer can drop blocks if the disk is too slow.
 
 pub mod names;
-mod read;
+pub(super) mod read;
 pub mod write;
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
-
-pub(super) use read::Records;
 
 /// The first line of a file, without the version.
 const NAME: &str = "cachebench.trace/";

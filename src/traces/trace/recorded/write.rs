@@ -3,7 +3,7 @@
 use std::io;
 
 use super::{Chain, Context, End, HEADER_BYTES_MAX, Header, NAME, VERSION, form, tag};
-use crate::trace::{ErrorCode, Outcome};
+use crate::trace::exchange::{ErrorCode, Outcome};
 
 /// Higher levels make the proxy slower, and save little.
 const COMPRESSION_LEVEL: i32 = 1;
