@@ -42,12 +42,17 @@ fn possible_keys(mut keys: Vec<(u64, &[u8])>) -> Option<u64> {
         return None;
     }
     let parts = Vec::from_iter(keys.iter().map(|(_, name)| text_and_numbers(name)));
-    let mut ranges = BTreeMap::<&[u8], Vec<(u64, u64)>>::new();
+    if follow_their_ages(&parts) {
+        return None;
+    }
+    // For each number of a name: its lowest and highest value, and the step between its values.
+    let mut ranges = BTreeMap::<&[u8], Vec<(u64, u64, u64)>>::new();
     for (text, numbers) in parts[..oldest].iter().flatten() {
         let ranges = ranges
             .entry(text)
-            .or_insert_with(|| vec![(u64::MAX, 0); numbers.len()]);
-        for ((low, high), number) in ranges.iter_mut().zip(numbers) {
+            .or_insert_with(|| Vec::from_iter(numbers.iter().map(|first| (*first, *first, 0))));
+        for ((low, high, step), number) in ranges.iter_mut().zip(numbers) {
+            *step = common_divisor(*step, number.abs_diff(*low));
             (*low, *high) = (*number.min(low), *number.max(high));
         }
     }
@@ -56,18 +61,30 @@ fn possible_keys(mut keys: Vec<(u64, &[u8])>) -> Option<u64> {
             ranges
                 .iter()
                 .zip(numbers)
-                .all(|((low, high), number)| (low..=high).contains(&number))
+                .all(|((low, high, _), number)| (low..=high).contains(&number))
         })
     });
     let names = ranges.values().map(|ranges| {
         ranges
             .iter()
-            .map(|(low, high)| (high - low) as f64 + 1.0)
+            .map(|(low, high, step)| ((high - low) / step.max(&1)) as f64 + 1.0)
             .product::<f64>()
     });
     let names: f64 = names.sum();
     (within.count() as f64 >= WITHIN_MIN * keys.len() as f64 && names <= u32::MAX.into())
         .then_some(names as u64)
+}
+
+fn common_divisor(a: u64, b: u64) -> u64 {
+    if b == 0 { a } else { common_divisor(b, a % b) }
+}
+
+/// Whether the next higher id nearly always belongs to a younger key, as with one counter for each tenant. `ids` begins with the oldest.
+fn follow_their_ages(ids: &[impl Ord]) -> bool {
+    let mut by_id = Vec::from_iter(0..ids.len());
+    by_id.sort_by_key(|place| &ids[*place]);
+    by_id.dedup_by_key(|place| &ids[*place]);
+    by_id.windows(2).filter(|pair| pair[0] < pair[1]).count() * 5 > by_id.len() * 4
 }
 
 /// The name with a zero for each number, and these numbers.
@@ -106,5 +123,15 @@ mod tests {
             possible(|age| format!("query:{:x}", xxhash_rust::xxh3::xxh3_64(&age.to_le_bytes()))),
             None
         );
+    }
+
+    #[test]
+    fn several_counters_are_no_range_and_steps_make_one_smaller() {
+        assert_eq!(
+            possible(|age| format!("order:{}", (age % 20) * 1000 + 100 - age / 20)),
+            None
+        );
+        let items = possible(|age| format!("item:{}", age * 1853 % 3000 * 10));
+        assert!(matches!(items, Some(2900..=3000)), "{items:?}");
     }
 }

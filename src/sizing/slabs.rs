@@ -20,6 +20,8 @@ pub struct SlabClass {
     pub evicted: Option<u64>,
     /// The writes that it has refused for lack of memory.
     pub refused: u64,
+    /// Its hits during the capture; 0 if unknown.
+    pub hits: u64,
     /// The idle time of its oldest item in seconds.
     pub age_s: u64,
     /// The memory of its items that have been idle far longer than those of the class that loses the most.
@@ -47,6 +49,10 @@ pub struct Starved<'a> {
 }
 
 impl SlabClass {
+    fn per_byte(&self, amount: u64) -> f64 {
+        amount as f64 / self.bytes.max(1) as f64
+    }
+
     pub fn lost(&self) -> u64 {
         self.evicted.unwrap_or(0).saturating_add(self.refused)
     }
@@ -62,28 +68,35 @@ impl Slabs {
         self.classes.iter().map(figure).fold(0, u64::saturating_add)
     }
 
-    /// The class that has lost the most items, among those that are still full.
+    /// The class that has lost the most items for its size, among those that are still full.
     pub fn neediest(&self) -> Option<&SlabClass> {
         self.classes
             .iter()
             .filter(|class| class.lost() > 0 && class.free_bytes < PAGE_BYTES)
-            .max_by_key(|class| class.lost())
+            .max_by(|a, b| {
+                a.per_byte(a.lost().saturating_mul(a.chunk_bytes))
+                    .total_cmp(&b.per_byte(b.lost().saturating_mul(b.chunk_bytes)))
+            })
     }
 
     /// Present if the others could spare a tenth of all memory.
     pub fn starved(&self) -> Option<Starved<'_>> {
         let class = self.neediest()?;
         // Memory moves in whole pages, and each class keeps one.
-        let spare = |bytes: fn(&SlabClass) -> u64| {
+        let spare = |bytes: &dyn Fn(&SlabClass) -> u64| {
             self.sum(|other| {
                 u64::from(other.id != class.id)
                     * (bytes(other).min(other.bytes.saturating_sub(PAGE_BYTES)) / PAGE_BYTES
                         * PAGE_BYTES)
             })
         };
+        // Pages that get more hits where they are would be worth less in that class.
+        let idle = |other: &SlabClass| {
+            other.idle_bytes * u64::from(other.per_byte(other.hits) <= class.per_byte(class.hits))
+        };
         let (free_bytes, all) = (
-            spare(|other| other.free_bytes),
-            spare(|other| other.free_bytes.saturating_add(other.idle_bytes)),
+            spare(&|other| other.free_bytes),
+            spare(&|other| other.free_bytes.saturating_add(idle(other))),
         );
         (all > self.sum(|any| any.bytes) / 10).then_some(Starved {
             class,
@@ -126,5 +139,33 @@ mod tests {
         assert_eq!(spare(0, [60, 20, 30]), None);
         assert_eq!(spare(9, [60, 2, 2]), None);
         assert_eq!(spare(9, [1, 1, 0]), None);
+    }
+
+    #[test]
+    fn a_small_class_starves_beside_one_that_evicts_more_unless_that_gets_the_hits() {
+        let starved = |hits| {
+            let class = |id, pages: u64, evicted| SlabClass {
+                id,
+                chunk_bytes: 1000,
+                bytes: pages << 20,
+                evicted: Some(evicted),
+                ..SlabClass::default()
+            };
+            let classes = vec![
+                SlabClass {
+                    hits,
+                    idle_bytes: 20 << 20,
+                    ..class(1, 32, 30_000)
+                },
+                class(2, 1, 8000),
+            ];
+            Slabs {
+                classes,
+                ..Slabs::default()
+            }
+            .starved()
+            .map(|one| one.class.id)
+        };
+        assert_eq!([0, 5000].map(starved), [Some(2), None]);
     }
 }

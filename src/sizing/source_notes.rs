@@ -38,7 +38,7 @@ capture.log_cost?.slowdown()?;
 Some(format!("The traffic fell during the log, so today's hit ratio is only that of the {} after it, and may not be typical.", format::long_seconds(capture.activity.as_ref()?.seconds.round())))
 });
     let starved = sources.capture.and_then(|capture| capture.slabs.as_ref()?.starved()).map(|starved| {
-format!("Slab class {} is starved, so moving pages may give more than is predicted here; see `cachebench report`.", starved.class.id) });
+format!("Do not rely on this prediction: slab class {} is starved, so a few more pages for it may give far more; see `cachebench report`.", starved.class.id) });
     [
         unreached,
         starved,

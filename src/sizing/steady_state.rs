@@ -14,6 +14,8 @@ use super::today::RECORD;
 
 /// The factor by which the odds of a miss may be off in a rough estimate. On real servers, they were by 3 to 7.
 const ROUGH_FACTOR: f64 = 5.0;
+/// Ranges are factors of the odds of a hit, so they collapse below this hit ratio.
+const THRASHING: f64 = 0.1;
 
 impl Fitted {
     fn as_recorded(&self) -> Forecast {
@@ -99,7 +101,9 @@ impl Fitted {
             .today
             .misses_per_s()
             .is_some_and(|all| all > 0.0 && self.other_misses.median() > all / 2.0);
-        let why = if !self.reading.uses_sample && self.watched.is_none() {
+        let why = if self.thrashes() {
+            "nearly all keys are evicted before they are read again, so nothing shows at which size they would hit".to_owned()
+        } else if !self.reading.uses_sample && self.watched.is_none() {
             match self.anchor.filter(|_| self.other_bytes.is_some()) {
 Some(_) => "only the log shows how the keys are used. `cachebench capture --watch` follows them for longer".to_owned(),
 None => format!("only the log shows how the keys are used; {RECORD}"), }
@@ -115,6 +119,13 @@ None => format!("only the log shows how the keys are used; {RECORD}"), }
             return None;
         };
         Some(format!("This is a rough estimate, because {why}."))
+    }
+
+    /// Whether the server evicts and hardly hits, as with a loop over more keys than it holds. A little more memory can then give any hit ratio.
+    fn thrashes(&self) -> bool {
+        self.turnover.is_some()
+            && self.watched.is_none()
+            && self.today.hit_ratio.is_some_and(|hits| hits < THRASHING)
     }
 
     /// The memory of the keys that the policy of a `forecast` cannot evict.
@@ -230,12 +241,8 @@ None => format!("only the log shows how the keys are used; {RECORD}"), }
             let mut curve = forecast.curve(self).shown();
             if doubt.is_some() {
                 let is_measured = self.policy.as_ref() == Some(&scenario.policy);
-                widen(
-                    &mut curve,
-                    self.anchor
-                        .filter(|_| is_measured)
-                        .map(|anchor| anchor.bytes),
-                );
+                let anchor = self.anchor.filter(|_| is_measured);
+                widen(&mut curve, anchor.map(|one| one.bytes), self.thrashes());
             }
             for point in &mut curve.points {
                 point.memory_bytes = maxmemory(point.memory_bytes);
@@ -293,7 +300,7 @@ None => format!("only the log shows how the keys are used; {RECORD}"), }
 }
 
 /// Widens the ranges of a rough estimate, except near the memory with which its hit ratio was measured.
-fn widen(curve: &mut Curve, measured_bytes: Option<f64>) {
+fn widen(curve: &mut Curve, measured_bytes: Option<f64>, is_open: bool) {
     let beyond = curve.points.last().map(|last| CurvePoint {
         memory_bytes: 2.0 * last.memory_bytes,
         ..*last
@@ -309,7 +316,9 @@ fn widen(curve: &mut Curve, measured_bytes: Option<f64>) {
         if measured_bytes.is_none() || doublings < 0.0 {
             hits.low = hits.low.min(hits.value / (hits.value + misses * factor));
         }
-        if doublings > 0.0 {
+        if is_open && doublings > 0.01 {
+            hits.high = 1.0;
+        } else if doublings > 0.0 {
             hits.high = hits.high.max(1.0 - misses / (misses + hits.value * factor));
         }
     }

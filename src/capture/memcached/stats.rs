@@ -128,6 +128,7 @@ impl Stats {
                     .min(bytes),
                 evicted: evictions().next().map(|_| lost(evicted(id))),
                 refused: lost(refused(id)),
+                hits: seconds.map_or(0, |_| lost(format!("{id}:get_hits"))),
                 age_s: self
                     .count(&format!("items:{id}:age"))
                     .max(self.count(&format!("items:{id}:evicted_time"))),

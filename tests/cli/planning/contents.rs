@@ -156,6 +156,34 @@ fn the_answer_begins_with_the_cause_that_was_planted_in_a_real_server() {
 }
 
 #[test]
+fn a_memcached_is_captured_without_a_write_and_gets_no_advice_for_redis() {
+    let Some(server) = crate::common::memcached::Memcached::start("-m 64") else {
+        return;
+    };
+    let sets =
+        (0..1500).map(|id| format!("set page:{id} 0 0 2000 noreply\r\n{}\r\n", "x".repeat(2000)));
+    server.ask(&(String::from_iter(sets) + "get page:0\r\n"), "END");
+    let place = Place::with("");
+    let captured = place.must_end(
+        0,
+        &format!("capture {} --for 1s --out keys.json", server.url()),
+    );
+    assert_eq!(server.stat("cmd_set"), 1500);
+    must_be_near(
+        &pattern(&report(&place, "keys.json"), "page:*")["memory_bytes"],
+        server.stat("bytes") as f64,
+        0.01,
+    );
+    let told = [
+        captured.stdout,
+        captured.stderr,
+        place.text("out/report.html"),
+    ]
+    .concat();
+    assert!(!told.contains("redis://"), "{told}");
+}
+
+#[test]
 fn memory_is_not_ruled_out_against_a_counter() {
     let place = Place::with("");
     for counter in [
