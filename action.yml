@@ -18,6 +18,9 @@ inputs:
   baseline:
     description: A committed recording or trace to compare with; by default, that of the default branch in GitHub's cache
     default: ""
+  baseline-runs:
+    description: How often the default branch runs `test-command`; from two runs on, the gate learns what varies by itself
+    default: "1"
   missing-baseline:
     description: What a pull request gets if there is no baseline and none can be recorded, `fail` or `warn`
     default: fail
@@ -129,7 +132,12 @@ runs:
         rm -f "$RUNNER_TEMP/caveat.md" "$verdict"
         words() { xargs -r printf '%s\n' <<< "$ARGUMENTS"; }
         arguments=(--markdown "$verdict" --out "$report")
-        if [ -z "$BASELINE" ] && [ -e cachebench-baseline/main.trace ]; then BASELINE=cachebench-baseline/main.trace; fi
+        if [ -z "$BASELINE" ] && [ -e cachebench-baseline/main.trace ]; then
+          BASELINE=cachebench-baseline/main.trace
+          for again in cachebench-baseline/again-*.trace; do
+            if [ -e "$again" ]; then arguments+=(--baseline "$again"); fi
+          done
+        fi
         if [ -n "$BASELINE" ] || [ -e cachebench-baseline/recording.json ]; then
             arguments+=(--baseline "${BASELINE:-cachebench-baseline}")
             while IFS= read -r word; do arguments+=("$word"); done < <(words)
@@ -203,12 +211,18 @@ runs:
         WORKLOAD: ${{ inputs.workload || inputs.trace }}
         ARGUMENTS: ${{ inputs.arguments }}
         IS_TRACE: ${{ !inputs.workload }}
+        TEST_COMMAND: ${{ inputs.test-command }}
+        RUNS: ${{ inputs.baseline-runs }}
       run: |
         if [ "$IS_TRACE" = true ]; then
             # An empty or incomplete trace must not become the baseline.
             GITHUB_STEP_SUMMARY=/dev/null cachebench gate "$WORKLOAD" --baseline "$WORKLOAD" > /dev/null
             mkdir -p cachebench-baseline
             cp "$WORKLOAD" cachebench-baseline/main.trace
+          for ((run = 2; run <= ${RUNS:-1}; run++)); do
+            if [ -z "$TEST_COMMAND" ]; then echo "::warning::baseline-runs needs test-command, so there is only one baseline."; break; fi
+            cachebench record --out "cachebench-baseline/again-$run.trace" -- bash -eo pipefail -c "$TEST_COMMAND"
+          done
             exit 0
         fi
         arguments=(--objective "operations >= 0" --out cachebench-baseline)

@@ -147,22 +147,24 @@ fn analyse(
 
 /// Reads the baseline and the candidate of a gate. The baseline decides whether both began on a warm server. Otherwise a candidate
 /// that no longer fills its cache would seem to hit.
-pub(super) fn read(files: [&Path; 2], is_quiet: bool) -> Result<[Usage; 2], BadInput> {
-    let (paths, traces) = (files.map(Path::to_owned), &Traces::default());
-    let files = paths.each_ref().map(std::slice::from_ref);
-    let has_replies = |file: &&[PathBuf]| {
+/// The first file is a baseline, the second the candidate, and all others are baselines again.
+pub(super) fn read(files: &[PathBuf], is_quiet: bool) -> Result<Vec<Usage>, BadInput> {
+    let (traces, mut reactions) = (&Traces::default(), Vec::new());
+    let has_replies = |file: &[PathBuf]| {
         traces
             .open(&log(file))
             .is_ok_and(|trace| trace.is_recorded())
     };
-    if !files.iter().all(has_replies)
-        && let baseline = analyse(files[0], traces, None, is_quiet)?
-        && baseline.shows_warm_server()
-    {
-        let candidate = analyse(files[1], traces, None, is_quiet)?;
-        return count(files, traces, [Some(&baseline), Some(&candidate)], is_quiet);
+    if !files.chunks(1).all(has_replies) {
+        for file in files.chunks(1) {
+            let found = analyse(file, traces, None, is_quiet)?;
+            if reactions.is_empty() && !found.shows_warm_server() {
+                break;
+            }
+            reactions.push(found);
+        }
     }
-    count(files, traces, [None; 2], is_quiet)
+    count(files, traces, &reactions, is_quiet)
 }
 
 /// Reads the only trace of a gate.
@@ -170,25 +172,27 @@ pub(super) fn read_one(file: &Path, is_quiet: bool) -> Result<Usage, BadInput> {
     let (files, traces) = ([file.to_owned()], &Traces::default());
     let reactions =
         Some(analyse(&files, traces, None, is_quiet)?).filter(Reactions::shows_warm_server);
-    count([&files[..]], traces, [reactions.as_ref()], is_quiet).map(|[usage]| usage)
+    Ok(count(&files, traces, reactions.as_slice(), is_quiet)?.remove(0))
 }
 
 /// Reads whole logs. A log without a command for a key is an error.
-fn count<const N: usize>(
-    files: [&[PathBuf]; N],
+fn count(
+    files: &[PathBuf],
     traces: &Traces,
-    reactions: [Option<&Reactions>; N],
+    reactions: &[Reactions],
     is_quiet: bool,
-) -> Result<[Usage; N], BadInput> {
-    let open = files.map(|file| {
-        let recorded = log(file);
-        move || traces.open(&recorded)
-    });
-    let logs = std::array::from_fn(|index| Log {
-        file: log(files[index]).name(),
+) -> Result<Vec<Usage>, BadInput> {
+    let open = Vec::from_iter(
+        files
+            .chunks(1)
+            .map(log)
+            .map(|recorded| move || traces.open(&recorded)),
+    );
+    let logs = Vec::from_iter(files.chunks(1).enumerate().map(|(index, file)| Log {
+        file: log(file).name(),
         open: &open[index],
-        reactions: reactions[index],
-    });
+        reactions: reactions.get(index),
+    }));
     let step = LongStep::begin("reading the commands", is_quiet);
     let all = usage::read(&logs, u64::MAX).map_err(BadInput)?;
     drop(step);

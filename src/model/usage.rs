@@ -1,6 +1,7 @@
 //! What an application does with the keys of each pattern.
 
 pub mod histogram;
+pub mod personal;
 
 use std::collections::BTreeMap;
 
@@ -38,6 +39,8 @@ pub struct Usage {
     pub database_commands: BTreeMap<(&'static str, String), u64>,
     /// How often a command or a transaction follows another on the same connection.
     pub sequences: HashMap<[Step; 2], u64>,
+    /// The patterns in the order in which any connection or script has used them, without direct repetitions. A flush counts as [`NO_KEY`].
+    pub order: Vec<u16>,
 }
 
 /// A command, or the first one of a transaction.
@@ -89,6 +92,10 @@ pub struct Sent {
     /// Commands that were repeated while a client waited.
     pub polls: u64,
     pub is_used_by_scripts: bool,
+    /// The commands, also those in scripts, that remove a key or a named element.
+    pub invalidations: BTreeMap<&'static str, u64>,
+    /// Those that cut a collection to a length or an age.
+    pub trims: BTreeMap<&'static str, u64>,
     /// The number of error replies by their first word.
     pub errors: BTreeMap<String, u64>,
     /// The name of the key with the most commands, and their number.

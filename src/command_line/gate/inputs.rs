@@ -10,15 +10,16 @@ use cachebench_support::input::opened::FileId;
 pub(super) struct Inputs<'a> {
     /// The workload, or the recording that is checked.
     pub(super) subject: &'a Path,
-    pub(super) baseline: Option<&'a Path>,
+    pub(super) baselines: Vec<&'a Path>,
 }
 
 impl Inputs<'_> {
     /// Refuses a `file`, given with `option`, that is one of the inputs.
     pub(super) fn refuse_file(&self, option: &str, file: &Path) -> Result<(), BadInput> {
-        let baseline = self.baseline.map(|path| ("the baseline", path));
-        let mut inputs = baseline
-            .into_iter()
+        let mut inputs = self
+            .baselines
+            .iter()
+            .map(|path| ("the baseline", *path))
             .chain([("the gate's input", self.subject)]);
         match inputs.find(|(_, input)| is_same(file, input)) {
             None => Ok(()),
@@ -32,7 +33,7 @@ impl Inputs<'_> {
 
     /// Refuses a folder for the results in which they would replace the baseline.
     pub(super) fn refuse_folder(&self, folder: &Path) -> Result<(), BadInput> {
-        let Some(baseline) = self.baseline else {
+        let Some(baseline) = self.baselines.first() else {
             return Ok(());
         };
         let mut files = [RECORDING_FILE, GATE_FILE].into_iter();

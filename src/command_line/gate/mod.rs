@@ -49,8 +49,10 @@ pub(super) struct Arguments {
     #[command(flatten)]
     changes: WorkloadArgs,
     /// The results or trace to compare with; with --candidate, the target to compare with
+    ///
+    /// Repeat it with traces of the same code, so that the gate learns what varies by itself.
     #[arg(long, value_name = "RESULTS|TRACE|TARGET")]
-    baseline: Option<String>,
+    baseline: Vec<String>,
     /// A target to compare with the baseline in an interleaved A/B test, written as for --target
     ///
     /// The whole workload runs on each target, for hit ratios, survivors and failures. For speed, both then get the load of one phase
@@ -75,6 +77,9 @@ pub(super) struct Arguments {
     /// command (KEYS); may be repeated
     #[arg(long, value_name = "NAME")]
     accept: Vec<String>,
+    /// Name the hottest key of each changed pattern of a trace. It may contain personal data
+    #[arg(long)]
+    show_names: bool,
     #[command(flatten)]
     turns: ab::AbArguments,
     /// Exit with 4 instead of 0 if a check is inconclusive
@@ -118,13 +123,13 @@ struct GateResult {
 }
 
 pub(super) fn run(mut arguments: Arguments) -> anyhow::Result<Exit> {
-    let baseline = arguments
+    let baselines = arguments
         .baseline
-        .as_deref()
+        .iter()
         .filter(|_| arguments.candidate.is_none());
     let inputs = inputs::Inputs {
         subject: &arguments.subject,
-        baseline: baseline.map(Path::new),
+        baselines: baselines.map(Path::new).collect(),
     };
     let guarded = arguments.output.begin(&inputs).and_then(|()| {
         let folder = arguments.out.as_deref();
@@ -175,10 +180,7 @@ fn judge(arguments: &Arguments, figures: &mut Option<GateFigures>) -> anyhow::Re
     if let Some(verdict) = judge_traces(arguments)? {
         return publish(arguments, verdict, None, arguments.out.as_deref(), figures);
     }
-    if !arguments.accept.is_empty() {
-        let message = "--accept is for two traces, as in `cachebench gate new.trace --baseline main.trace`; use --tolerance instead";
-        return Err(BadInput(message.to_owned()).into());
-    }
+    refuse_options_of_traces(arguments)?;
     let subject = subject(arguments)?;
     let (baseline, of_baseline) = stored_baseline(arguments)?.unzip();
     let plan = match &subject {
@@ -225,10 +227,23 @@ fn judge(arguments: &Arguments, figures: &mut Option<GateFigures>) -> anyhow::Re
     write_verdict(arguments, &result, baseline.as_ref(), &basis, figures)
 }
 
+fn refuse_options_of_traces(arguments: &Arguments) -> Result<(), BadInput> {
+    let message = if !arguments.accept.is_empty() {
+        "--accept is for two traces, as in `cachebench gate new.trace --baseline main.trace`; use --tolerance instead"
+    } else if arguments.baseline.len() > 1 {
+        "only traces can have several baselines; give --baseline once, and use `repeat` in the workload"
+    } else if arguments.show_names {
+        "--show-names is for the gate of two traces; leave it out"
+    } else {
+        return Ok(());
+    };
+    Err(BadInput(message.to_owned()))
+}
+
 /// Returns nothing unless the gate is for traces as they were recorded.
 fn judge_traces(arguments: &Arguments) -> anyhow::Result<Option<Explained>> {
     let (file, objectives) = (&arguments.subject, traces::objectives(&arguments.objective));
-    let Some(baseline) = arguments.baseline.as_deref().map(Path::new) else {
+    let Some(baseline) = arguments.baseline.first().map(Path::new) else {
         let has_only_objectives = !arguments.changes.is_any()
             && arguments.tolerance.is_empty()
             && arguments.accept.is_empty();
@@ -254,10 +269,10 @@ fn judge_traces(arguments: &Arguments) -> anyhow::Result<Option<Explained>> {
     let leeway = Leeway::parse(&arguments.tolerance, &arguments.accept)?;
     Ok(Some(traces::verdict(
         file,
-        baseline,
+        &arguments.baseline,
         &leeway,
         &objectives?,
-        arguments.quiet,
+        (arguments.quiet, arguments.show_names),
     )?))
 }
 
@@ -265,7 +280,7 @@ fn judge_traces(arguments: &Arguments) -> anyhow::Result<Option<Explained>> {
 fn tolerances(arguments: &Arguments, plan: &Plan) -> anyhow::Result<Vec<Allowance>> {
     let texts = &arguments.tolerance;
     let read = |text: &String| figures::allowance("--tolerance", text, plan);
-    if arguments.baseline.is_none() && !texts.is_empty() {
+    if arguments.baseline.is_empty() && !texts.is_empty() {
         let why = "it needs results to compare with; add --baseline RESULTS, or leave it out";
         terminal::ignored("--tolerance", why);
         return Ok(Vec::new());
@@ -296,7 +311,8 @@ fn subject(arguments: &Arguments) -> anyhow::Result<Subject> {
         }
         return stored_subject(file, arguments.changes.traces(), &arguments.objective);
     }
-    let (Some(baseline), Some(candidate)) = (&arguments.baseline, &arguments.candidate) else {
+    let (Some(baseline), Some(candidate)) = (arguments.baseline.first(), &arguments.candidate)
+    else {
         let mut plan = arguments
             .changes
             .load(earlier_example(arguments).as_ref().unwrap_or(file))?;
@@ -372,7 +388,7 @@ fn stored(file: &Path) -> anyhow::Result<(Recording, Provenance)> {
 
 /// Reads the recording given as `--baseline`. With `--candidate` the baseline is a target, so there is none.
 fn stored_baseline(arguments: &Arguments) -> anyhow::Result<Option<(Recording, Provenance)>> {
-    match (&arguments.baseline, &arguments.candidate) {
+    match (arguments.baseline.first(), &arguments.candidate) {
         (Some(file), None) if !Path::new(file).exists() => {
             let message = format!(
                 "the baseline {file} does not exist; give the path of a recording.json as --baseline, or, to compare two servers, \

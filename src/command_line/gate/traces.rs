@@ -6,9 +6,9 @@ use crate::command_line::{file_kind, key_patterns, terminal, workload_source};
 use cachebench_report::gate::Explained;
 use cachebench_support::input::BadInput;
 use cachebench_support::shell;
-use cachebench_verdicts::gate::traces::compare;
 use cachebench_verdicts::gate::traces::leeway::Leeway;
 use cachebench_verdicts::gate::traces::limits::Objective;
+use cachebench_verdicts::gate::traces::{Comparison, compare_with_all};
 use cachebench_workload::Problems;
 
 /// Whether `baseline` is meant to be a trace. One that is empty or missing must get an error that says so.
@@ -21,14 +21,29 @@ pub(super) fn are_meant(subject: &Path, baseline: &Path) -> bool {
 
 pub(super) fn verdict(
     subject: &Path,
-    baseline: &Path,
+    baselines: &[String],
     leeway: &Leeway,
     objectives: &[Objective],
-    is_quiet: bool,
+    (is_quiet, shows_names): (bool, bool),
 ) -> Result<Explained, BadInput> {
-    [subject, baseline].into_iter().try_for_each(require_log)?;
-    let [before, now] = key_patterns::read([baseline, subject], is_quiet)?;
-    if let Some(gaps) = &before.gaps {
+    let mut files = Vec::from_iter(baselines.iter().map(std::path::PathBuf::from));
+    require_log(subject)?;
+    files.iter().try_for_each(|file| require_log(file))?;
+    // The candidate is never worse than itself, so all its changes would pass.
+    if files.len() > 1
+        && files
+            .iter()
+            .any(|file| super::inputs::is_same(file, subject))
+    {
+        return Err(BadInput(format!(
+            "{} is one of its own baselines; leave that --baseline out",
+            subject.display()
+        )));
+    }
+    files.insert(1, subject.to_owned());
+    let mut all = key_patterns::read(&files, is_quiet)?;
+    let now = all.remove(1);
+    if let Some((before, gaps)) = all.iter().find_map(|one| Some((one, one.gaps.as_ref()?))) {
         // What the baseline lacks would count as new, and would hardly be checked.
         let (file, gaps) = (&before.file, gaps.trim_end_matches('.'));
         return Err(BadInput(format!(
@@ -42,11 +57,32 @@ pub(super) fn verdict(
         );
     }
     let name = key_patterns::name(subject);
-    Ok(Explained::of_traces(
-        &name,
-        &compare(&before, &now, leeway),
-        objectives,
-    ))
+    let mut comparison = compare_with_all(&all[0], &all[1..], &now, leeway);
+    if shows_names {
+        add_names(&mut comparison);
+    }
+    Ok(Explained::of_traces(&name, &comparison, objectives))
+}
+
+fn add_names(comparison: &mut Comparison<'_>) {
+    for finding in &mut comparison.findings {
+        let pair = comparison
+            .pairs
+            .iter()
+            .find(|pair| pair.name() == finding.subject);
+        if let Some((name, _)) = pair.and_then(|pair| {
+            pair.now
+                .sent
+                .hottest
+                .as_ref()
+                .or(pair.before.sent.hottest.as_ref())
+        }) {
+            finding.sentence += &format!(
+                "; its hottest key is `{}`",
+                cachebench_traces::key_pattern::printable_name(name)
+            );
+        }
+    }
 }
 
 pub(super) fn objectives(texts: &[String]) -> Result<Vec<Objective>, Problems> {

@@ -43,6 +43,25 @@ impl Histogram {
         self.sum
     }
 
+    /// The rounded values in ascending order, each with its count.
+    pub fn values(&self) -> impl Iterator<Item = (u64, u64)> {
+        self.counts.iter().map(|(value, times)| (*value, *times))
+    }
+
+    /// The values that have no equal in `other`.
+    pub fn without(&self, other: &Self) -> Self {
+        let mut rest = Self::default();
+        for (value, times) in self.values() {
+            let times = times.saturating_sub(other.counts.get(&value).copied().unwrap_or(0));
+            rest.counts.extend((times > 0).then_some((value, times)));
+            (rest.count, rest.sum) = (
+                rest.count + times,
+                rest.sum.saturating_add(value.saturating_mul(times)),
+            );
+        }
+        rest
+    }
+
     pub fn range(&self) -> Option<(u64, u64)> {
         let mut values = self.counts.keys().copied();
         let least = values.next()?;
@@ -62,10 +81,12 @@ impl Histogram {
     /// Pairs the values with those of `now`, so that values that were only added or only removed cannot look like growth: additional
     /// values are taken to be the largest, and removed ones the smallest.
     pub fn paired_with(&self, now: &Self) -> Pairs {
-        let [mut before, mut after] = [self, now].map(|one| {
-            let values = one.counts.iter().map(|(value, times)| (*value, *times));
-            values.collect::<Vec<_>>()
-        });
+        self.pairs_where(now, &|_, _| true)
+    }
+
+    /// Like [`Self::paired_with`], but only the pairs count whose two values are `wanted`.
+    pub fn pairs_where(&self, now: &Self, wanted: &dyn Fn(u64, u64) -> bool) -> Pairs {
+        let [mut before, mut after] = [self, now].map(|one| Vec::from_iter(one.values()));
         // The loop takes values from the end.
         if now.count >= self.count {
             before.reverse();
@@ -74,14 +95,16 @@ impl Histogram {
         let mut pairs = Pairs::default();
         while let (Some((a, a_left)), Some((b, b_left))) = (before.last_mut(), after.last_mut()) {
             let times = (*a_left).min(*b_left);
-            pairs.count += times;
-            pairs.before += *a as f64 * times as f64;
-            pairs.now += *b as f64 * times as f64;
-            pairs.larger += if *b as f64 > *a as f64 * 1.05 {
-                times
-            } else {
-                0
-            };
+            if wanted(*a, *b) {
+                pairs.count += times;
+                pairs.before += *a as f64 * times as f64;
+                pairs.now += *b as f64 * times as f64;
+                pairs.larger += if *b as f64 > *a as f64 * 1.05 {
+                    times
+                } else {
+                    0
+                };
+            }
             (*a_left, *b_left) = (*a_left - times, *b_left - times);
             before.pop_if(|(_, left)| *left == 0);
             after.pop_if(|(_, left)| *left == 0);

@@ -64,15 +64,8 @@ impl Explained {
             ..
         } = comparison;
         let pairs = || comparison.pairs.iter().filter(|pair| pair.name() != NO_KEY);
-        let is_judged = |one: &&Finding| one.verdict != Verdict::Harmless;
-        let mut checks: Vec<Check> = findings.iter().filter(is_judged).map(check).collect();
-        let has_finding = |name: &str| {
-            findings
-                .iter()
-                .filter(is_judged)
-                .any(|one| one.subject == name)
-        };
-        checks.extend(pairs().filter(|pair| !has_finding(pair.name())).map(passed));
+        let baselines = || [*baseline].into_iter().chain(comparison.further);
+        let mut checks = checks(comparison);
         checks.extend(
             objectives
                 .iter()
@@ -89,7 +82,7 @@ impl Explained {
             candidate: row(pair.now),
         });
         let by_pattern = ByPattern {
-            has_round_trips: baseline.is_recorded && candidate.is_recorded,
+            has_round_trips: baselines().all(|one| one.is_recorded) && candidate.is_recorded,
             findings: findings.clone(),
             unjudged: Vec::from_iter(comparison.unjudged.iter().flat_map(|(&reason, names)| {
                 names
@@ -103,7 +96,7 @@ impl Explained {
             schema: SCHEMA.to_owned(),
             workload: name.to_owned(),
             candidate: trace(candidate),
-            baseline: Some(trace(baseline)),
+            baseline: Some(format::list(&Vec::from_iter(baselines().map(trace)), 3)),
             outcome,
             verdict: passage(checks.iter().map(|check| check.outcome).chain(incomplete)),
             checks,
@@ -124,6 +117,7 @@ impl Explained {
         let nothing = Comparison {
             baseline: trace,
             candidate: trace,
+            further: &[],
             pairs: Vec::new(),
             findings: Vec::new(),
             unjudged: Default::default(),
@@ -133,6 +127,37 @@ impl Explained {
         verdict.figures.baseline = None;
         verdict
     }
+}
+
+/// One check for each finding that is judged, and one for each other pattern. Harmless findings are in them too, since JUnit has only checks.
+fn checks(comparison: &Comparison<'_>) -> Vec<Check> {
+    let findings = &comparison.findings;
+    let has_objection = |name: &str| {
+        findings
+            .iter()
+            .any(|one| one.subject == name && one.verdict != Verdict::Harmless)
+    };
+    let calm = || {
+        comparison
+            .pairs
+            .iter()
+            .filter(|pair| pair.name() != NO_KEY && !has_objection(pair.name()))
+    };
+    let own = findings
+        .iter()
+        .filter(|one| calm().all(|pair| pair.name() != one.subject))
+        .map(check);
+    own.chain(calm().map(|pair| {
+        let mut passed = passed(pair);
+        passed.detail.extend(
+            findings
+                .iter()
+                .filter(|one| one.subject == pair.name())
+                .map(|one| format!("; {}", check(one).detail)),
+        );
+        passed
+    }))
+    .collect()
 }
 
 fn of_objective(objective: &Objective, trace: &Usage) -> Check {
@@ -217,14 +242,27 @@ fn notes(comparison: &Comparison<'_>, has_round_trips: bool) -> Vec<String> {
             Unjudged::Scripts => format!(
                 "Not judged: the contents of {names}, because only one trace shows what scripts do."
             ),
-            Unjudged::Moved => format!(
+            Unjudged::Varies => format!("Not judged: changes of {names} of the kind by which the baselines differ from each other."), Unjudged::Moved => format!(
                 "Not judged: changes of {names} that other patterns with random names offset."
             ),
         }
     }));
     notes.extend((!has_round_trips).then(|| MONITOR_NOTE.to_owned()));
     notes.extend(comparison.candidate.left_out.clone());
-    if let Some(code) = comparison.baseline.exit_code.filter(|code| *code != 0) {
+    if comparison.further.is_empty()
+        && comparison
+            .findings
+            .first()
+            .is_some_and(|one| one.verdict == Verdict::Inconclusive)
+    {
+        notes.push("With a second run of the baseline as another --baseline, the gate learns what varies by itself.".to_owned());
+    }
+    if let Some(code) = comparison
+        .further
+        .iter()
+        .chain([comparison.baseline])
+        .find_map(|one| one.exit_code.filter(|code| *code != 0))
+    {
         notes.push(format!(
             "The baseline's command ended with exit code {code}, so some tests may be missing from its trace."
         ));

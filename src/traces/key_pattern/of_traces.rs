@@ -13,6 +13,7 @@ use super::{
     COMMON_WORD_IN, NAME_BYTES_MAX, PATTERNS_MAX, WORDS_MAX, first_word, masked, without_addresses,
 };
 use crate::numbered_keys::Keys;
+use cachebench_model::usage::personal;
 use random_names::{has_letters, has_name};
 
 /// So many keys that differ only in a word, and are used alike, are one kind of key, such as pages with their slugs.
@@ -23,6 +24,8 @@ const HYPHENATED_SLUGS_MIN: usize = 2;
 const RANDOM_PREFIXES_MIN: usize = 3;
 /// An id that cannot be guessed has at least so many letters, and few words do.
 const ID_LETTERS_MIN: usize = 16;
+/// Words that more keys share name a kind of key, even if they look like a person's name.
+const KEYS_OF_PERSON_MAX: usize = 50;
 /// Words that follow more parts than this are not examined.
 const PARTS_MAX: usize = 16;
 /// Further patterns are shortened to their first word.
@@ -88,6 +91,12 @@ impl Shape {
     /// The shape without any keys for a name that consists of `start` and `rest`.
     fn of(start: &str, rest: &[u8], length: usize) -> Self {
         let short = without_texts(rest);
+        // A text of one digit becomes another digit.
+        let is_unchanged = short.len() == rest.len()
+            && short
+                .iter()
+                .zip(rest)
+                .all(|(new, old)| new == old || old.is_ascii_digit());
         let pattern = of_name(&short);
         let letters = |text: &[u8]| text.iter().filter(|one| one.is_ascii_alphabetic()).count();
         let has_only_numbers = pattern.ends_with('*')
@@ -97,7 +106,7 @@ impl Shape {
             parts: std::iter::once(start.to_owned())
                 .chain(parts(&pattern))
                 .collect(),
-            lengths: match short == rest {
+            lengths: match is_unchanged {
                 true => u64::from(!has_only_numbers) << (length % 64),
                 false => u64::MAX,
             },
@@ -159,6 +168,19 @@ impl KeyNames {
         self.keys.push(key);
     }
 
+    /// Notes a key of a further baseline. It adds nothing to a shape that the first one has, because the rules count the keys of one run.
+    pub(crate) fn add_further(&mut self, name: &[u8], seen_as: &[u8], command: &str) {
+        if self.numbers.number(0, name) as usize == self.keys.len() {
+            let index = self.add_new((name.len(), seen_as), command, false);
+            let [first, second] = &mut self.shapes.all[index].keys;
+            *first -= usize::from(*first + *second > 1);
+            self.keys.push(Key {
+                index,
+                traces: [false; 2],
+            });
+        }
+    }
+
     /// Counts a key whose name has this `length`, without keeping the name. Returns the index of its shape.
     pub(crate) fn add_new(
         &mut self,
@@ -201,15 +223,18 @@ impl KeyNames {
     pub(crate) fn patterns(self) -> Patterns {
         let (mut keys, mut shapes, globs) = (self.keys, self.shapes.all, self.globs.all);
         let random = random_names::find(shapes.iter().chain(&globs));
-        let unmasked = if globs.is_empty() {
-            Vec::new()
-        } else {
-            shapes.clone()
-        };
+        let unmasked: HashSet<String> = shapes
+            .iter()
+            .filter(|_| !globs.is_empty())
+            .flat_map(Shape::words)
+            .filter(|word| has_letters(word))
+            .map(str::to_owned)
+            .collect();
+        let mut data = HashSet::new();
         let mut merged_into: Vec<usize> = (0..shapes.len()).collect();
         for place in 1..=PARTS_MAX {
             let has_strays = (place == 1 || place == PARTS_MAX) && adopt_strays(&mut shapes);
-            if !mask_data(&mut shapes, place, &random) && !has_strays {
+            if !mask_data(&mut shapes, place, &random, &mut data) && !has_strays {
                 continue;
             }
             let mut merged = Shapes::default();
@@ -221,7 +246,7 @@ impl KeyNames {
             [only] => format!(":{}:", only.escape_ascii()),
             _ => DJANGO.to_owned(),
         };
-        let of_shapes = names(&shapes, &django);
+        let of_shapes = names(&shapes, &django, &data);
         let all: BTreeSet<&str> = of_shapes.iter().map(String::as_str).chain([ANY]).collect();
         let names: Vec<String> = all.into_iter().map(str::to_owned).collect();
         let index = |name: &String| names.binary_search(name).unwrap_or_default();
@@ -244,7 +269,7 @@ impl KeyNames {
             numbers: self.numbers,
             keys,
             names,
-            globs: mask_globs(globs, [&unmasked, &shapes], &random),
+            globs: mask_globs(globs, (&unmasked, &shapes), &random),
             of_shapes: merged_into.iter().map(|one| indices[*one]).collect(),
             has_random_keys: in_traces.into_iter().map(is_random).collect(),
         }
@@ -355,14 +380,14 @@ pub(super) fn of_name(name: &[u8]) -> String {
 /// Hides in `globs` the `random` names, and the words that the keys had `before` their data was masked and lack `after` it.
 fn mask_globs(
     globs: Vec<Shape>,
-    [before, after]: [&[Shape]; 2],
+    (before, after): (&HashSet<String>, &[Shape]),
     random: &HashSet<String>,
 ) -> HashMap<Vec<String>, String> {
     let kept: HashSet<&str> = after.iter().flat_map(Shape::words).collect();
     let data = before
         .iter()
-        .flat_map(Shape::words)
-        .filter(|word| has_letters(word) && !kept.contains(word));
+        .map(String::as_str)
+        .filter(|word| !kept.contains(word));
     let data: HashSet<&str> = data.chain(random.iter().map(String::as_str)).collect();
     let masked = globs.into_iter().map(|mut glob| {
         let parts = glob.parts.clone();
@@ -371,7 +396,10 @@ fn mask_globs(
                 glob.mask(place);
             }
         }
-        (parts, glob.text())
+        (
+            parts,
+            personal::without_names(&personal::without_values(&glob.text()), &|_| false),
+        )
     });
     masked.collect()
 }
@@ -466,13 +494,22 @@ impl Shape {
 
 /// An identifier of an unknown form can contain a word by chance. Its key then has a shape of its own in one trace, and is given the
 /// shape of the others: one that matches its name and its first command. That shape must also have names of the same length,
-/// or match such single keys in both traces.
+/// or have no fixed length and match such single keys in both traces. Words that the other trace has too are not there by chance.
 fn adopt_strays(shapes: &mut [Shape]) -> bool {
     let has_ids = |one: &&Shape| one.keys[0].min(one.keys[1]) > 1 && one.lengths != 0;
     let homes = shapes.iter().filter(has_ids).take(DETAILED_MAX);
     let mut homes: Vec<_> = homes.map(|one| (one.parts.concat(), one.clone())).collect();
     homes.retain(|(pattern, _)| pattern.contains(char::is_alphabetic));
     homes.sort_by_key(|(pattern, _)| std::cmp::Reverse(pattern.len()));
+    let words_of_trace = [0, 1].map(|trace| {
+        let own = shapes
+            .iter()
+            .filter(|one| one.keys[trace] > 0 && !homes.is_empty());
+        own.flat_map(|one| &one.parts)
+            .flat_map(|part| letter_runs(part))
+            .map(str::to_owned)
+            .collect::<HashSet<_>>()
+    });
     let (mut strays, mut in_traces) = (Vec::new(), vec![[false; 2]; homes.len()]);
     for shape in shapes
         .iter_mut()
@@ -480,7 +517,9 @@ fn adopt_strays(shapes: &mut [Shape]) -> bool {
     {
         let name = shape.parts.concat();
         let found = homes.iter().position(|(pattern, home)| {
-            home.commands & shape.commands != 0 && describes(pattern, &name)
+            home.commands & shape.commands != 0
+                && describes(pattern, &name)
+                && !has_known_words(&name, pattern, &words_of_trace[shape.keys[0]])
         });
         if let Some(home) = found {
             in_traces[home][shape.keys[1]] = true;
@@ -488,12 +527,27 @@ fn adopt_strays(shapes: &mut [Shape]) -> bool {
         }
     }
     strays.retain(|(shape, home)| {
-        in_traces[*home] == [true; 2] || homes[*home].1.lengths & shape.lengths != 0
+        let lengths = homes[*home].1.lengths;
+        in_traces[*home] == [true; 2] && (!lengths.is_power_of_two() || shape.lengths == 0)
+            || lengths & shape.lengths != 0
     });
     for (shape, home) in &mut strays {
         shape.parts.clone_from(&homes[*home].1.parts);
     }
     !strays.is_empty()
+}
+
+fn letter_runs(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|letter: char| !letter.is_alphabetic())
+        .filter(|run| !run.is_empty())
+}
+
+/// Whether `name` has words beyond those of `pattern`, and all are `known`. Up to three letters can be the same by chance.
+fn has_known_words(name: &str, pattern: &str, known: &HashSet<String>) -> bool {
+    let own = || letter_runs(name).filter(|word| letter_runs(pattern).all(|other| other != *word));
+    own().any(|word| word.len() > 2)
+        && own().map(str::len).sum::<usize>() > 3
+        && own().all(|word| known.contains(word))
 }
 
 fn describes(pattern: &str, name: &str) -> bool {
@@ -505,8 +559,13 @@ fn describes(pattern: &str, name: &str) -> bool {
     rest.is_some()
 }
 
-/// Replaces the words at `place` that are data by `*`. Returns whether there were any.
-fn mask_data(shapes: &mut [Shape], place: usize, random: &HashSet<String>) -> bool {
+/// Replaces the words at `place` that are data by `*`, and adds them to `masked`. Returns whether there were any.
+fn mask_data(
+    shapes: &mut [Shape],
+    place: usize,
+    random: &HashSet<String>,
+    masked: &mut HashSet<String>,
+) -> bool {
     let mut by_start = BTreeMap::<&[String], Vec<usize>>::new();
     for (index, shape) in shapes.iter().enumerate() {
         if shape.parts.len() > place && !shape.word(place).is_empty() {
@@ -524,6 +583,7 @@ fn mask_data(shapes: &mut [Shape], place: usize, random: &HashSet<String>) -> bo
     });
     let data: Vec<usize> = data.collect();
     for index in &data {
+        masked.insert(shapes[*index].word(place).to_owned());
         shapes[*index].mask(place);
     }
     !data.is_empty()
@@ -709,10 +769,20 @@ fn owners<'a>(shapes: impl Iterator<Item = &'a Shape>, place: usize) -> HashSet<
     by_rest.into_values().flatten().collect()
 }
 
-/// The pattern of each shape.
-fn names(shapes: &[Shape], django: &str) -> Vec<String> {
+/// The pattern of each shape. A word that is `data` in other keys is hidden at the end of a single key too.
+fn names(shapes: &[Shape], django: &str, data: &HashSet<String>) -> Vec<String> {
     let name = |shape: &Shape, is_short: bool| {
-        let rest = shape.text();
+        let text = personal::without_values(&shape.text());
+        let is_data = |part: &str| {
+            shape.most_keys() == 1
+                && text.ends_with(part)
+                && !part.contains('*')
+                && data.contains(part)
+        };
+        let rest = match shape.most_keys() > KEYS_OF_PERSON_MAX {
+            true => text,
+            false => personal::without_names(&text, &is_data),
+        };
         let is_django = shape.parts.first().is_some_and(|start| start == DJANGO);
         let rest = if is_short { first_word(&rest) } else { rest };
         format!("{}{rest}", if is_django { django } else { "" })

@@ -65,20 +65,20 @@ enum Purpose {
     },
 }
 
-/// For a gate, reads up to `limit` records of one log, or of two that get the same patterns. Where only one of two shows round trips and replies,
-/// these are not used, so that both are counted alike.
-pub fn read<const N: usize>(logs: &[Log<'_>; N], limit: u64) -> Result<[Usage; N], String> {
-    let shared = match &logs[..] {
-        [first, second] => SharedWords::of([&(first.open)()?, &(second.open)()?]),
-        _ => SharedWords::All,
-    };
+/// For a gate, reads up to `limit` records of each log: a baseline, the candidate, and further baselines. All get the same patterns. Unless all
+/// show round trips and replies, these are not used, so that the logs are counted alike.
+pub fn read(logs: &[Log<'_>], limit: u64) -> Result<Vec<Usage>, String> {
+    let shared = SharedWords::of(
+        &logs
+            .iter()
+            .map(|log| (log.open)())
+            .collect::<Result<Vec<_>, _>>()?,
+    );
     let (patterns, has_round_trips) = find_patterns(logs, &shared, limit)?;
-    let mut all = [(); N].map(|()| Usage::default());
     let purpose = Purpose::Gate { has_round_trips };
-    for (usage, log) in all.iter_mut().zip(logs) {
-        *usage = count(log, &shared, limit, &patterns, purpose)?;
-    }
-    Ok(all)
+    logs.iter()
+        .map(|log| count(log, &shared, limit, &patterns, purpose))
+        .collect()
 }
 
 /// Also returns whether all logs have replies.
@@ -97,11 +97,15 @@ fn find_patterns(
             if let Some(command) = Command::of(words).filter(|one| one.find_keys(words, &mut keys))
             {
                 for name in keys.iter().filter_map(|place| words.get(*place)) {
-                    names.add(name, &shared.comparable(name), command.name, index > 0);
+                    let seen_as = shared.comparable(name);
+                    match index {
+                        0 | 1 => names.add(name, &seen_as, command.name, index == 1),
+                        _ => names.add_further(name, &seen_as, command.name),
+                    }
                 }
             }
             if let Some(glob) = glob_of(words) {
-                names.add_glob(&shared.comparable(glob), index > 0);
+                names.add_glob(&shared.comparable(glob), index == 1);
             }
         })?;
         are_recorded &= trace.is_recorded();
@@ -202,6 +206,7 @@ fn count(
         round_trips: counter.sent.round_trips,
         patterns: all.collect(),
         sequences: counter.sent.sequences,
+        order: counter.sent.order,
         ..counter.usage
     })
 }
@@ -279,6 +284,7 @@ impl Counter<'_> {
         *calls.entry(call).or_default() += 1;
         if command.name.starts_with("flush") {
             self.usage.flushes += 1;
+            self.sent.note_in_order(self.patterns.names().len());
             self.sent
                 .flush((command.name == "flushdb").then_some(database));
         }
@@ -433,7 +439,7 @@ mod tests {
             Trace::of_format("log", LOG.as_bytes(), &TraceFormat::Monitor)
                 .map_err(|error| error.to_string())
         };
-        let [usage] = read(
+        let usage = read(
             &[Log {
                 file: "log".to_owned(),
                 open: &open,
@@ -441,7 +447,8 @@ mod tests {
             }],
             u64::MAX,
         )
-        .unwrap();
+        .unwrap()
+        .remove(0);
         let pattern = usage.patterns.iter().find(|one| one.sent.keys > 0).unwrap();
         assert_eq!(
             (usage.commands, pattern.sent.commands, pattern.sent.keys),

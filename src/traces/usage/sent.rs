@@ -4,6 +4,7 @@ use foldhash::HashMap;
 
 use super::polls::{Call, CallKind, TIMER_KEYS_MAX, Timer, Waiter};
 use crate::key_pattern::of_traces::Patterns;
+use cachebench_model::command_table::Write;
 use cachebench_model::command_table::{Command, Flag};
 use cachebench_model::usage::{Sent, Step};
 
@@ -14,6 +15,7 @@ const REPEATED_WITHIN: u64 = 3;
 /// A worker that sends more commands between two pops on an empty queue is not idle.
 const IDLE_COMMANDS_MAX: usize = 32;
 const SEQUENCES_MAX: usize = 100_000;
+const ORDER_MAX: usize = 4_000_000;
 /// A log has no ends of connections, so all are forgotten when there are so many.
 const CONNECTIONS_MAX: usize = 100_000;
 const ERROR_KINDS_MAX: usize = 20;
@@ -86,6 +88,7 @@ pub(super) struct SentCounter<'a> {
     pub(super) sent: Vec<Sent>,
     pub(super) round_trips: u64,
     pub(super) sequences: HashMap<[Step; 2], u64>,
+    pub(super) order: Vec<u16>,
     connections: HashMap<u64, Box<Connection>>,
     test_commands: u64,
     /// By database and number of the name.
@@ -105,6 +108,7 @@ impl<'a> SentCounter<'a> {
             sent: sent.collect(),
             round_trips: 0,
             sequences: HashMap::default(),
+            order: Vec::new(),
             connections: HashMap::default(),
             test_commands: 0,
             keys: HashMap::default(),
@@ -142,6 +146,7 @@ impl<'a> SentCounter<'a> {
                 Some((_, keys)) => *keys += 1,
                 None => {
                     widths.push((pattern, 1));
+                    self.note_in_order(pattern);
                     self.count_command(&mut connection, one, pattern);
                 }
             }
@@ -162,6 +167,15 @@ impl<'a> SentCounter<'a> {
         self.widths = widths;
         connection.writes += u64::from(one.command.has(Flag::Write));
         self.connections.insert(one.connection, connection);
+    }
+
+    pub(super) fn note_in_order(&mut self, pattern: usize) {
+        if self.is_for_gate
+            && self.order.len() < ORDER_MAX
+            && self.order.last() != Some(&(pattern as u16))
+        {
+            self.order.push(pattern as u16);
+        }
     }
 
     fn count_form(
@@ -248,6 +262,7 @@ impl<'a> SentCounter<'a> {
         }
         sent.is_used_by_scripts |= one.is_in_script || one.command.has(Flag::Scripting);
         sent.is_of_idle_worker |= one.command.has(Flag::Blocking);
+        count_removal(sent, one);
         let idle = &mut connection.since_empty_pop;
         idle.take_if(|patterns| patterns.len() >= IDLE_COMMANDS_MAX);
         idle.iter_mut()
@@ -429,6 +444,21 @@ impl<'a> SentCounter<'a> {
 /// Whether `command` takes elements from a queue.
 pub(super) fn is_pop(command: &Command) -> bool {
     command.has(Flag::Blocking) || command.name.contains("pop") || command.name == "lmove"
+}
+
+fn count_removal(sent: &mut Sent, one: &SentCommand<'_>) {
+    let is_limit = |word: &Vec<u8>| {
+        word.eq_ignore_ascii_case(b"maxlen") || word.eq_ignore_ascii_case(b"minid")
+    };
+    let (counts, name) = match one.command.write {
+        Some(Write::Delete | Write::Remove(_)) => (&mut sent.invalidations, one.command.name),
+        Some(Write::Trim | Write::Cut(_)) => (&mut sent.trims, one.command.name),
+        _ if one.command.name == "xadd" && one.words.iter().take(5).any(is_limit) => {
+            (&mut sent.trims, "xadd|maxlen")
+        }
+        _ => return,
+    };
+    *counts.entry(name).or_default() += 1;
 }
 
 fn add_use(connection: &mut Connection, pattern: usize, command: &'static Command) {

@@ -20,26 +20,32 @@ pub(super) enum SharedWords {
 }
 
 impl SharedWords {
-    pub(super) fn of(traces: [&Trace; 2]) -> Self {
+    pub(super) fn of(traces: &[Trace]) -> Self {
         fn hashed(trace: &Trace) -> Option<(&Header, &BTreeMap<String, String>)> {
             let header = trace.header()?;
             Some((header, header.pattern_words.as_ref()?))
         }
-        let ((first, mine), (second, theirs)) = match traces.map(hashed) {
-            [None, None] => return Self::All,
-            [Some((_, words)), None] | [None, Some((_, words))] => {
-                return Self::Only(words.keys().cloned().collect());
-            }
-            [Some(first), Some(second)] => (first, second),
+        let all = Vec::from_iter(traces.iter().filter_map(hashed));
+        let Some(&(first, mine)) = all.first().filter(|_| traces.len() > 1) else {
+            return Self::All;
         };
-        let common = || mine.keys().filter(|word| theirs.contains_key(*word));
-        let has_same_secret = match (&first.hash_check, &second.hash_check) {
-            (Some(one), Some(other)) => one == other,
-            // Traces of earlier releases show their secret only by their words.
-            _ => common().count() > 0 && common().all(|word| mine.get(word) == theirs.get(word)),
+        let common = || {
+            mine.keys()
+                .filter(|word| all.iter().all(|(_, theirs)| theirs.contains_key(*word)))
         };
-        match has_same_secret {
-            true => Self::Restored(mine.clone().into_iter().chain(theirs.clone()).collect()),
+        let has_same_secret =
+            all.iter().all(
+                |(header, theirs)| match (&first.hash_check, &header.hash_check) {
+                    (Some(one), Some(other)) => one == other,
+                    // Traces of earlier releases show their secret only by their words.
+                    _ => {
+                        common().count() > 0
+                            && common().all(|word| mine.get(word) == theirs.get(word))
+                    }
+                },
+            );
+        match has_same_secret && all.len() == traces.len() {
+            true => Self::Restored(all.iter().flat_map(|(_, words)| (*words).clone()).collect()),
             false => Self::Only(common().cloned().collect()),
         }
     }

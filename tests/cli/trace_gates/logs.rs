@@ -241,7 +241,15 @@ fn what_other_tests_would_explain_is_inconclusive() {
     let without_carts =
         each(0..20, "GET user:#; SET user:# ~100 EX 600") + &each(0..20, "GET user:#").repeat(2);
     let sentence = "`cart:*` is no longer used: either its tests are gone, or its reads now go to the database";
-    gate(&suite(), &without_carts, 4, &[sentence]);
+    let cart_tests = each(0..5, "HSET cart:# a 1; EXPIRE cart:# 60; HGETALL cart:#");
+    gate(
+        &(without_carts.clone() + &cart_tests),
+        &without_carts,
+        4,
+        &[sentence],
+    );
+    let sentence = "`cart:*` is no longer cached, although the keys around it are used as before";
+    gate(&suite(), &without_carts, 3, &[sentence]);
     let more = suite() + &each(0..20, "GET user:#").repeat(5);
     let sentence = "`user:*`: 160 GETs where there were 60, for the same keys; only more tests should cause this";
     gate(&suite(), &more, 4, &[sentence]);
@@ -251,6 +259,32 @@ fn what_other_tests_would_explain_is_inconclusive() {
         "GET user:#; SET user:# ~100 EX 600; GET user:#; HSET cart:# a 1; EXPIRE cart:# 60; HGETALL cart:#",
     );
     gate(&suite(), &start, 4, &[sentence]);
+}
+
+#[test]
+fn several_baselines_count_and_junit_has_harmless_findings_but_no_names() {
+    let reads = |times| suite() + &each(0..20, "GET user:#").repeat(times);
+    let place = place(
+        &reads(0),
+        &(reads(5) + "SET export:ann.lee a; GET export:ann.lee; SCAN 0;"),
+    );
+    fs::write(place.folder().join("again.log"), log(&reads(1))).unwrap();
+    let line = "gate new.log --strict --junit gate.xml --baseline main.log";
+    place.must_end(4, line);
+    place.must_end(2, &format!("{line} --baseline new.log"));
+    place.must_end(0, &format!("{line} --baseline again.log"));
+    let xml = place.text("gate.xml");
+    for words in [
+        "`export:a*.l*` is new, and has no TTL",
+        "new: SCAN",
+        "the baselines differ",
+    ] {
+        assert!(xml.contains(words), "{words}: {xml}");
+    }
+    assert!(!xml.contains("ann.lee"));
+    place
+        .must_end(4, &format!("{line} --show-names"))
+        .must_be(4, &["export:ann.lee"]);
 }
 
 #[test]

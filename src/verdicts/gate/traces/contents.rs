@@ -18,7 +18,7 @@ const TTL_CUT_MAX: f64 = 0.4;
 /// A TTL that is so many times as long may have the wrong unit.
 const TTL_FACTOR_MAX: f64 = 500.0;
 /// One or two keys may have been written by a test itself.
-const FEW: u64 = 2;
+pub(super) const FEW: u64 = 2;
 const HIT_RATIO_LOSS_MAX: f64 = 0.1;
 /// Clients provoke these errors on purpose: to find out whether a script is loaded, a group exists, or a slot has moved.
 const USUAL_ERRORS: [&str; 4] = ["NOSCRIPT", "BUSYGROUP", "MOVED", "ASK"];
@@ -30,11 +30,14 @@ pub(super) fn changes(traces: [&Usage; 2], pair: &Pair<'_>) -> Vec<Change> {
     let errors = errors(pair).filter(|_| traces.iter().all(|one| one.is_recorded));
     let found = match pair.both(|one| one.is_used()) {
         [false, _] => vec![never_read(pair), new_without_ttl(pair)],
-        [_, false] => vec![gone(pair)],
+        [_, false] => Vec::new(),
         _ if is_hidden_in_scripts(pair) => Vec::new(),
         _ => vec![
             lost_ttl(pair),
-            other_ttl(pair),
+            [some_shorter_ttls(pair), other_ttl(pair)]
+                .into_iter()
+                .flatten()
+                .min_by_key(Change::rank),
             never_read(pair),
             hidden_misses(pair)
                 .or_else(|| misses(pair))
@@ -97,20 +100,6 @@ fn errors(pair: &Pair<'_>) -> Option<Change> {
         (counts, "error"),
         sentence,
     ))
-}
-
-/// The trace cannot show the load that moves to the database.
-fn gone(pair: &Pair<'_>) -> Option<Change> {
-    let hits = pair.before.stored.hits;
-    let sentence = format!(
-        "`{}` is no longer used: either its tests are gone, or its reads now go to the database",
-        pair.name()
-    );
-    let ratio = hits as f64 / (hits + pair.before.stored.misses).max(1) as f64;
-    let change = Change::new(pair.name(), Metric::HitRatio, [ratio, 0.0], sentence);
-    let mut change = change.figures(format!("{} in the baseline", counted(hits, "hit")));
-    change.is_of_pattern = false;
-    (hits > FEW && !pair.is_polled()).then(|| change.verdict(Verdict::Inconclusive))
 }
 
 fn of_keys_without_ttl(pair: &Pair<'_>, sentence: String) -> Change {
@@ -177,6 +166,54 @@ fn on_some_keys(name: &str, without_ttl: u64, with_ttl: u64) -> String {
         counted(without_ttl + with_ttl, "key"),
     );
     format!("`{name}` no longer has a TTL on {some} of {all}")
+}
+
+/// A pattern of hashed names holds many caches, and the mean hides a change in one of them.
+fn some_shorter_ttls(pair: &Pair<'_>) -> Option<Change> {
+    let [before, now] = pair.both(|one| &one.stored.ttls_ms);
+    let cut = now
+        .without(before)
+        .pairs_where(&before.without(now), &|new, old| {
+            (new as f64) < old as f64 * (1.0 - TTL_CUT_MAX)
+        });
+    let [new, old] = cut.means();
+    // Random TTLs, and writes that depend on timing, also move some values past the middle between the two.
+    let short = [before, now].map(|all| {
+        all.values()
+            .filter(|(ttl, _)| (*ttl as f64) < (new * old).sqrt())
+            .map(|(_, times)| times)
+            .sum::<u64>()
+    });
+    let is_regular = before.values().count() as u64 * 2 <= before.count();
+    let is_new_value = now.values().any(|(ttl, _)| ttl as f64 == new)
+        && before.values().all(|(ttl, _)| ttl as f64 != new);
+    let is_clear = is_regular && is_new_value && (cut.count > FEW || before.count() == now.count())
+        || rise(short).min(cut.count) as f64 > 2.5 * chance(short);
+    if !is_clear || cut.count == 0 || cut.count >= before.count().min(now.count()) {
+        return None;
+    }
+    let seconds = [old, new].map(|ms| ms / 1000.0);
+    let [old, new] = seconds.map(format::long_seconds);
+    let change = Change::new(
+        pair.name(),
+        Metric::Ttl,
+        seconds,
+        format!(
+            "`{}` has a shorter TTL: {new} instead of {old}",
+            pair.name()
+        ),
+    );
+    let is_computed = pair.both(|one| one.stored.has_computed_ttls) != [false; 2];
+    let change = change.figures(format!(
+        "in {} of {}",
+        format::count(cut.count),
+        counted(now.count(), "write")
+    ));
+    Some(change.verdict(if is_computed {
+        Verdict::Inconclusive
+    } else {
+        Verdict::Failed
+    }))
 }
 
 fn other_ttl(pair: &Pair<'_>) -> Option<Change> {

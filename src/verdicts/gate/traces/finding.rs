@@ -94,17 +94,31 @@ pub struct Finding {
     /// Whether the sentence about a symptom also says what has caused it.
     #[serde(skip)]
     pub(super) names_cause: bool,
+    /// Whether a pattern that had hits is gone.
+    #[serde(skip)]
+    pub(super) is_switched_off: bool,
 }
 
 impl Finding {
-    /// Causes come before what they lead to: a flush changes all patterns, errors and shorter TTLs cause misses, and other commands other replies.
+    /// Causes come before what they lead to: a flush or a missing cache changes other patterns, errors and shorter TTLs cause misses, and other commands other replies.
     pub(super) fn stage(&self) -> u8 {
         match self.metric {
+            _ if self.is_switched_off => 0,
             _ if matches!(self.subject.as_str(), "FLUSHDB" | "FLUSHALL" | "SWAPDB") => 0,
             Metric::Errors | Metric::Ttl | Metric::Commands => 1,
             _ if self.names_cause => 1,
             _ => 2,
         }
+    }
+
+    /// Whether both are about the same figure. Commands and round trips describe the same requests.
+    pub(super) fn is_like(&self, other: &Self) -> bool {
+        self.subject == other.subject
+            && (self.metric == other.metric || self.is_of_requests() && other.is_of_requests())
+    }
+
+    pub(super) fn is_of_requests(&self) -> bool {
+        matches!(self.metric, Metric::Commands | Metric::RoundTrips)
     }
 
     /// By what factor the metric has changed. A count that was 0 is taken to have been 1.
@@ -125,6 +139,8 @@ pub enum Unjudged {
     Scripts,
     /// A change that is offset by other patterns with random names.
     Moved,
+    /// A change of the kind by which the baselines differ from each other.
+    Varies,
 }
 
 /// A finding before tolerances are applied.
@@ -157,6 +173,7 @@ impl Change {
                 figures: String::new(),
                 verdict: Verdict::Failed,
                 names_cause: false,
+                is_switched_off: false,
             },
             worse_by: (candidate - baseline).abs(),
             accepted_by_default: 0.0,

@@ -1,6 +1,7 @@
 //! The changes that the user accepts with `--tolerance` and `--accept`.
 
 use super::finding::{Change, Finding, Metric, Verdict};
+use cachebench_model::usage::personal::means;
 use cachebench_workload::AmountExt as _;
 use cachebench_workload::Problems;
 use cachebench_workload::tolerance::{self, Allowance, Amount};
@@ -37,7 +38,12 @@ impl Leeway {
     pub(super) fn given(&self, subject: &str, metric: Metric) -> Option<(Amount, bool)> {
         let given = |wanted: Option<&str>| {
             let mut all = self.tolerances.iter();
-            all.rfind(|(pattern, one)| pattern.as_deref() == wanted && one.name == metric.name())
+            let is_meant = |given: Option<&str>| {
+                given
+                    .zip(wanted)
+                    .map_or(given == wanted, |(given, wanted)| means(given, wanted))
+            };
+            all.rfind(|(pattern, one)| is_meant(pattern.as_deref()) && one.name == metric.name())
         };
         let (pattern, allowance) = given(Some(subject)).or_else(|| given(None))?;
         Some((allowance.amount, pattern.is_some()))
@@ -56,8 +62,12 @@ impl Leeway {
     }
 
     pub(super) fn accepts(&self, finding: &Finding) -> bool {
-        let name = format!("{}.{}", finding.subject, finding.metric.name());
-        self.accepted.contains(&finding.subject) || self.accepted.contains(&name)
+        self.accepted.iter().any(|given| {
+            let (subject, metric) = split_metric(given);
+            *given == finding.subject
+                || means(subject, &finding.subject)
+                    && metric.is_none_or(|name| name == finding.metric.name())
+        })
     }
 
     /// Returns `None` for a change that is too small to mention.
@@ -90,13 +100,20 @@ impl Leeway {
     /// The names in options that are none of `subjects`.
     pub(super) fn unused(&self, subjects: &[&str]) -> Vec<String> {
         let is_known = |name: &str| {
-            let parts = name
-                .rsplit_once('.')
-                .filter(|(_, metric)| Metric::ALL.iter().any(|(known, ..)| known == metric));
-            subjects.contains(&name) || parts.is_some_and(|(name, _)| subjects.contains(&name))
+            subjects
+                .iter()
+                .any(|subject| name == *subject || means(split_metric(name).0, subject))
         };
         let patterns = self.tolerances.iter().filter_map(|(name, _)| name.as_ref());
         let names = patterns.chain(&self.accepted);
         names.filter(|name| !is_known(name)).cloned().collect()
     }
+}
+
+/// Splits a name such as `session:*.ttl`.
+fn split_metric(name: &str) -> (&str, Option<&str>) {
+    let parts = name
+        .rsplit_once('.')
+        .filter(|(_, metric)| Metric::ALL.iter().any(|(known, ..)| known == metric));
+    parts.map_or((name, None), |(subject, metric)| (subject, Some(metric)))
 }

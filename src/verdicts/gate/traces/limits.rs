@@ -7,6 +7,7 @@ use crate::gate::expectations::holds;
 use cachebench_model::plan::{Comparison, Unit};
 use cachebench_model::stats::format;
 use cachebench_model::usage::histogram::Histogram;
+use cachebench_model::usage::personal;
 use cachebench_model::usage::{PatternUsage, Usage};
 use cachebench_workload::AmountExt as _;
 use cachebench_workload::tolerance::Amount;
@@ -14,7 +15,7 @@ use cachebench_workload::{Problems, expression};
 
 impl Metric {
     /// The value for some patterns together. A mean or a ratio of nothing has none.
-    fn of<'a>(self, patterns: impl Iterator<Item = &'a PatternUsage>) -> Option<f64> {
+    pub(super) fn of<'a>(self, patterns: impl Iterator<Item = &'a PatternUsage>) -> Option<f64> {
         let mean = |values: &Histogram| [values.sum(), values.count()];
         let fractions = patterns.map(|PatternUsage { sent, stored, .. }| match self {
             Self::RoundTrips => [sent.round_trips, 0],
@@ -165,7 +166,16 @@ impl Objective {
                 return (false, "a log of MONITOR does not show errors".to_owned());
             }
             None => self.metric.of_trace(trace),
-            Some(name) => match trace.patterns.iter().find(|pattern| pattern.name == *name) {
+            Some(name) => match trace
+                .patterns
+                .iter()
+                .find(|pattern| pattern.name == *name)
+                .or_else(|| {
+                    trace
+                        .patterns
+                        .iter()
+                        .find(|pattern| personal::means(name, &pattern.name))
+                }) {
                 Some(pattern) => self.metric.of([pattern].into_iter()),
                 None => return (false, "the trace has no such pattern".to_owned()),
             },

@@ -17,6 +17,8 @@ mod pairs;
 mod requests;
 #[cfg(test)]
 mod tests;
+mod vanished;
+mod variation;
 mod whole;
 
 pub use finding::{Finding, Unjudged, Verdict};
@@ -33,6 +35,8 @@ use leeway::Leeway;
 pub struct Comparison<'a> {
     pub baseline: &'a Usage,
     pub candidate: &'a Usage,
+    /// Further runs of the baseline's code.
+    pub further: &'a [Usage],
     /// The patterns, those with the most commands first.
     pub pairs: Vec<Pair<'a>>,
     /// The worst comes first.
@@ -62,7 +66,14 @@ pub fn compare<'a>(baseline: &'a Usage, candidate: &'a Usage, leeway: &Leeway) -
         if let Some(reason) = excuse(pair) {
             leave(reason);
         }
-        let contents = contents::changes(traces, pair);
+        let mut contents = contents::changes(traces, pair);
+        // A key that is no longer deleted and has no TTL has its own finding.
+        if contents
+            .iter()
+            .all(|one| one.finding.metric != finding::Metric::KeysWithoutTtl)
+        {
+            contents.extend(vanished::changes(traces, &pairs, pair));
+        }
         let split = batches::split(traces, pair, cuts).filter(|_| pair.name() != NO_KEY);
         let causes = [
             split,
@@ -83,10 +94,7 @@ pub fn compare<'a>(baseline: &'a Usage, candidate: &'a Usage, leeway: &Leeway) -
     let findings = changes.iter().filter_map(|one| leeway.judge(one));
     let mut findings: Vec<Finding> = findings.collect();
     findings.extend(whole::unchecked_errors(traces, leeway));
-    findings.sort_by(|a, b| {
-        ((a.verdict, a.stage()).cmp(&(b.verdict, b.stage())))
-            .then(b.factor().total_cmp(&a.factor()))
-    });
+    sort(&mut findings);
     limits::enforce(baseline, &pairs, leeway, &mut findings);
     findings.sort_by_key(|finding| finding.verdict);
     let patterns = pairs.iter().flat_map(|pair| [pair.before, pair.now]);
@@ -95,11 +103,61 @@ pub fn compare<'a>(baseline: &'a Usage, candidate: &'a Usage, leeway: &Leeway) -
     Comparison {
         baseline,
         candidate,
+        further: &[],
         unused: leeway.unused(&subjects.collect::<Vec<_>>()),
         pairs,
         findings,
         unjudged,
     }
+}
+
+/// Like [`compare`], but leaves out what also varies between the runs of the baseline.
+pub fn compare_with_all<'a>(
+    baseline: &'a Usage,
+    further: &'a [Usage],
+    candidate: &'a Usage,
+    leeway: &Leeway,
+) -> Comparison<'a> {
+    let mut first = Comparison {
+        further,
+        ..compare(baseline, candidate, leeway)
+    };
+    if further.is_empty() {
+        return first;
+    }
+    let others = Vec::from_iter(further.iter().map(|one| compare(one, candidate, leeway)));
+    let runs = Vec::from_iter(
+        [&first]
+            .into_iter()
+            .chain(&others)
+            .map(|one| variation::Run {
+                pairs: &one.pairs,
+                findings: &one.findings,
+            }),
+    );
+    let (mut findings, varying) = variation::beyond(&runs, leeway);
+    sort(&mut findings);
+    first.findings = findings;
+    first
+        .unjudged
+        .extend((!varying.is_empty()).then_some((Unjudged::Varies, varying)));
+    first
+}
+
+/// Puts causes first. Without a cache, more requests for other keys need no explanation of their own.
+fn sort(findings: &mut Vec<Finding>) {
+    if findings
+        .iter()
+        .any(|one| one.is_switched_off && one.verdict == Verdict::Failed)
+    {
+        findings.retain(|one| {
+            one.verdict != Verdict::Inconclusive || one.metric != finding::Metric::RoundTrips
+        });
+    }
+    findings.sort_by(|a, b| {
+        ((a.verdict, a.stage()).cmp(&(b.verdict, b.stage())))
+            .then(b.factor().total_cmp(&a.factor()))
+    });
 }
 
 fn excuse(pair: &Pair<'_>) -> Option<Unjudged> {

@@ -9,7 +9,7 @@ use cachebench_traces::TraceExt as _;
 use cachebench_traces::trace::Trace;
 use cachebench_traces::usage::{self, Log};
 
-fn read(files: [Vec<u8>; 2]) -> [Usage; 2] {
+fn read<const N: usize>(files: [Vec<u8>; N]) -> [Usage; N] {
     let open = files.map(|bytes| {
         move || {
             Ok(Trace::of_format("log", Cursor::new(bytes.clone()), &TraceFormat::Monitor).unwrap())
@@ -20,7 +20,7 @@ fn read(files: [Vec<u8>; 2]) -> [Usage; 2] {
         open,
         reactions: None,
     });
-    usage::read(&logs, u64::MAX).unwrap()
+    usage::read(&logs, u64::MAX).unwrap().try_into().unwrap()
 }
 
 /// The commands are 50 ms apart, as in a slow suite.
@@ -260,4 +260,113 @@ fn a_flush_is_named_before_the_misses_that_it_causes() {
             expected
         );
     }
+}
+
+#[test]
+fn a_missing_cache_fails_only_if_its_tests_still_run() {
+    let (page, cached) = (
+        "GET row:#; GET user:#;",
+        ">GET html:#; >SET html:# a EX 60; >GET html:#;",
+    );
+    let others = tests("GET row:1#; GET user:1#; GET row:2#; GET user:2#; GET row:3#; GET user:3#");
+    let before = tests(&format!("{page}{cached}")) + &others;
+    assert_eq!(
+        gate(&before, &(tests(page) + &others)),
+        "`html:*` is no longer cached, although the keys around it are used as before"
+    );
+    assert_eq!(
+        gate(&before, &others),
+        "?`html:*` is no longer used: either its tests are gone, or its reads now go to the database"
+    );
+}
+
+#[test]
+fn what_varies_between_baselines_is_left_out_but_hides_nothing_else() {
+    let run = |locks: usize, ttl| {
+        log(&tests(
+            &format!("SET lock a EX {ttl}; GET page:#; DEL lock; GET row:#;").repeat(locks),
+        ))
+    };
+    let sentences = |files| {
+        let [first, now, second] = read(files);
+        Vec::from_iter(
+            compare_with_all(&first, &[second], &now, &Leeway::default())
+                .findings
+                .into_iter()
+                .map(|one| one.sentence),
+        )
+    };
+    assert_eq!(sentences([run(2, 60), run(9, 60), run(2, 60)]).len(), 3);
+    assert_eq!(sentences([run(2, 60), run(9, 60), run(3, 60)]), [""; 0]);
+    assert_eq!(
+        sentences([run(2, 60), run(9, 6), run(3, 60)]),
+        ["`lock` has a shorter TTL: 6 s instead of 1 min"]
+    );
+}
+
+#[test]
+fn one_short_ttl_among_many_fails_unless_its_writes_are_new() {
+    let usual = "SET memo:1# a EX 600; SET memo:2# a EX 600; SET memo:3# a EX 60;";
+    let with = |ttl| tests(&format!("{usual} SET memo:4# a EX {ttl}"));
+    assert_eq!(
+        gate(&with(600), &with(6)),
+        "`memo:*` has a shorter TTL: 6 s instead of 10 min"
+    );
+    assert_eq!(gate(&tests(usual), &with(6)), "");
+}
+
+#[test]
+fn lost_invalidations_and_trims_and_new_scans_are_named() {
+    let (fill, push) = (
+        "GET item:#; SET item:# a EX 60; GET item:#;",
+        "LPUSH feed:# a; LRANGE feed:# 0 9;",
+    );
+    for (before, now, expected) in [
+        (
+            format!("{fill} DEL item:#; {fill}"),
+            format!("{fill} GET item:#; GET item:#"),
+            "`item:*` is no longer invalidated with DEL",
+        ),
+        (
+            format!("{fill} DEL item:#; {fill}"),
+            format!("{fill} UNLINK item:#; {fill}"),
+            "",
+        ),
+        (
+            format!("{push} LTRIM feed:# 0 99"),
+            push.to_owned(),
+            "`feed:*` is no longer trimmed with LTRIM",
+        ),
+        (
+            "XADD log MAXLEN 99 * a b".to_owned(),
+            "XADD log * a b".to_owned(),
+            "`log` is no longer trimmed with XADD MAXLEN",
+        ),
+        (
+            format!("{fill} SCAN 0"),
+            format!("{fill} SCAN 0 MATCH item:*; SCAN 0"),
+            "?new: SCAN `item:*`",
+        ),
+        (
+            format!("{fill} KEYS item:*"),
+            format!("{fill} SCAN 0 MATCH item:*"),
+            "",
+        ),
+    ] {
+        assert_eq!(gate(&tests(&before), &tests(&now)), expected);
+    }
+}
+
+#[test]
+fn random_names_do_not_hide_a_shared_key_that_became_one_for_each_visitor() {
+    let cached = |key: &str| format!("GET {key}; SET {key} a EX 60; GET {key};");
+    let random = |seed, word| {
+        tests(&cached(&format!("app_xQ{seed}#zKwPbT"))) + &cached(&format!("app_{word}_xQ7zKwP"))
+    };
+    let before = random(1, "bok") + &cached("app_fx:euro") + &"GET app_fx:euro;".repeat(22);
+    let now = random(2, "lum") + &tests(&cached("app_fx:euro:#"));
+    assert_eq!(
+        gate(&before, &now),
+        "`app_fx:euro:*`: the hit ratio has fallen from 95.8% to 50%"
+    );
 }

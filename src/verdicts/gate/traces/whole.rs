@@ -43,9 +43,22 @@ fn database_command(traces: [&Usage; 2], command: &'static str) -> Option<Change
         None => format!("more calls of {name}"),
     };
     let change = Change::of_count(&name, Metric::Commands, (calls, "call"), sentence);
-    // SCAN is what KEYS should be replaced by. It does not block the server.
-    if command == "scan" {
-        return (calls[0] == 0).then(|| change.verdict(Verdict::Harmless));
+    // SCAN does not block the server, and is what KEYS should be replaced by. But each one still walks through all keys.
+    if command == "scan" && new.is_some() {
+        let keys = traces.map(|trace| {
+            trace
+                .database_commands
+                .iter()
+                .filter(|(call, _)| call.0 == "keys")
+                .map(|(_, calls)| calls)
+                .sum::<u64>()
+        });
+        let is_repeated = calls[1] - calls[0] > super::contents::FEW && keys[1] >= keys[0];
+        return Some(change.verdict(if is_repeated {
+            Verdict::Inconclusive
+        } else {
+            Verdict::Harmless
+        }));
     }
     // A suite that cleans up after each test does so more often with more tests, and each test may have its own prefix.
     let globs = [0, 1].map(|trace| of(trace).count() as u64);

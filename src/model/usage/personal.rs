@@ -1,0 +1,91 @@
+//! Hides what may be personal in a key pattern, because patterns reach pull requests and reports.
+
+const SEPARATORS: [char; 5] = [':', '|', '{', '}', '/'];
+
+/// Replaces the value in each `field=value` by `*`.
+pub fn without_values(pattern: &str) -> String {
+    let (mut hidden, mut rest) = (String::new(), pattern);
+    while let Some((field, after)) = rest.split_once('=') {
+        let length = after
+            .find([':', '|', '{', '}', '&', ';'])
+            .unwrap_or(after.len());
+        // Base64 ends with `=`, and has no value after it.
+        let has_value = after[..length].contains(char::is_alphabetic);
+        hidden.extend([field, if has_value { "=*" } else { "=" }]);
+        rest = if has_value { &after[length..] } else { after };
+    }
+    hidden + rest
+}
+
+/// Shortens each part that has the form of a person's name, such as `ann.lee`, or that `is_name`. Initials stay, so that different keys
+/// remain different patterns. The first word says what kind of key it is, and stays too.
+pub fn without_names(pattern: &str, is_name: &dyn Fn(&str) -> bool) -> String {
+    let (mut hidden, mut has_kind) = (String::new(), false);
+    for piece in pattern.split_inclusive(SEPARATORS) {
+        let part = piece.trim_end_matches(SEPARATORS);
+        if has_kind
+            && (has_form_of_name(part.trim_end_matches('*'), part == piece) || is_name(part))
+        {
+            let mut letters = 0;
+            for letter in piece.chars() {
+                letters = if letter.is_alphabetic() || letter == '*' {
+                    letters + 1
+                } else {
+                    0
+                };
+                hidden.extend([letter, letter, '*'].get(letters));
+            }
+        } else {
+            hidden.push_str(piece);
+        }
+        has_kind |= part.contains(char::is_alphabetic);
+    }
+    hidden
+}
+
+/// Programmers join the words of their own names with underscores, and before an id also with hyphens.
+fn has_form_of_name(part: &str, is_last: bool) -> bool {
+    let words = Vec::from_iter(part.split(['.', '-', '_', '+']));
+    let are_capitalized = words
+        .iter()
+        .all(|word| word.starts_with(char::is_uppercase) && word.ends_with(char::is_lowercase));
+    (2..=4).contains(&words.len())
+        && words
+            .iter()
+            .all(|word| !word.is_empty() && word.chars().all(char::is_alphabetic))
+        && (are_capitalized || !part.contains('_') && (is_last || part.contains('.')))
+}
+
+/// Whether an option that says `given` means `pattern`. It may have the words that the pattern hides.
+pub fn means(given: &str, pattern: &str) -> bool {
+    let plain = without_values(given);
+    let is_hidden = |part: &str| {
+        part.contains(char::is_alphabetic) && !pattern.split(SEPARATORS).any(|shown| shown == part)
+    };
+    given == pattern || plain == pattern || without_names(&plain, &is_hidden) == pattern
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn values_and_names_are_hidden_but_still_found() {
+        for (pattern, shown) in [
+            ("conj:user:name=ann-lee&id=*", "conj:user:name=*&id=*"),
+            ("export:ann.lee", "export:a*.l*"),
+            (":1:shop.inbox:Ann_Lee:*", ":1:shop.inbox:A*_L*:*"),
+            (
+                "wp:site-options:last_changed",
+                "wp:site-options:last_changed",
+            ),
+            ("token:*==", "token:*=="),
+        ] {
+            assert_eq!(without_names(&without_values(pattern), &|_| false), shown);
+            assert!(
+                means(pattern, shown) && means(shown, shown) && !means("other:ann.lee", shown),
+                "{pattern}"
+            );
+        }
+    }
+}
