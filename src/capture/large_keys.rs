@@ -26,6 +26,9 @@ const STEP_KEYS: usize = 200;
 const REST: u32 = 9;
 const LISTED_MAX: usize = 5;
 
+/// The memory of a master, the keys of one of its databases, and the numbers of both.
+type Part = (std::cmp::Reverse<u64>, u64, usize, u32);
+
 pub struct Search<'a> {
     topology: &'a Topology,
     capture: &'a mut Capture,
@@ -89,22 +92,7 @@ impl<'a> Search<'a> {
         length: Duration,
         interrupt: &StopFlag,
     ) -> Result<(), CaptureError> {
-        let (began, mut parts, mut nodes) = (Instant::now(), Vec::new(), Vec::new());
-        for master in 0..self.topology.masters() {
-            let mut node = self.connect(master)?;
-            let info = node.control.info()?;
-            for (number, keys) in node.databases(&info, database)? {
-                node.selects |= number != database;
-                parts.push((
-                    std::cmp::Reverse(info.count("used_memory")),
-                    keys,
-                    master,
-                    number,
-                ));
-            }
-            nodes.push(node);
-        }
-        parts.sort_unstable();
+        let (began, (mut nodes, parts)) = (Instant::now(), self.databases(database)?);
         // A giant key seldom shares its pattern with many others. Leaving those for a second pass makes the first one several times as fast.
         for has_pattern in [false, true] {
             let mut scanned = 0;
@@ -155,6 +143,27 @@ impl<'a> Search<'a> {
             "A search of all keys found no further key above {least}."
         ));
         Ok(())
+    }
+
+    /// Connects to the masters, and lists their databases: those of the fullest master first, and of these the smallest.
+    fn databases(&self, database: u32) -> Result<(Vec<Node>, Vec<Part>), CaptureError> {
+        let (mut parts, mut nodes) = (Vec::new(), Vec::new());
+        for master in 0..self.topology.masters() {
+            let mut node = self.connect(master)?;
+            let info = node.control.info()?;
+            for (number, keys) in node.databases(&info, database)? {
+                node.selects |= number != database;
+                parts.push((
+                    std::cmp::Reverse(info.count("used_memory")),
+                    keys,
+                    master,
+                    number,
+                ));
+            }
+            nodes.push(node);
+        }
+        parts.sort_unstable();
+        Ok((nodes, parts))
     }
 
     fn remark_early_end(&mut self, scanned: usize, has_pattern: bool) {

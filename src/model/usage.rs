@@ -33,6 +33,8 @@ pub struct Usage {
     pub commands: u64,
     pub round_trips: u64,
     pub flushes: u64,
+    /// The times of the first and the last command.
+    pub span_ns: Option<(u64, u64)>,
     /// Traces that are read together have the same patterns in the same order. The last one is [`NO_KEY`].
     pub patterns: Vec<PatternUsage>,
     /// How often each command occurs that works on a whole database, with the pattern that it searches for.

@@ -126,6 +126,23 @@ impl ReportedMemory {
         sum(counted.map(|part| part.1)) / self.nodes.max(1)
     }
 
+    /// The resident memory that the server does not count.
+    fn beyond(&self) -> Vec<Item> {
+        let allocated = sum([self.used_bytes, self.uncounted_script_bytes]);
+        let parts = [
+            (
+                Use::Fragmentation,
+                self.resident_bytes.unwrap_or(0).saturating_sub(allocated),
+            ),
+            (Use::Scripts, self.uncounted_script_bytes),
+        ];
+        parts
+            .into_iter()
+            .filter(|part| part.1 > 0)
+            .map(Item::of)
+            .collect()
+    }
+
     /// Moves memory that INFO counts for the keys to the server itself.
     pub fn add_to_server(self, bytes: u64) -> Self {
         let mut more = self;
@@ -229,22 +246,10 @@ impl Account {
         );
         items.retain(|item| item.bytes > 0);
         items.sort_by_key(|item| Reverse(item.bytes));
-        let allocated = sum([known.used_bytes, known.uncounted_script_bytes]);
-        let beyond = [
-            (
-                Use::Fragmentation,
-                known.resident_bytes.unwrap_or(0).saturating_sub(allocated),
-            ),
-            (Use::Scripts, known.uncounted_script_bytes),
-        ];
         Self {
             total_bytes: known.used_bytes,
             items,
-            beyond: beyond
-                .into_iter()
-                .filter(|part| part.1 > 0)
-                .map(Item::of)
-                .collect(),
+            beyond: known.beyond(),
             reported,
         }
     }

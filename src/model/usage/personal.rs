@@ -2,6 +2,9 @@
 
 const SEPARATORS: [char; 5] = [':', '|', '{', '}', '/'];
 
+/// The last part of a key is taken for a name if the one before it begins with one of these.
+const PEOPLE: [&str; 5] = ["user", "author", "customer", "owner", "login"];
+
 /// Replaces the value in each `field=value` by `*`.
 pub fn without_values(pattern: &str) -> String {
     let (mut hidden, mut rest) = (String::new(), pattern);
@@ -20,11 +23,17 @@ pub fn without_values(pattern: &str) -> String {
 /// Shortens each part that has the form of a person's name, such as `ann.lee`, or that `is_name`. Initials stay, so that different keys
 /// remain different patterns. The first word says what kind of key it is, and stays too.
 pub fn without_names(pattern: &str, is_name: &dyn Fn(&str) -> bool) -> String {
-    let (mut hidden, mut has_kind) = (String::new(), false);
+    let (mut hidden, mut has_kind, mut previous) = (String::new(), false, "");
     for piece in pattern.split_inclusive(SEPARATORS) {
         let part = piece.trim_end_matches(SEPARATORS);
+        let is_login = part == piece
+            && !part.contains('*')
+            && PEOPLE.iter().any(|word| previous.starts_with(word));
+        previous = part;
         if has_kind
-            && (has_form_of_name(part.trim_end_matches('*'), part == piece) || is_name(part))
+            && (is_login
+                || has_form_of_name(part.trim_end_matches('*'), part == piece)
+                || is_name(part))
         {
             let mut letters = 0;
             for letter in piece.chars() {
@@ -53,7 +62,8 @@ fn has_form_of_name(part: &str, is_last: bool) -> bool {
         && words
             .iter()
             .all(|word| !word.is_empty() && word.chars().all(char::is_alphabetic))
-        && (are_capitalized || !part.contains('_') && (is_last || part.contains('.')))
+        && (are_capitalized
+            || !part.contains('_') && (is_last && words.len() == 2 || part.contains('.')))
 }
 
 /// Whether an option that says `given` means `pattern`. It may have the words that the pattern hides.
@@ -80,6 +90,7 @@ mod tests {
                 "wp:site-options:last_changed",
             ),
             ("token:*==", "token:*=="),
+            ("wp:userlogins:ann", "wp:userlogins:a*"),
         ] {
             assert_eq!(without_names(&without_values(pattern), &|_| false), shown);
             assert!(

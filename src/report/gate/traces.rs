@@ -242,7 +242,7 @@ fn notes(comparison: &Comparison<'_>, has_round_trips: bool) -> Vec<String> {
             Unjudged::Scripts => format!(
                 "Not judged: the contents of {names}, because only one trace shows what scripts do."
             ),
-            Unjudged::Varies => format!("Not judged: changes of {names} of the kind by which the baselines differ from each other."), Unjudged::Moved => format!(
+            Unjudged::Varies => format!("Not judged: changes of {names} that the differences between the baselines, or a slower run, can explain."), Unjudged::Moved => format!(
                 "Not judged: changes of {names} that other patterns with random names offset."
             ),
         }

@@ -425,7 +425,17 @@ fn parts(pattern: &str) -> Vec<String> {
     let mut parts = vec![String::new()];
     let mut has_text = false;
     for character in pattern.chars() {
-        let is_separator = separators.contains(character);
+        // Behind a namespace, a path begins with the kind of its key, as in `shop:profile/ann`.
+        let is_kind = |part: &String| {
+            part.strip_prefix(':').is_some_and(|word| {
+                word.len() > 2
+                    && word
+                        .bytes()
+                        .all(|byte| byte.is_ascii_lowercase() || byte == b'_')
+            })
+        };
+        let is_separator =
+            separators.contains(character) || character == '/' && parts.last().is_some_and(is_kind);
         if is_separator && has_text && parts.len() < most {
             parts.push(String::new());
         }

@@ -235,6 +235,7 @@ struct Counter<'a> {
 impl Counter<'_> {
     fn count_sent(&mut self, words: &[Vec<u8>], request: &Request<'_>, exchange: &Exchange<'_>) {
         self.usage.commands += u64::from(!exchange.is_in_script);
+        self.usage.span_ns.get_or_insert((request.at_ns, 0)).1 = request.at_ns;
         let Some(command) = Command::of(words) else {
             return;
         };

@@ -277,14 +277,13 @@ fn several_baselines_count_and_junit_has_harmless_findings_but_no_names() {
     for words in [
         "`export:a*.l*` is new, and has no TTL",
         "new: SCAN",
-        "the baselines differ",
+        "between the baselines",
     ] {
         assert!(xml.contains(words), "{words}: {xml}");
     }
     assert!(!xml.contains("ann.lee"));
-    place
-        .must_end(4, &format!("{line} --show-names"))
-        .must_be(4, &["export:ann.lee"]);
+    let shown = place.must_end(4, &format!("{line} --show-names")).stdout;
+    assert!(shown.contains("export:ann.lee"), "{shown}");
 }
 
 #[test]

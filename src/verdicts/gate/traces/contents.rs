@@ -364,7 +364,10 @@ fn misses(pair: &Pair<'_>) -> Option<Change> {
     let least = if hits[1] == 0 { 0.0 } else { FEW as f64 };
     if lost_hits > 0.0 && (lost_hits > least || loss <= HIT_RATIO_LOSS_MAX) {
         change.worse_by = change.worse_by.min(lost_hits);
-        let is_drastic = hits[1] * 2 < hits[0] || change.worse_by >= misses[0] as f64;
+        // Random keys are stored or not by chance, so a few of them prove nothing.
+        let may_be_drawn = pair.now.has_random_keys && hits[1] > 0 && cause.is_empty();
+        let is_drastic =
+            !may_be_drawn && (hits[1] * 2 < hits[0] || change.worse_by >= misses[0] as f64);
         return Some(match change.worse_by / chance(misses) {
             _ if is_drastic => change.beyond(0.0, least),
             2.5.. => change.beyond(GROWTH_MAX, least),

@@ -131,6 +131,7 @@ pub fn compare_with_all<'a>(
             .into_iter()
             .chain(&others)
             .map(|one| variation::Run {
+                traces: [one.baseline, candidate],
                 pairs: &one.pairs,
                 findings: &one.findings,
             }),

@@ -102,10 +102,14 @@ fn likeness(old: &PatternUsage, new: &PatternUsage) -> Option<usize> {
     let is_close = |a: u64, b: u64| a.abs_diff(b) * 10 <= a.max(b);
     let has_same_use = is_close(old.sent.keys, new.sent.keys)
         && (is_close(old.sent.key_uses, new.sent.key_uses) || common > 0);
+    let has_most_words = 3 * common > 2 * old_words.len().max(new_words.len());
     let shares_commands = !old_commands.is_disjoint(&new_commands);
     let is_renamed = match has_same_words {
         true => shares_commands || has_same_use,
-        false => has_same_use && old_commands == new_commands,
+        false => {
+            has_same_use && old_commands == new_commands
+                || has_most_words && shares_commands && is_close(old.sent.keys, new.sent.keys)
+        }
     };
     is_renamed.then(|| 2 * common + usize::from(has_same_use))
 }

@@ -29,10 +29,7 @@ pub(super) fn changes(traces: [&Usage; 2], pair: &Pair<'_>, known: &[Change]) ->
         return new_beside_polls(traces, pair);
     }
     let (command, [before, now]) = most_risen(pair, |uses| uses.commands)?;
-    let has_more_misses = known.iter().any(|one| one.finding.metric == Metric::Misses);
-    // Threads that race for a key add a call or two of each command.
-    let is_slight = before > 0 && (now - before) as f64 <= EXTRA_MAX;
-    if is_slight || has_more_misses && uses(&pair.now.sent, command).is_write {
+    if is_explained(pair, command, [before, now], known) {
         return None;
     }
     let cause = cause(command, [before, now]);
@@ -84,6 +81,28 @@ pub(super) fn changes(traces: [&Usage; 2], pair: &Pair<'_>, known: &[Change]) ->
             .filter(|other| other.worse_by > other.accepted_by_default)
             .or(Some(Change { worse_by, ..change })),
     }
+}
+
+fn is_explained(pair: &Pair<'_>, command: &str, [before, now]: [u64; 2], known: &[Change]) -> bool {
+    let has_more_misses = known.iter().any(|one| one.finding.metric == Metric::Misses);
+    // Threads that race for a key add a call or two of each command.
+    let is_slight = before > 0 && (now - before) as f64 <= EXTRA_MAX;
+    is_slight
+        || is_repeated_by_chance(pair, [before, now])
+        || has_more_misses && uses(&pair.now.sent, command).is_write
+}
+
+/// Tests with random data run a piece of code more or less often, and all its commands with it.
+fn is_repeated_by_chance(pair: &Pair<'_>, counts: [u64; 2]) -> bool {
+    let together = pair
+        .before
+        .sent
+        .by_command
+        .keys()
+        .filter(|command| pair.both(|one| uses(&one.sent, command).commands) == counts);
+    pair.now.has_random_keys
+        && together.count() > 1
+        && rise(counts) as f64 <= 3.0 * super::contents::chance(counts)
 }
 
 /// Polls excuse other numbers of the usual commands, but not a new command that stands between them for most keys.

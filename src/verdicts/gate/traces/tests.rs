@@ -296,7 +296,8 @@ fn what_varies_between_baselines_is_left_out_but_hides_nothing_else() {
                 .map(|one| one.sentence),
         )
     };
-    assert_eq!(sentences([run(2, 60), run(9, 60), run(2, 60)]).len(), 3);
+    // The lock is taken as often per second as before, but the two reads have no such excuse.
+    assert_eq!(sentences([run(2, 60), run(9, 60), run(2, 60)]).len(), 2);
     assert_eq!(sentences([run(2, 60), run(9, 60), run(3, 60)]), [""; 0]);
     assert_eq!(
         sentences([run(2, 60), run(9, 6), run(3, 60)]),
@@ -368,5 +369,20 @@ fn random_names_do_not_hide_a_shared_key_that_became_one_for_each_visitor() {
     assert_eq!(
         gate(&before, &now),
         "`app_fx:euro:*`: the hit ratio has fallen from 95.8% to 50%"
+    );
+}
+
+#[test]
+fn a_cache_behind_a_namespace_is_missed_although_its_invalidations_stay() {
+    let suite = |cached: &str| {
+        String::from_iter(["ann", "bob", "eve", "joe", "kim"].map(|user| {
+            format!("GET shop:row/1; GET shop:search/{user}; {cached} DEL shop:profile/@;")
+                .replace('@', user)
+        }))
+    };
+    let before = suite("GET shop:profile/@; SET shop:profile/@ a EX 60; GET shop:profile/@;");
+    assert_eq!(
+        gate(&before, &suite("")),
+        "`shop:profile/*` is no longer cached, although the keys around it are used as before"
     );
 }

@@ -10,13 +10,18 @@ use cachebench_support::words::counted;
 use super::contents::{FEW, chance};
 use super::finding::{Change, Metric, Verdict, upper};
 use super::pairs::Pair;
-use super::requests::fall;
+use super::requests::{fall, rise};
 
 pub(super) fn changes(traces: [&Usage; 2], pairs: &[Pair<'_>], pair: &Pair<'_>) -> Vec<Change> {
     if pair.name() == NO_KEY || pair.is_polled() || !pair.before.is_used() {
         return Vec::new();
     }
-    if !pair.now.is_used() {
+    // The invalidations of a cache are often left in the code.
+    let is_only_invalidated = |one: &PatternUsage| {
+        one.sent.invalidations.values().sum::<u64>()
+            == one.sent.commands + one.sent.commands_in_scripts
+    };
+    if !pair.now.is_used() || pair.before.stored.hits > FEW && is_only_invalidated(pair.now) {
         return Vec::from_iter(gone(traces, pairs, pair));
     }
     let found = [
@@ -35,7 +40,16 @@ fn gone(traces: [&Usage; 2], pairs: &[Pair<'_>], pair: &Pair<'_>) -> Option<Chan
         return lost_removals(pair, "invalidated", |sent| &sent.invalidations)
             .filter(|_| only_invalidated && still_tested(traces, pairs, pair.index));
     }
+    let mut new = pairs.iter().filter(|one| !one.before.is_used());
+    let heir = new
+        .find(|one| 2 * one.now.stored.hits > hits)
+        .map(Pair::name)
+        .unwrap_or_default();
     let (sentence, verdict) = match still_tested(traces, pairs, pair.index) {
+        _ if !heir.is_empty() => (
+            format!("`{name}` is no longer used, but the new `{heir}` may have taken its place"),
+            Verdict::Inconclusive,
+        ),
         true => (
             format!("`{name}` is no longer cached, although the keys around it are used as before"),
             Verdict::Failed,
@@ -66,7 +80,7 @@ fn still_tested(traces: [&Usage; 2], pairs: &[Pair<'_>], vanished: usize) -> boo
             .patterns
             .iter()
             .position(|one| one.name == pair.before.name)?;
-        Some((
+        (index != vanished).then_some((
             turns[index],
             fall(pair.both(|one| one.sent.key_uses + one.sent.commands_in_scripts)),
         ))
@@ -112,16 +126,19 @@ fn lost_removals(
     let is_trim = pair.before.sent.trims.contains_key(command);
     // A test that is gone takes the writes before its trims with it, and the lookups around its invalidations.
     let lost = fall(calls);
-    let are_tests_kept = 2 * fall(if is_trim || lookups[0] == 0 {
+    let around = if is_trim || lookups[0] == 0 {
         writes
     } else {
         lookups
-    }) < lost;
+    };
+    let are_tests_kept = 2 * fall(around) < lost;
+    let may_be_kept =
+        are_tests_kept || pair.now.has_random_keys && (fall(around) as f64) < 2.0 * chance(around);
     // Single calls can become one with many keys, or move into a script that the trace does not show.
     let has_less_effect = is_trim || fall(pair.both(|one| one.stored.deleted_misses)) > FEW;
     let is_hidden = pair.now.sent.is_used_by_scripts && pair.now.sent.commands_in_scripts == 0;
     let is_partial = calls[1] > 0;
-    if !are_tests_kept
+    if !may_be_kept
         || is_hidden
         || is_partial
             && (!has_less_effect || (lost as f64) < 1.5 * chance(calls) || lost * 2 < calls[0])
@@ -135,10 +152,17 @@ fn lost_removals(
     };
     let sentence = format!("`{}` is {how} {verb} with {}", pair.name(), upper(command));
     // Writing the new value instead keeps a cache right as well.
-    let is_sure = !is_partial
+    let updates = pair.both(|one| {
+        one.stored
+            .written_bytes
+            .count()
+            .saturating_sub(one.stored.misses)
+    });
+    let is_sure = are_tests_kept
+        && !is_partial
         && lost > FEW
         && has_less_effect
-        && (is_trim || 2 * fall(writes) >= fall(pair.both(|one| one.stored.deleted_misses)));
+        && (is_trim || 2 * rise(updates) < lost);
     let mut change = Change::of_count(pair.name(), Metric::Commands, (calls, "call"), sentence);
     change.is_of_pattern = false;
     Some(change.verdict(if is_sure {

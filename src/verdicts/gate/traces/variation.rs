@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use cachebench_model::usage::PatternUsage;
+use cachebench_model::usage::{PatternUsage, Usage};
 
 use super::finding::{Finding, Metric, Verdict};
 use super::leeway::Leeway;
@@ -13,6 +13,7 @@ const WIDTHS: f64 = 2.0;
 
 /// The comparison of the candidate with one baseline.
 pub(super) struct Run<'a> {
+    pub(super) traces: [&'a Usage; 2],
     pub(super) pairs: &'a [Pair<'a>],
     pub(super) findings: &'a [Finding],
 }
@@ -22,6 +23,23 @@ impl Run<'_> {
         self.pairs
             .iter()
             .find(|pair| pair.name() == finding.subject)
+    }
+
+    /// Whether the same few keys are renewed again and again, and not more often per second than in the baseline.
+    fn follows_clock(&self, finding: &Finding) -> bool {
+        let [before, now] = self.traces.map(|trace| {
+            trace
+                .span_ns
+                .map_or(0.0, |(first, last)| last.saturating_sub(first) as f64)
+        });
+        let is_renewed = |usage: &PatternUsage| {
+            usage.stored.ttls_ms.count() > super::contents::FEW * usage.sent.keys
+        };
+        (finding.metric, finding.verdict) == (Metric::RoundTrips, Verdict::Inconclusive)
+            && finding.candidate * before <= finding.baseline * now
+            && self
+                .pair(finding)
+                .is_some_and(|pair| pair.both(is_renewed) == [true; 2])
     }
 
     fn is_new(&self, finding: &Finding) -> bool {
@@ -69,6 +87,9 @@ pub(super) fn beyond(runs: &[Run<'_>], leeway: &Leeway) -> (Vec<Finding>, BTreeS
 
 /// Whether the baselines differ from each other in the way in which the candidate differs from them.
 fn is_usual(runs: &[Run<'_>], finding: &Finding) -> bool {
+    if runs.iter().any(|run| run.follows_clock(finding)) {
+        return true;
+    }
     let value = |usage: &PatternUsage| {
         finding
             .metric
