@@ -21,11 +21,20 @@ pub fn without_values(pattern: &str) -> String {
 }
 
 /// Shortens each part that has the form of a person's name, such as `ann.lee`, or that `is_name`. Initials stay, so that different keys
-/// remain different patterns. The first word says what kind of key it is, and stays too.
+/// remain different patterns. A first word that says what kind of key it is stays too.
 pub fn without_names(pattern: &str, is_name: &dyn Fn(&str) -> bool) -> String {
     let (mut hidden, mut has_kind, mut previous) = (String::new(), false, "");
     for piece in pattern.split_inclusive(SEPARATORS) {
+        // An underscore can separate the kind from a name with a dot, as in `export_ann.lee`.
+        let start = piece
+            .rfind('_')
+            .filter(|at| *at > 0 && piece[*at..].matches('.').count() == 1)
+            .map_or(0, |at| at + 1);
+        let (kind, piece) = piece.split_at(start);
+        hidden.push_str(kind);
         let part = piece.trim_end_matches(SEPARATORS);
+        has_kind |=
+            start > 0 || part != piece && part.matches('.').count() == 1 && !pattern.contains('*');
         let is_login = part == piece
             && !part.contains('*')
             && PEOPLE.iter().any(|word| previous.starts_with(word));
@@ -59,9 +68,10 @@ fn has_form_of_name(part: &str, is_last: bool) -> bool {
         .iter()
         .all(|word| word.starts_with(char::is_uppercase) && word.ends_with(char::is_lowercase));
     (2..=4).contains(&words.len())
-        && words
-            .iter()
-            .all(|word| !word.is_empty() && word.chars().all(char::is_alphabetic))
+        && words.iter().all(|word| {
+            !word.is_empty()
+                && (word.chars().all(char::is_alphabetic) || *word == "*" && part.contains('.'))
+        })
         && (are_capitalized
             || !part.contains('_') && (is_last && words.len() == 2 || part.contains('.')))
 }
@@ -90,6 +100,9 @@ mod tests {
                 "wp:site-options:last_changed",
             ),
             ("token:*==", "token:*=="),
+            ("export_ann.lee", "export_a*.l*"),
+            ("ann.lee:inbox", "a*.l*:inbox"),
+            ("export:*.lee", "export:*.l*"),
             ("wp:userlogins:ann", "wp:userlogins:a*"),
         ] {
             assert_eq!(without_names(&without_values(pattern), &|_| false), shown);

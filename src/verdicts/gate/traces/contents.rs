@@ -34,10 +34,14 @@ pub(super) fn changes(traces: [&Usage; 2], pair: &Pair<'_>) -> Vec<Change> {
         _ if is_hidden_in_scripts(pair) => Vec::new(),
         _ => vec![
             lost_ttl(pair),
-            [some_shorter_ttls(pair), other_ttl(pair)]
-                .into_iter()
-                .flatten()
-                .min_by_key(Change::rank),
+            [
+                some_shorter_ttls(pair),
+                other_ttl(pair),
+                new_short_ttl(pair),
+            ]
+            .into_iter()
+            .flatten()
+            .min_by_key(Change::rank),
             never_read(pair),
             hidden_misses(pair)
                 .or_else(|| misses(pair))
@@ -214,6 +218,24 @@ fn some_shorter_ttls(pair: &Pair<'_>) -> Option<Change> {
     } else {
         Verdict::Failed
     }))
+}
+
+/// New tests can make up for the writes that have lost their TTL, so this is either a new cache or a changed one.
+fn new_short_ttl(pair: &Pair<'_>) -> Option<Change> {
+    let [before, now] = pair.both(|one| &one.stored.ttls_ms);
+    let (shortest, _) = before.range()?;
+    let (ttl, writes) = now.values().find(|(ttl, writes)| {
+        *writes > FEW && (*ttl as f64) < shortest as f64 * (1.0 - TTL_CUT_MAX)
+    })?;
+    let seconds = [shortest, ttl].map(|ms| ms as f64 / 1000.0);
+    let [old, new] = seconds.map(format::long_seconds);
+    let sentence = format!(
+        "`{}` has a new TTL of {new}, where the shortest was {old}",
+        pair.name()
+    );
+    let change = Change::new(pair.name(), Metric::Ttl, seconds, sentence)
+        .figures(format!("in {}, which may be new", counted(writes, "write")));
+    Some(change.verdict(Verdict::Inconclusive))
 }
 
 fn other_ttl(pair: &Pair<'_>) -> Option<Change> {

@@ -281,6 +281,20 @@ fn a_missing_cache_fails_only_if_its_tests_still_run() {
 }
 
 #[test]
+fn tests_that_only_ran_between_others_may_be_gone() {
+    let suite = |removed: &str| {
+        tests(&format!(
+            "GET a:#; GET b:#; {removed} GET b:1#; GET a:1#; {}",
+            removed.replace('#', "1#")
+        ))
+    };
+    assert!(
+        gate(&suite("SET page:# a EX 60; GET page:#;"), &suite(""))
+            .starts_with("?`page:*` is no longer used")
+    );
+}
+
+#[test]
 fn what_varies_between_baselines_is_left_out_but_hides_nothing_else() {
     let run = |locks: usize, ttl| {
         log(&tests(
@@ -313,7 +327,10 @@ fn one_short_ttl_among_many_fails_unless_its_writes_are_new() {
         gate(&with(600), &with(6)),
         "`memo:*` has a shorter TTL: 6 s instead of 10 min"
     );
-    assert_eq!(gate(&tests(usual), &with(6)), "");
+    assert_eq!(
+        gate(&tests(usual), &with(6)),
+        "?`memo:*` has a new TTL of 6 s, where the shortest was 1 min"
+    );
 }
 
 #[test]
@@ -382,7 +399,7 @@ fn a_cache_behind_a_namespace_is_missed_although_its_invalidations_stay() {
     };
     let before = suite("GET shop:profile/@; SET shop:profile/@ a EX 60; GET shop:profile/@;");
     assert_eq!(
-        gate(&before, &suite("")),
+        gate(&before.repeat(2), &suite("").repeat(2)),
         "`shop:profile/*` is no longer cached, although the keys around it are used as before"
     );
 }

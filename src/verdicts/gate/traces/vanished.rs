@@ -40,9 +40,12 @@ fn gone(traces: [&Usage; 2], pairs: &[Pair<'_>], pair: &Pair<'_>) -> Option<Chan
         return lost_removals(pair, "invalidated", |sent| &sent.invalidations)
             .filter(|_| only_invalidated && still_tested(traces, pairs, pair.index));
     }
+    let is_alike = |new: &PatternUsage| {
+        new.stored.has_collections == pair.before.stored.has_collections || new.stored.hits == hits
+    };
     let mut new = pairs.iter().filter(|one| !one.before.is_used());
     let heir = new
-        .find(|one| 2 * one.now.stored.hits > hits)
+        .find(|one| 2 * one.now.stored.hits > hits && is_alike(one.now))
         .map(Pair::name)
         .unwrap_or_default();
     let (sentence, verdict) = match still_tested(traces, pairs, pair.index) {
@@ -94,7 +97,25 @@ fn still_tested(traces: [&Usage; 2], pairs: &[Pair<'_>], vanished: usize) -> boo
     witnesses.retain(|(turns, _)| *turns > FEW && turns * 2 >= most);
     let is_kept = |(turns, lost): &(u64, u64)| lost * 4 <= *turns;
     let kept = witnesses.iter().filter(|one| is_kept(one)).count();
-    kept > 0 && kept * 2 >= witnesses.len() && is_kept(&flushes)
+    // Whole tests in a random order take turns too, but not between the uses of one key.
+    let is_inside_tests = most > traces[0].patterns[vanished].sent.keys
+        || has_fixed_place(&traces[0].order, vanished as u16);
+    is_inside_tests && kept > 0 && kept * 2 >= witnesses.len() && is_kept(&flushes)
+}
+
+/// Whether `pattern` comes right after the same other one far more often than chance would have it.
+fn has_fixed_place(order: &[u16], pattern: u16) -> bool {
+    let mut counts = BTreeMap::<u16, [f64; 2]>::new();
+    for pair in order.windows(2).filter(|pair| pair[0] != pattern) {
+        let [before_it, all] = counts.entry(pair[0]).or_default();
+        (*before_it, *all) = (*before_it + f64::from(pair[1] == pattern), *all + 1.0);
+    }
+    let [visits, steps] = [0, 1].map(|at| counts.values().map(|count| count[at]).sum::<f64>());
+    counts.values().any(|[before_it, all]| {
+        let share = all / steps;
+        2.0 * before_it >= visits
+            && before_it - visits * share > 3.0 * (visits * share * (1.0 - share)).sqrt()
+    })
 }
 
 /// For each pattern, how often it came after a use of `pattern` and before the next one.
@@ -132,17 +153,14 @@ fn lost_removals(
         lookups
     };
     let are_tests_kept = 2 * fall(around) < lost;
-    let may_be_kept =
-        are_tests_kept || pair.now.has_random_keys && (fall(around) as f64) < 2.0 * chance(around);
+    let may_be_kept = are_tests_kept || calls[1] == 0 && lost > FEW && 2 * around[1] > around[0];
     // Single calls can become one with many keys, or move into a script that the trace does not show.
     let has_less_effect = is_trim || fall(pair.both(|one| one.stored.deleted_misses)) > FEW;
     let is_hidden = pair.now.sent.is_used_by_scripts && pair.now.sent.commands_in_scripts == 0;
     let is_partial = calls[1] > 0;
-    if !may_be_kept
-        || is_hidden
-        || is_partial
-            && (!has_less_effect || (lost as f64) < 1.5 * chance(calls) || lost * 2 < calls[0])
-    {
+    let is_clear = lost > FEW && around[0] == around[1]
+        || lost as f64 >= 1.5 * chance(calls) && lost * 2 >= calls[0];
+    if !may_be_kept || is_hidden || is_partial && !(has_less_effect && is_clear) {
         return None;
     }
     let how = if is_partial {
