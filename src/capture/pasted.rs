@@ -336,22 +336,37 @@ mod tests {
         let before_each =
             |start: &str| String::from_iter(plain.lines().map(|line| format!("{start}{line}\r\n")));
         for text in [
-format!("My cache is full:\n```\ncache:6379> info\n{plain}```"),
-before_each("> "),
-before_each("redis-1  | 2026-01-05T10:00:00.123Z "),
-plain.replace('\n', " "),
-plain.replace("1048576", "1,048,576").replace(":2097152", "_human:2.00M"),
-plain.replace("db0:keys=30,expires=20", "db0 Strings_keys=25, expires=19, invalid_keys=7\ndb0 Hashes_keys=5, expires=1"),
-format!("{{\"result\": {plain:?}}}"),
-"{'used_memory': 1048576, 'maxmemory': '2097152', 'maxmemory_policy': 'allkeys-lru', 'errorstat_OOM': {'count': 4},\n'db0': {\n'expires': 20,\n'keys': 30}}".to_owned(),
-"# TYPE redis_db_keys gauge\nredis_db_keys{db=\"db0\"} 30\nredis_db_keys{db=\"db1\"} 0\nredis_db_keys_expiring{db=\"db0\"} 20\nredis_errors_total{err=\"OOM\"} 4\n\
+            format!("My cache is full:\n```\ncache:6379> info\n{plain}```"),
+            before_each("> "),
+            before_each("redis-1  | 2026-01-05T10:00:00.123Z "),
+            plain.replace('\n', " "),
+            plain
+                .replace("1048576", "1,048,576")
+                .replace(":2097152", "_human:2.00M"),
+            plain.replace(
+                "db0:keys=30,expires=20",
+                "db0 Strings_keys=25, expires=19, invalid_keys=7\ndb0 Hashes_keys=5, expires=1",
+            ),
+            format!("{{\"result\": {plain:?}}}"),
+            "{'used_memory': 1048576, 'maxmemory': '2097152', 'maxmemory_policy': 'allkeys-lru', 'errorstat_OOM': {'count': 4},\n'db0': {\n'expires': 20,\n'keys': 30}}".to_owned(),
+            "# TYPE redis_db_keys gauge\nredis_db_keys{db=\"db0\"} 30\nredis_db_keys{db=\"db1\"} 0\nredis_db_keys_expiring{db=\"db0\"} 20\nredis_errors_total{err=\"OOM\"} 4\n\
              redis_instance_info{maxmemory_policy=\"allkeys-lru\",role=\"master\"} 1\nredis_memory_max_bytes 2.097152e+06\nredis_memory_used_bytes 1.048576e+06".to_owned(),
-] {
-assert!(is_info(&text), "{text}");
-let info = outputs(&text).remove(0).info();
-let figures = ["used_memory", "maxmemory", "maxmemory_policy", "errorstat_OOM"].map(|name| info.text(name));
-assert_eq!((figures, info.keys(), info.keys_with_ttl()), (["1048576", "2097152", "allkeys-lru", "count=4"], 30, 20), "{text}");
-}
+        ] {
+            assert!(is_info(&text), "{text}");
+            let info = outputs(&text).remove(0).info();
+            let figures = [
+                "used_memory",
+                "maxmemory",
+                "maxmemory_policy",
+                "errorstat_OOM",
+            ]
+            .map(|name| info.text(name));
+            assert_eq!(
+                (figures, info.keys(), info.keys_with_ttl()),
+                (["1048576", "2097152", "allkeys-lru", "count=4"], 30, 20),
+                "{text}"
+            );
+        }
     }
 
     #[test]

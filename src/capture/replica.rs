@@ -129,19 +129,34 @@ pub(super) fn merge_idle_times(
 ) -> Vec<String> {
     let of_master = Vec::from_iter(keys.iter().map(|key| key.idle_s));
     let remarks = replicas.iter().filter_map(|replica| {
-let name = replica.server.name();
-let asked = Vec::from_iter(keys.iter_mut().zip(&of_master).filter_map(|(key, of_master)| {
-let &(_, idle_s, at) = key.on_replicas.iter().find(|one| one.0 == name)?;
-// Keys from before a disturbance were asked before `began`.
-let age_s = idle_s as f64 - at.duration_since(began).as_secs_f64() + began.duration_since(at).as_secs_f64();
-Some((key, idle_s, (age_s, (*of_master)? as f64 > idle_s as f64 + SYNC_SPREAD_S)))
-}));
-let synced_s = sync_age_s(&Vec::from_iter(asked.iter().map(|one| one.2)), replica.is_hardly_read);
-for (key, idle_s, (age_s, _)) in asked {
-if synced_s.is_none_or(|synced_s| age_s < synced_s - SYNC_SPREAD_S) { key.idle_s = key.idle_s.min(Some(idle_s)); }
-}
-Some(format!("The replica {name} seems to have synced or restarted {} before the capture, so the idle times lack its earlier reads.", format::long_seconds(synced_s?.max(1.0).round())))
-});
+        let name = replica.server.name();
+        let asked = Vec::from_iter(keys.iter_mut().zip(&of_master).filter_map(
+            |(key, of_master)| {
+                let &(_, idle_s, at) = key.on_replicas.iter().find(|one| one.0 == name)?;
+                // Keys from before a disturbance were asked before `began`.
+                let age_s = idle_s as f64 - at.duration_since(began).as_secs_f64()
+                    + began.duration_since(at).as_secs_f64();
+                Some((
+                    key,
+                    idle_s,
+                    (age_s, (*of_master)? as f64 > idle_s as f64 + SYNC_SPREAD_S),
+                ))
+            },
+        ));
+        let synced_s = sync_age_s(
+            &Vec::from_iter(asked.iter().map(|one| one.2)),
+            replica.is_hardly_read,
+        );
+        for (key, idle_s, (age_s, _)) in asked {
+            if synced_s.is_none_or(|synced_s| age_s < synced_s - SYNC_SPREAD_S) {
+                key.idle_s = key.idle_s.min(Some(idle_s));
+            }
+        }
+        Some(format!(
+            "The replica {name} seems to have synced or restarted {} before the capture, so the idle times lack its earlier reads.",
+            format::long_seconds(synced_s?.max(1.0).round())
+        ))
+    });
     remarks.collect()
 }
 

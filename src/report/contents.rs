@@ -323,7 +323,13 @@ fn patterns(contents: &Contents) -> Section {
         .brief(pattern_table(shown, all))
         .brief(pattern_table(others, all))
         .detail(pattern_table(rows, all))
-        .gists(more.map(|more| format!("Not shown: {} in {}.", bytes(more), counted(others.len() as u64, "smaller pattern"))))
+        .gists(more.map(|more| {
+            format!(
+                "Not shown: {} in {}.",
+                bytes(more),
+                counted(others.len() as u64, "smaller pattern")
+            )
+        }))
 }
 
 fn growing(contents: &Contents) -> Section {
@@ -377,7 +383,11 @@ fn misses(contents: &Contents, log: Option<&KeyTable>) -> Section {
         .or_else(|| without_rates(contents));
     let sentences = Vec::from_iter(counted.into_iter().chain(log.and_then(log_shares)));
     let section = with_sentences(Section::new("Why lookups miss"), &sentences);
-    let section = match contents.counters.and_then(|counters| counters.causes()).filter(|_| contents.watched_stores.is_none()) {
+    let section = match contents
+        .counters
+        .and_then(|counters| counters.causes())
+        .filter(|_| contents.watched_stores.is_none())
+    {
         Some(_) => section.detail(Block::Sentence(
             Tone::Quiet,
             "These limits assume that a key is stored again after a miss, so that each eviction or expiry causes at most one.".into(),
@@ -544,19 +554,26 @@ fn log_shares(log: &KeyTable) -> Option<String> {
 fn next_step(contents: &Contents) -> Option<String> {
     let is_large = |row: &&PatternContents| row.memory_bytes > key_bytes(contents) / 10;
     Some(match contents.counters {
-        _ if contents.patterns.is_empty() => format!(
-            "To see which keys fill the cache and which grow, run {CAPTURE} and then `cachebench report keys.json keys*.monitor`."
-        ),
-        None if contents.slabs.is_some() && contents.maxmemory_bytes.is_some() => return None,
-None => {
-            "For the memory limit and the misses, add the output of `redis-cli INFO`.".to_owned()
+        _ if contents.patterns.is_empty() => {
+            format!("To see which keys fill the cache and which grow, run {CAPTURE} and then `cachebench report keys.json keys*.monitor`.")
         }
-        Some(_) if contents.patterns.iter().filter(is_large).any(PatternContents::is_rough) => {
+        None if contents.slabs.is_some() && contents.maxmemory_bytes.is_some() => return None,
+        None => "For the memory limit and the misses, add the output of `redis-cli INFO`.".to_owned(),
+        Some(_)
+            if contents
+                .patterns
+                .iter()
+                .filter(is_large)
+                .any(PatternContents::is_rough) =>
+        {
             "For smaller margins, give a dump.rdb, or capture with `--rate 1500`, which loads the server more.".to_owned()
         }
-        Some(counters) if counters.evicted_per_s > Some(0.0) && contents.watched_stores.is_none() => {
-"`cachebench simulate` of the same files predicts other sizes, and `capture --watch` observes them.".to_owned() }
-Some(counters) if counters.evicted_per_s > Some(0.0) => {
+        Some(counters)
+            if counters.evicted_per_s > Some(0.0) && contents.watched_stores.is_none() =>
+        {
+            "`cachebench simulate` of the same files predicts other sizes, and `capture --watch` observes them.".to_owned()
+        }
+        Some(counters) if counters.evicted_per_s > Some(0.0) => {
             "`cachebench simulate` of the same files predicts other sizes.".to_owned()
         }
         Some(_) => return None,

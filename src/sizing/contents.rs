@@ -260,8 +260,12 @@ impl Contents {
     fn check_idle_times(&mut self, capture: &Capture) {
         let wrapped = idle_clock::wrapped(capture)
             .map(|_| "Some keys are too old for their idle times to show growth.".to_owned());
-        let reset = idle_clock::reset_s(capture).map(|idle_s| format!(
-"The idle times cannot rule out growth: many begin {} ago, as after a restart, a replica's sync or a bulk load.", format::long_seconds(idle_s)));
+        let reset = idle_clock::reset_s(capture).map(|idle_s| {
+            format!(
+                "The idle times cannot rule out growth: many begin {} ago, as after a restart, a replica's sync or a bulk load.",
+                format::long_seconds(idle_s)
+            )
+        });
         self.open_growth = wrapped.or(reset).filter(|_| {
             self.ages_show_growth && capture.watch.is_none() && self.keys_without_ttl != Some(0)
         });
@@ -414,7 +418,12 @@ impl Contents {
                 } else {
                     gain.bytes_per_s
                 };
-                self.notes.extend(gain.slows_down.then(|| format!("The keys `{}` grew clearly more slowly in the second half of the watch, so their number may be bounded.", pattern.pattern)));
+                self.notes.extend(gain.slows_down.then(|| {
+                    format!(
+                        "The keys `{}` grew clearly more slowly in the second half of the watch, so their number may be bounded.",
+                        pattern.pattern
+                    )
+                }));
                 pattern.growth = Some(Growth {
                     keys_per_day: gain.keys_per_s * DAY_S,
                     bytes_per_day: (bytes_per_s + gain.keys_per_s * TABLE_BYTES) * DAY_S,

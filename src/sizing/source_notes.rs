@@ -25,20 +25,31 @@ pub(super) fn caveats(sources: &Sources<'_>, fitted: &Fitted) -> Vec<String> {
         );
         return vec![caveat.to_owned()];
     }
-    let rough = (sources.log.is_none() && !sources.has_idle_times() && fitted.watched.is_none()).then(|| {
-        "This is a rough estimate: without idle times and without a log, nothing shows which keys are popular. Add a log from \
-         `cachebench capture --with-log` or from `cachebench record`."
-            .to_owned()
-    });
+    let rough = (sources.log.is_none() && !sources.has_idle_times() && fitted.watched.is_none())
+        .then(|| "This is a rough estimate: without idle times and without a log, nothing shows which keys are popular. Add a log from \
+         `cachebench capture --with-log` or from `cachebench record`.".to_owned());
     let unreached = sources
         .capture
         .and_then(|capture| unreached_replicas(&capture.unreached_replicas));
-    let changed = sources.capture.filter(|_| fitted.watched.is_none()).and_then(|capture| {
-capture.log_cost?.slowdown()?;
-Some(format!("The traffic fell during the log, so today's hit ratio is only that of the {} after it, and may not be typical.", format::long_seconds(capture.activity.as_ref()?.seconds.round())))
-});
-    let starved = sources.capture.and_then(|capture| capture.slabs.as_ref()?.starved()).map(|starved| {
-format!("Do not rely on this prediction: slab class {} is starved, so a few more pages for it may give far more; see `cachebench report`.", starved.class.id) });
+    let changed = sources
+        .capture
+        .filter(|_| fitted.watched.is_none())
+        .and_then(|capture| {
+            capture.log_cost?.slowdown()?;
+            Some(format!(
+                "The traffic fell during the log, so today's hit ratio is only that of the {} after it, and may not be typical.",
+                format::long_seconds(capture.activity.as_ref()?.seconds.round())
+            ))
+        });
+    let starved = sources
+        .capture
+        .and_then(|capture| capture.slabs.as_ref()?.starved())
+        .map(|starved| {
+            format!(
+                "Do not rely on this prediction: slab class {} is starved, so a few more pages for it may give far more; see `cachebench report`.",
+                starved.class.id
+            )
+        });
     [
         unreached,
         starved,
@@ -103,8 +114,10 @@ pub(super) fn peak_notes(fitted: &Fitted) -> Vec<String> {
 
 fn unknown_policy(fitted: &Fitted) -> Option<String> {
     let policy = fitted.policy.as_ref()?;
-    (!fitted.can_simulate(policy)).then(|| { format!(
-"cachebench does not know the server's policy `{}`, so it cannot tell what other sizes give with it. The figures are for the policies that they name.", policy.0
+    (!fitted.can_simulate(policy)).then(|| {
+        format!(
+            "cachebench does not know the server's policy `{}`, so it cannot tell what other sizes give with it. The figures are for the policies that they name.",
+            policy.0
         )
     })
 }
@@ -154,12 +167,9 @@ fn part_of_cluster(files_contain: &str, share: f64) -> Option<String> {
 fn busier_hour(fitted: &Fitted) -> Option<String> {
     let (hours, traffic) = fitted.day.busiest(fitted.age_s);
     // The traffic of both hours is uncertain.
-    (traffic > fitted.today.busier.max(1.0) * (1.0 + FIGURE_ERROR_MAX).powi(2)).then(|| {
-        format!(
-            "The ages of the keys show about {traffic:.1} times the traffic {hours} h before the capture, but the model \
-             describes the time of the capture. To cover the busiest hour, capture then, or give its rate with `--rate`."
-        )
-    })
+    (traffic > fitted.today.busier.max(1.0) * (1.0 + FIGURE_ERROR_MAX).powi(2))
+        .then(|| format!("The ages of the keys show about {traffic:.1} times the traffic {hours} h before the capture, but the model \
+             describes the time of the capture. To cover the busiest hour, capture then, or give its rate with `--rate`."))
 }
 
 fn quiet_log(reader: &Reader<'_>) -> Option<String> {
@@ -189,12 +199,9 @@ fn written(reader: &Reader<'_>, fitted: &Fitted) -> Option<String> {
         .sources
         .policy()
         .is_some_and(|policy| !policy.evicts_all());
-    (fitted.reading.has_fixed_keys && !is_protected).then(|| {
-        format!(
-            "Misses at a hit ratio of {hit_ratio} do not explain the keys without a TTL. The model assumes that they were loaded in \
-             advance, and that their number stays.{advice}"
-        )
-    })
+    (fitted.reading.has_fixed_keys && !is_protected)
+        .then(|| format!("Misses at a hit ratio of {hit_ratio} do not explain the keys without a TTL. The model assumes that they were loaded in \
+             advance, and that their number stays.{advice}"))
 }
 
 fn unexplained(fitted: &Fitted) -> Option<String> {
@@ -301,12 +308,8 @@ fn misfit(reader: &Reader<'_>, attempt: &Attempt) -> Option<String> {
     } else {
         MISFIT_NOTED
     };
-    (misfit > limit).then(|| {
-        format!(
-            "The model describes the keys `{name}` only roughly, so the intervals are wider. This happens if the traffic changed \
-             during the recording, or if the keys have very different TTLs."
-        )
-    })
+    (misfit > limit).then(|| format!("The model describes the keys `{name}` only roughly, so the intervals are wider. This happens if the traffic changed \
+             during the recording, or if the keys have very different TTLs."))
 }
 
 fn only_sizes(reader: &Reader<'_>, attempt: &Attempt) -> Option<String> {
@@ -402,7 +405,9 @@ fn only_sample(reader: &Reader<'_>, attempt: &Attempt) -> Option<String> {
         .sources
         .capture
         .is_some_and(|capture| capture.watch.is_some());
-    (reader.log.is_none() && !is_watched).then(|| { format!( "A sample of keys does not show whether visitors repeat their own requests, which would lower the hit ratio. The \
+    (reader.log.is_none() && !is_watched).then(|| {
+        format!(
+            "A sample of keys does not show whether visitors repeat their own requests, which would lower the hit ratio. The \
              most popular key is assumed to get {} of the requests.{larger} To measure both, add a log with `cachebench capture \
              redis://HOST --with-log`. {}.",
             format::percent(ASSUMED_HOTTEST),

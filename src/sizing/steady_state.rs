@@ -105,16 +105,16 @@ impl Fitted {
             "nearly all keys are evicted before they are read again, so nothing shows at which size they would hit".to_owned()
         } else if !self.reading.uses_sample && self.watched.is_none() {
             match self.anchor.filter(|_| self.other_bytes.is_some()) {
-Some(_) => "only the log shows how the keys are used. `cachebench capture --watch` follows them for longer".to_owned(),
-None => format!("only the log shows how the keys are used; {RECORD}"), }
+                Some(_) => "only the log shows how the keys are used. `cachebench capture --watch` follows them for longer".to_owned(),
+                None => format!("only the log shows how the keys are used; {RECORD}"),
+            }
         } else if fills_limit && !self.reading.evicts && is_unexplained {
             "the server seems to be full and to refuse writes, so its keys do not show what the application would store".to_owned()
         } else if !self.watched.as_ref().is_some_and(|watched| watched.evicts)
             && 2.0 * unshown > self.patterns.iter().map(bytes).sum()
         {
             "the log does not show what follows a miss. If the application does not store a missing key again, less memory or another \
-             policy can be far worse"
-                .to_owned()
+             policy can be far worse".to_owned()
         } else {
             return None;
         };

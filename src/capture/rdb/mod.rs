@@ -342,17 +342,23 @@ impl Keys {
             )
         });
         let of_modules = (self.opaque_bytes > 0).then(|| {
-let rest = match total.unexplained_bytes {
-0 => String::new(),
-bytes => format!(" They may also hold the {} that no key explains.", format::bytes(bytes as f64)),
-};
-format!("{UNSIZED_VALUES} ({}). They count with their size in the file, {}, but can \
+            let rest = match total.unexplained_bytes {
+                0 => String::new(),
+                bytes => format!(
+                    " They may also hold the {} that no key explains.",
+                    format::bytes(bytes as f64)
+                ),
+            };
+            format!(
+                "{UNSIZED_VALUES} ({}). They count with their size in the file, {}, but can \
                  need several times as much.{rest} To measure them, add a sample of the running server (cachebench capture redis://HOST).",
-format::list(&Vec::from_iter(self.opaque_types.iter().cloned()), 3), format::bytes(self.opaque_bytes as f64))
-});
-        let of_fields = self.has_expiring_hashes.then(|| {
-"Hashes whose fields all expire count as keys with a TTL, although a `volatile-*` policy does not evict them.".to_owned()
-});
+                format::list(&Vec::from_iter(self.opaque_types.iter().cloned()), 3),
+                format::bytes(self.opaque_bytes as f64)
+            )
+        });
+        let of_fields = self
+            .has_expiring_hashes
+            .then(|| "Hashes whose fields all expire count as keys with a TTL, although a `volatile-*` policy does not evict them.".to_owned());
         [of_modules.or(remark), of_fields, unmeasured(&self.server)]
             .into_iter()
             .flatten()

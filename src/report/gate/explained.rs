@@ -341,9 +341,12 @@ fn unused_tolerances(parts: &Parts<'_>, basis: &Basis<'_>) -> Vec<Check> {
     unused
         .filter(|one| !compared.iter().any(|figure| figure.answers_to(one)))
         .map(|one| Check {
-kind: Kind::Objective, name: format!("--tolerance {}", one.name), outcome: Passage::CannotTell,
-detail: "nothing was compared, because the baseline has no such value; remove the option, or measure the metric".to_owned(),
-}).collect()
+            kind: Kind::Objective,
+            name: format!("--tolerance {}", one.name),
+            outcome: Passage::CannotTell,
+            detail: "nothing was compared, because the baseline has no such value; remove the option, or measure the metric".to_owned(),
+        })
+        .collect()
 }
 
 fn other_notes(parts: &Parts<'_>, basis: &Basis<'_>) -> Vec<String> {
@@ -357,9 +360,9 @@ fn other_notes(parts: &Parts<'_>, basis: &Basis<'_>) -> Vec<String> {
         .recording
         .into_iter()
         .flat_map(|run| warm_up::unjudged(&run.plan, parts.exact));
-    notes.extend(warm_ups.map(|name| {
-        format!("The hit ratio of the warm-up `{name}` was not judged. To judge it, name `{name}.hit_ratio` in a tolerance or an objective.")
-    }));
+    notes.extend(
+        warm_ups.map(|name| format!("The hit ratio of the warm-up `{name}` was not judged. To judge it, name `{name}.hit_ratio` in a tolerance or an objective.")),
+    );
     if parts.baseline.is_some() {
         notes.push(SPEED_NOTE.to_owned());
     }

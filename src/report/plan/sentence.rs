@@ -119,13 +119,19 @@ fn todays_server(answer: &Answer, details: &Details) -> Option<String> {
         .map(|change| format!(" with `{}`", change.options))
         .unwrap_or_default();
     Some(match today.memory {
-_ if !today.is_fast_enough => format!("Today's {server} is not enough: a master would get more requests than `--node-rate`."),
-Verdict::NotEnough => format!("Today's {server} is not enough{change}: {result}."),
-_ if today.maxmemory_bytes == 0 => "Today's server has no `maxmemory`, so it is enough only if its machine is as large as follows.".to_owned(),
-Verdict::Enough => format!("Today's {server} is enough{change}: {result}."),
-Verdict::Undecided if today.holds_keys => format!("Today's {server} may not be enough{change}: {result}."),
-Verdict::Undecided => format!("Today's {server} may be too small for the keys that must stay{change}."),
-})
+        _ if !today.is_fast_enough => {
+            format!("Today's {server} is not enough: a master would get more requests than `--node-rate`.")
+        }
+        Verdict::NotEnough => format!("Today's {server} is not enough{change}: {result}."),
+        _ if today.maxmemory_bytes == 0 => {
+            "Today's server has no `maxmemory`, so it is enough only if its machine is as large as follows.".to_owned()
+        }
+        Verdict::Enough => format!("Today's {server} is enough{change}: {result}."),
+        Verdict::Undecided if today.holds_keys => {
+            format!("Today's {server} may not be enough{change}: {result}.")
+        }
+        Verdict::Undecided => format!("Today's {server} may be too small for the keys that must stay{change}."),
+    })
 }
 
 fn advised_watch(answer: &Answer, details: &Details) -> Option<String> {
@@ -153,12 +159,16 @@ fn unsatisfied(answer: &Answer, details: &Details) -> String {
         _ if details.advised_watch.is_some() => {
             format!("the capture cannot tell whether any size {goal}. The best guess")
         }
-        SourceKind::KeySample => format!(
-            "the sample of keys cannot tell whether any size {goal}; a MONITOR log can. The best guess"
-        ),
-        SourceKind::Requests => format!(
-            "the data cannot tell whether any size {goal}; a longer trace can. The best guess"
-        ),
+        SourceKind::KeySample => {
+            format!(
+                "the sample of keys cannot tell whether any size {goal}; a MONITOR log can. The best guess"
+            )
+        }
+        SourceKind::Requests => {
+            format!(
+                "the data cannot tell whether any size {goal}; a longer trace can. The best guess"
+            )
+        }
     }
 }
 

@@ -153,7 +153,7 @@ fn lost_ttl(pair: &Pair<'_>) -> Option<Change> {
         format!("`{name}` no longer has a TTL")
     } else if more.min(fewer_with_ttl) > least(before.keys_with_ttl)
         // A new test may leave a job in its queue, and so before the step that sets its TTL.
-|| before.keys_without_ttl == 0 && before.keys_with_ttl > 2 * before.late_ttls && !pair.is_polled()
+        || before.keys_without_ttl == 0 && before.keys_with_ttl > 2 * before.late_ttls && !pair.is_polled()
     {
         on_some_keys(name, now.keys_without_ttl, now.keys_with_ttl)
     } else if more.min(fewer_deleted) > least(before.deleted_keys).max(FEW) {
@@ -339,10 +339,16 @@ pub(super) fn chance([before, now]: [u64; 2]) -> f64 {
 fn hidden_misses(pair: &Pair<'_>) -> Option<Change> {
     let [before, now] = pair.both(|one| &one.stored);
     (now.is_mostly_assumed() && !before.is_mostly_assumed() && before.misses > FEW).then(|| {
-        let sentence = format!("`{}`: no refill shows a miss any more, so the keys either always hit or are no longer written", pair.name());
+        let sentence = format!(
+            "`{}`: no refill shows a miss any more, so the keys either always hit or are no longer written",
+            pair.name()
+        );
         let ratio = before.hits as f64 / (before.hits + before.misses) as f64;
         Change::new(pair.name(), Metric::HitRatio, [ratio, 0.0], sentence)
-            .figures(format!("{} in the baseline", counted(before.misses, "miss")))
+            .figures(format!(
+                "{} in the baseline",
+                counted(before.misses, "miss")
+            ))
             .verdict(Verdict::Inconclusive)
     })
 }
