@@ -127,7 +127,9 @@ impl Reader<'_> {
         }
         let best = self.best_from(self.with_day(self.with_age(first)));
         let is_bad = |attempt: &Attempt| attempt.missed_figure().is_some();
-        if !is_bad(&best) {
+        // The fit can also reach a wrong hit ratio by explaining the idle times badly.
+        let is_doubted = self.log.is_none() && best.misfit.0 > MISFIT_DOUBTED;
+        if !is_bad(&best) && !is_doubted {
             return best;
         }
         let other = Reading {
@@ -137,6 +139,7 @@ impl Reader<'_> {
         };
         Some(self.attempt(other, STEPS))
             .filter(|other| !is_bad(other))
+            .filter(|other| is_bad(&best) || 4.0 * other.misfit.0 < best.misfit.0)
             .or_else(|| self.without_idle_times(&best))
             .unwrap_or(best)
     }
@@ -518,7 +521,6 @@ impl Reader<'_> {
                 Limit::Time(self.oldest_s())
             },
             samples_keys: !reading.is_exact,
-
             expired_kept: if self.counts_expired(reading) {
                 self.expired_kept()
             } else {

@@ -1,7 +1,7 @@
 //! How far the true misses may be from those of the model, beyond the spread of the members of the fit.
 
 use super::answer::Estimate;
-
+use super::fitted::MISFIT_NOTED;
 use super::model::members::Members;
 use super::reading::{Attempt, Reader};
 
@@ -21,6 +21,10 @@ const LARGER_CACHE_ERROR: f64 = 0.1;
 /// An error only towards fewer misses, per unit of ln(traffic factor), because a sample alone hardly shows where a catalogue ends. At three
 /// times the traffic, real applications had about 15% fewer misses than the model.
 const SAMPLE_GROWTH_ERROR: f64 = 0.15;
+/// OBJECT IDLETIME counts whole seconds, so it does not show how popular keys are if the server evicts them sooner than this. For a
+/// cache with more than [`UNSEEN_FROM`] times today's keys, the interval then reaches a hit ratio of 100%.
+const SHOWN_AGE_MIN_S: f64 = 5.0;
+const UNSEEN_FROM: f64 = 1.5;
 /// Raises the upper bound of the misses where a trace's footprint is extrapolated. On real traces, the true misses were up to this
 /// factor above that bound.
 const CONTINUED_MISSES: f64 = 1.15;
@@ -28,6 +32,9 @@ const CONTINUED_MISSES: f64 = 1.15;
 /// happen in n trials happens at most three times in as many others with 95 % certainty (J. A. Hanley and A. Lippman-Hand, "If
 /// nothing goes wrong, is everything all right?", JAMA 249:13, 1983), of ten requests each.
 const UNKNOWN_REQUESTS: f64 = 30.0;
+/// If the model describes a sample only roughly and leaves more than this share of the misses unexplained, these may as well be
+/// misses that more memory avoids. The interval then reaches a hit ratio of 100% too.
+const UNEXPLAINED_MAX: f64 = 0.5;
 
 /// What a fit leaves open.
 #[derive(Debug, Clone, Copy)]
@@ -38,6 +45,9 @@ pub(super) struct Uncertainty {
     unknown_reads: f64,
     /// The keys of today's server, if it evicts and only a sample shows it.
     sampled_keys: Option<f64>,
+    /// Whether that server evicts so soon that idle times say little.
+    evicts_soon: bool,
+    is_unexplained: bool,
     growth_error: f64,
 }
 
@@ -80,6 +90,7 @@ impl Uncertainty {
             .max(1.0)
             .sqrt(),
         ];
+        let misses_per_s = reader.today.misses_per_s().unwrap_or(f64::INFINITY);
         let is_sample_of_full = attempt.reading.evicts && reader.log.is_none();
         Self {
             error: errors.into_iter().fold(0.0, f64::hypot),
@@ -88,6 +99,10 @@ impl Uncertainty {
                 .map_or(0.0, |log| UNKNOWN_REQUESTS / log.requests.max(1) as f64),
             sampled_keys: is_sample_of_full.then(|| reader.sources.keys()),
             growth_error: reader.log.map_or(SAMPLE_GROWTH_ERROR, |_| 0.0),
+            evicts_soon: attempt.fit.age < SHOWN_AGE_MIN_S,
+            is_unexplained: reader.log.is_none()
+                && attempt.misfit.0 > MISFIT_NOTED
+                && attempt.fit.other_misses.median() > UNEXPLAINED_MAX * misses_per_s,
         }
     }
 
@@ -117,14 +132,19 @@ impl Uncertainty {
         } else {
             1.0
         };
+        let is_unseen = self.is_unexplained || larger > UNSEEN_FROM && self.evicts_soon;
         Estimate {
             value: value.min(1.0),
-            low: (value
-                / factor(low)
-                    .ln()
-                    .hypot(self.growth_error * cache.traffic_factor.max(1.0).ln())
-                    .exp())
-            .min(1.0),
+            low: if is_unseen {
+                0.0
+            } else {
+                (value
+                    / factor(low)
+                        .ln()
+                        .hypot(self.growth_error * cache.traffic_factor.max(1.0).ln())
+                        .exp())
+                .min(1.0)
+            },
             high: (value * factor(high) * continued + self.unknown_reads * cache.distance).min(1.0),
         }
     }

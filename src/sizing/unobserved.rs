@@ -58,11 +58,13 @@ impl Continuation {
         );
         let value = mixed(model.value, law);
         let low = value * self.edge.low / self.edge.value.max(f64::MIN_POSITIVE);
+        // A geometric mean, so that a little doubt does not close a range that the model leaves open down to no misses.
+        let model_low = model.low.max(0.0).powf(1.0 - self.doubt) * low.powf(self.doubt);
         Estimate {
             value,
             low: self
                 .with_odds(low, multiple.powf(-mixed(STEEPER[0], STEEPER[1])))
-                .min(mixed(model.low, low)),
+                .min(model_low),
             high: mixed(model.high, self.edge.high).max(value),
         }
     }

@@ -378,10 +378,11 @@ fn a_sample_of_a_server_that_evicts_calls_no_limit_impossible() {
     let exact = lru_hit_ratio(&requests, KEYS);
     assert!(all.low < exact && exact <= all.high, "{all:?}, {exact}");
     assert!(!answer.order.satisfies_goal && answer.order.database_per_s.low < 10.0);
-    let note = &answer.notes[0];
+    let notes = &answer.notes;
     assert!(
-        note.starts_with("The server evicts keys") && note.contains("--with-log"),
-        "{note}"
+        notes[0].starts_with("The sources do not show whether evicted keys come back")
+            && notes[1].contains("--with-log"),
+        "{notes:?}"
     );
 }
 
