@@ -9,7 +9,7 @@ use super::topology::Topology;
 use super::{CaptureError, names};
 use cachebench_loadgen::StopFlag;
 use cachebench_model::stats::format;
-use cachebench_sizing::account::TABLE_BYTES_MAX;
+use cachebench_sizing::account::table_bytes_max;
 use cachebench_sizing::capture::{Capture, FoundKey, HotKey, KeyKind};
 use cachebench_sizing::key_sample::SampledKey;
 use cachebench_traces::key_pattern::{printable_name, with_short_ids};
@@ -289,9 +289,14 @@ fn limits(capture: &Capture) -> Option<([u64; 2], u64)> {
     });
     let count = sizes.len() as f64;
     let error = (squares - sum * sum / count).max(0.0).sqrt();
+    let lasting = sample.sampled.iter().filter(|key| key.ttl_s.is_none());
+    let for_all = |sampled: f64| (sampled / count * sample.keys as f64) as u64;
     Some((
         least,
-        (((sum + 2.0 * error) / count + TABLE_BYTES_MAX as f64) * sample.keys as f64) as u64,
+        for_all(sum + 2.0 * error).saturating_add(table_bytes_max(
+            sample.keys,
+            for_all(lasting.count() as f64),
+        )),
     ))
 }
 

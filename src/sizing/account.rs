@@ -6,10 +6,16 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// The most that the hash tables need for a key beyond its MEMORY USAGE: 18 bytes, or 61 with a TTL (Redis 7.0).
+/// The most that the hash tables need for a key beyond its MEMORY USAGE: 22 bytes, or 61 with a TTL (Redis 7.0).
 pub const TABLE_BYTES_MAX: u64 = 64;
 /// The code, libraries and stacks of a server process are resident too: 8 to 14 MiB for Redis 7 and 8 and Valkey 9.
 const PROCESS_BYTES_MAX: u64 = 16 << 20;
+
+/// The most that the hash tables need for so many keys. A key without a TTL is in only one of the two tables.
+pub fn table_bytes_max(keys: u64, without_ttl: u64) -> u64 {
+    keys.saturating_add(keys.saturating_sub(without_ttl))
+        .saturating_mul(TABLE_BYTES_MAX / 2)
+}
 
 /// What memory is used for.
 #[derive(
@@ -196,6 +202,7 @@ impl Account {
         reported: Option<ReportedMemory>,
         total_bytes: u64,
         keys: Option<u64>,
+        without_ttl: u64,
         patterns: &[(&str, u64)],
     ) -> Self {
         let known = reported.clone().unwrap_or(ReportedMemory {
@@ -213,12 +220,12 @@ impl Account {
             ..Item::of((Use::Keys, fitted(bytes)))
         }));
         let rest = room - sum(items.iter().map(|item| item.bytes));
-        let at_most = keys
-            .filter(|_| !patterns.is_empty())
-            .map(|keys| keys.saturating_mul(TABLE_BYTES_MAX));
+        let measured = keys.filter(|_| !patterns.is_empty());
+        let at_most = measured.map(|keys| table_bytes_max(keys, without_ttl));
         // INFO also counts parts of each key as tables, which MEMORY USAGE has counted already.
+        let twice = table_bytes_max(measured.unwrap_or(0), 0);
         let beyond_usage =
-            |all: u64| at_most.map_or(all, |most| all.min(most.max(all.saturating_sub(most))));
+            |all: u64| at_most.map_or(all, |most| all.min(most.max(all.saturating_sub(twice))));
         let tables = known
             .table_bytes
             .map(beyond_usage)
@@ -385,7 +392,8 @@ mod tests {
     #[test]
     fn the_items_add_up_whatever_the_sample_estimates() {
         for (estimate, expected) in [(2, [2, 1, 4]), (6, [6, 1, 0]), (9, [7, 0, 0])] {
-            let account = Account::new(reported(12), 0, Some(20_000), &[("a:*", estimate * MIB)]);
+            let account =
+                Account::new(reported(12), 0, Some(20_000), 0, &[("a:*", estimate * MIB)]);
             assert_eq!(
                 [Use::Keys, Use::Tables, Use::Unexplained].map(|one| account.bytes(one) / MIB),
                 expected
@@ -394,10 +402,28 @@ mod tests {
         }
     }
 
+    /// Figures of Redis 7.0.15 with 4 million strings, and four collections of 131 MiB that the sample lacks.
+    #[test]
+    fn keys_without_a_ttl_get_no_room_in_the_table_of_ttls() {
+        let known = ReportedMemory {
+            used_bytes: 601 * MIB,
+            table_bytes: Some(185 * MIB),
+            ..ReportedMemory::default()
+        };
+        let account = Account::new(
+            Some(known),
+            0,
+            Some(4_000_000),
+            4_000_000,
+            &[("item:*", 397 * MIB)],
+        );
+        assert_eq!(account.bytes(Use::Unexplained) / MIB, 81);
+    }
+
     #[test]
     fn the_program_itself_is_not_taken_for_fragmentation() {
         let first = |resident_mib, keys| {
-            Account::new(reported(resident_mib), 0, keys, &[])
+            Account::new(reported(resident_mib), 0, keys, 0, &[])
                 .ranked()
                 .remove(0)
         };
@@ -415,7 +441,9 @@ mod tests {
                 table_bytes,
                 ..ReportedMemory::default()
             };
-            Account::new(Some(known), 0, None, &[]).ranked().remove(0)
+            Account::new(Some(known), 0, None, 0, &[])
+                .ranked()
+                .remove(0)
         };
         assert_eq!(
             [Some(70), Some(20), None].map(first),

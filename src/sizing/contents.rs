@@ -380,7 +380,13 @@ impl Contents {
                 .iter()
                 .map(|row| (row.pattern.as_str(), row.memory_bytes)),
         );
-        self.account = Account::new(reported, self.used_bytes, self.keys, &patterns);
+        self.account = Account::new(
+            reported,
+            self.used_bytes,
+            self.keys,
+            self.keys_without_ttl.unwrap_or(0),
+            &patterns,
+        );
     }
 
     /// Replaces what the sample suggests by what a watch has counted.
