@@ -55,7 +55,7 @@ pub(super) fn memory(info: &Info) -> MasterMemory {
 
 /// Absent if the server has never counted one.
 pub(super) fn refused_writes(info: &Info) -> Option<u64> {
-    // The last two are those of Dragonfly and of Azure Cache for Redis.
+    // Dragonfly reports `oom_rejections`, and Azure Cache for Redis `total_oom_messages`.
     let counts = ["errorstat_OOM", "oom_rejections", "total_oom_messages"]
         .map(|name| info.text(name).trim_start_matches("count=").parse().ok());
     counts.into_iter().flatten().max()

@@ -11,7 +11,7 @@ use cachebench_model::stats::format;
 use cachebench_runner::InfoExt as _;
 use cachebench_runner::targets::{Control, Info};
 
-/// The keys of one sync have the same time of access, but idle times are whole seconds of a clock that lags.
+/// How far OBJECT IDLETIME may differ among keys loaded by one full sync: the LRU clock counts whole seconds, and lags.
 const SYNC_SPREAD_S: f64 = 2.0;
 /// If no key has been idle for so long, clients may simply read all of them all the time.
 const SYNC_AGE_MIN_S: f64 = 10.0;

@@ -48,7 +48,7 @@ pub struct Saved {
     pub misses_per_s: f64,
     /// The traffic of the clients in both directions; absent if a node hides it.
     pub network_bytes_per_s: Option<f64>,
-    /// The replicas that the servers count, minus those whose outputs are there.
+    /// The number of connected replicas, minus the number of replicas whose INFO output was given.
     pub missing_replicas: i64,
     /// Absent unless there are two outputs of each node. The rates are then means since the start of the server.
     pub activity: Option<Activity>,

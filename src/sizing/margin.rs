@@ -1,6 +1,6 @@
 //! What the measured errors of the method mean for the choice of nodes, and for the claim that none are enough.
 //!
-//! The errors are those of the applications in `tests/applications/`, as listed in `docs/methods.md`.
+//! The prediction errors were measured with the applications in `tests/applications/`, and are listed in `docs/methods.md`.
 
 use super::answer::{Estimate, Goal};
 use super::details::Verdict;

@@ -11,10 +11,10 @@ use super::problem::Span;
 use super::yaml::{Content, Node};
 use cachebench_support::words;
 
-/// The beginning of a path to a setting of every phase.
+/// The path prefix that overrides a setting in every phase.
 pub const EVERY_PHASE: &str = "phases.*.";
 
-/// The beginning of a path to a setting of the phases that neither warm up nor fill the cache.
+/// The path prefix that overrides a setting in every phase except those that warm up or fill the cache.
 pub const MEASURED_PHASES: &str = "phases.(measured).";
 
 /// The option that stands for `key` after [`MEASURED_PHASES`].

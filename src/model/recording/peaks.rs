@@ -34,7 +34,7 @@ impl Peak {
     }
 
     /// The peak of two processes together. Their worst seconds need not be the same one, so it is
-    /// unknown unless both have all their seconds.
+    /// unknown unless both have kept their count for every second.
     pub(super) fn of_sum(parts: [&Option<Self>; 2]) -> Option<Self> {
         let [mine, theirs] = parts.map(|part| {
             let whole = part

@@ -34,7 +34,7 @@ pub(super) fn all(plan: &Plan) -> impl Iterator<Item = (&Expectation, Subject<'_
     })
 }
 
-/// Returns the numbers in the objectives that all variants share. The choice of a size applies every objective to all.
+/// Returns the metric and threshold of each objective that applies to all variants. With `chooses_size`, every objective does.
 pub(super) fn limits(plan: &Plan, chooses_size: bool) -> Vec<(AnyMetric, f64)> {
     let shared = all(plan)
         .filter(|(objective, _)| chooses_size || objective.variants.len() == plan.variants.len());

@@ -17,7 +17,7 @@ pub(super) struct Batch {
     command: &'static str,
     /// The text before the element's number in a field name or a score, if the element has one.
     name: Option<&'static str>,
-    /// Whether the number comes before the value, to make members different.
+    /// Whether each value is prefixed with the element's number, because the members of a set must be unique.
     is_member: bool,
 }
 

@@ -154,7 +154,7 @@ fn lost_removals(
     };
     let are_tests_kept = 2 * fall(around) < lost;
     let may_be_kept = are_tests_kept || calls[1] == 0 && lost > FEW && 2 * around[1] > around[0];
-    // Single calls can become one with many keys, or move into a script that the trace does not show.
+    // Fewer commands alone prove nothing: they may have become one multi-key command, or moved into a script that is not traced.
     let has_less_effect = is_trim || fall(pair.both(|one| one.stored.deleted_misses)) > FEW;
     let is_hidden = pair.now.sent.is_used_by_scripts && pair.now.sent.commands_in_scripts == 0;
     let is_partial = calls[1] > 0;
