@@ -59,6 +59,7 @@ impl EvictionPool {
 
     /// Adds a candidate for eviction, unless the pool is full of candidates with higher scores. Among equal scores, the
     /// candidate that was added first is evicted first.
+    #[inline]
     fn offer(&mut self, score: u64, key: KeyRef) {
         if self.candidates.len() == POOL_LEN_MAX && score <= self.candidates[0].0 {
             return;

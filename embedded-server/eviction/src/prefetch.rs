@@ -6,9 +6,15 @@ const LINE: usize = 64;
 /// Prefetches the cache lines of the `length` bytes from `address` on.
 #[inline(always)]
 pub fn prefetch_lines(address: usize, length: usize) {
-    for line in (address & !(LINE - 1)..address + length).step_by(LINE) {
-        prefetch(std::ptr::without_provenance::<u8>(line));
+    // The number of steps does not depend on the address, so the processor predicts it.
+    let mut offset = 0;
+    while offset < length {
+        prefetch(std::ptr::without_provenance::<u8>(address + offset));
+        offset += LINE;
     }
+    prefetch(std::ptr::without_provenance::<u8>(
+        address + length.saturating_sub(1),
+    ));
 }
 
 /// Prefetches the cache line at `pointer`. Any address is allowed. Does nothing on processors other than x86-64.

@@ -23,8 +23,19 @@ const SAVE_FAILED: &str = "MISCONF Redis is configured to save RDB snapshots, bu
 
 /// Executes a command, or replies with an error. `command` is the command's entry in the command table, or `None` if
 /// the client has sent an unknown name.
-#[inline]
 pub fn run(
+    server: &mut Server,
+    client: &mut Client,
+    reply: &mut Reply,
+    arguments: &Arguments<'_>,
+    command: Option<&'static Command>,
+) {
+    run_inlined(server, client, reply, arguments, command);
+}
+
+/// The same as [`run`], for the loop over a batch.
+#[inline(always)]
+pub(crate) fn run_inlined(
     server: &mut Server,
     client: &mut Client,
     reply: &mut Reply,
@@ -40,19 +51,24 @@ pub fn run(
     match command {
         Some(command) => match check(&mut context, arguments, command) {
             Some(text) => {
-                reject(&mut context, &text, arguments, Some(command));
+                reject(&mut context.reborrow(), &text, arguments, Some(command));
                 if context.server.monitors > 0 && command.name == "exec" {
                     // MONITOR has shown MULTI, so it must also show that the transaction is over.
-                    super::monitor::show(&mut context, arguments, command);
+                    super::monitor::show(&mut context.reborrow(), arguments, command);
                 }
             }
             None if context.client.transaction.is_some() && !command.steers_transaction => {
-                queue(&mut context, arguments, command);
+                queue(&mut context.reborrow(), arguments, command);
             }
             None => call(&mut context, arguments, command),
         },
-        None if is_http(&arguments[0]) => abort_http(&mut context),
-        None => reject(&mut context, &unknown_command(arguments), arguments, None),
+        None if is_http(&arguments[0]) => abort_http(&mut context.reborrow()),
+        None => reject(
+            &mut context.reborrow(),
+            &unknown_command(arguments),
+            arguments,
+            None,
+        ),
     }
     let Context {
         server,
@@ -102,14 +118,15 @@ fn check(
         return Some(unknown_subcommand(command.full_name, &arguments[1]));
     }
     if !client.login.is_unrestricted
-        && let Some(text) = permission::refusal(context, arguments, command)
+        && let Some(text) = permission::refusal(&mut context.reborrow(), arguments, command)
     {
         return Some(exec_error(command, text));
     }
     let Context { server, client, .. } = &mut *context;
     if server.cluster.is_some()
         && !client.is_master
-        && let Some(text) = super::cluster_redirect::refusal(context, arguments, command)
+        && let Some(text) =
+            super::cluster_redirect::refusal(&context.reborrow(), arguments, command)
     {
         return Some(text.into());
     }
@@ -211,11 +228,10 @@ pub(super) fn refuses_writes(server: &Server) -> Option<&'static str> {
     if server.replication.master.is_some() && server.config.replica_read_only {
         return Some("READONLY You can't write against a read only replica.");
     }
-    disk_error(server).or_else(|| {
-        server
-            .lacks_replicas()
-            .then_some("NOREPLICAS Not enough good replicas to write.")
-    })
+    match disk_error(server) {
+        None if server.lacks_replicas() => Some("NOREPLICAS Not enough good replicas to write."),
+        error => error,
+    }
 }
 
 /// The MISCONF error, if the last snapshot has failed or the append-only file cannot be written.
@@ -295,7 +311,7 @@ pub(super) fn call(
     // `skip_monitor` marks the commands that call scripts.
     let is_script = command.flags.has(Flags::SKIP_MONITOR);
     if context.server.monitors > 0 && is_script {
-        super::monitor::show(context, arguments, command);
+        super::monitor::show(&mut context.reborrow(), arguments, command);
     }
     context.client.last_command = Some(command);
     let Some(handler) = context.server.handlers.get(command.id).copied() else {
@@ -307,25 +323,30 @@ pub(super) fn call(
         .begin(command, context.server.config.timing_threshold_us)
     {
         let (watch, start) = (Stopwatch::start(), context.reply.len());
-        handler(context, arguments);
+        handler(&mut context.reborrow(), arguments);
         let ns = watch.elapsed_ns();
-        record_duration(context, arguments, command, ns);
+        record_duration(&mut context.reborrow(), arguments, command, ns);
         if context.server.config.counts_slot_load {
             let reply_bytes = context.reply.len().saturating_sub(start);
-            super::cluster::count_slot_load(context, arguments, command, (ns, reply_bytes));
+            super::cluster::count_slot_load(
+                &mut context.reborrow(),
+                arguments,
+                command,
+                (ns, reply_bytes),
+            );
         }
     } else {
-        handler(context, arguments);
+        handler(&mut context.reborrow(), arguments);
     }
     if context.client.tracks && command.flags.has(Flags::READONLY) && !is_script {
-        track(context, arguments, command);
+        track(&mut context.reborrow(), arguments, command);
     }
     if context.reply.has_error() {
-        master_error::report(context, &arguments[0]);
+        master_error::report(&mut context.reborrow(), &arguments[0]);
         context.server.stats.count_failure(context.reply, command);
     }
     if context.server.monitors > 0 && !is_script {
-        super::monitor::show(context, arguments, command);
+        super::monitor::show(&mut context.reborrow(), arguments, command);
     }
     context.server.publish_removals();
     if context.server.replication.is_recording() {

@@ -171,7 +171,7 @@ impl Dict {
     }
 
     /// Returns the hash of a key.
-    #[inline]
+    #[inline(always)]
     pub(super) fn hash(&self, key: &[u8]) -> u64 {
         self.hasher.hash(key)
     }
@@ -179,7 +179,12 @@ impl Dict {
     /// Returns the position of `key` in the hash table, or `None` if it does not exist. `hash` is the hash of `key`.
     #[inline(always)]
     pub(super) fn find(&self, hash: u64, key: &[u8]) -> Option<Spot> {
-        self.table.find(
+        Some(self.find_payload(hash, key)?.0)
+    }
+
+    #[inline(always)]
+    fn find_payload(&self, hash: u64, key: &[u8]) -> Option<(Spot, u64)> {
+        self.table.find_payload(
             hash,
             #[inline(always)]
             |payload| {
@@ -188,6 +193,15 @@ impl Dict {
                 is_same_key(unsafe { view(payload) }.key(), key)
             },
         )
+    }
+
+    /// Like [`Dict::find`] followed by [`Dict::entry_mut`], without going through the hash table twice.
+    #[inline(always)]
+    pub(super) fn find_mut(&mut self, hash: u64, key: &[u8]) -> Option<(Spot, EntryMut<'_>)> {
+        let (spot, payload) = self.find_payload(hash, key)?;
+        // SAFETY: the payload is the address of an entry in the hash table, so the entry is live. The result borrows
+        // the dictionary mutably.
+        Some((spot, unsafe { EntryMut::new(block_of(payload)?) }))
     }
 
     /// Returns the position in the hash table of the key with this hash. All 64 bits of the hash are compared, but not
@@ -226,6 +240,13 @@ impl Dict {
         let hash = self.hash(key);
         self.table.prefetch(hash);
         hash
+    }
+
+    /// Prefetches the buckets of the keys with these hashes.
+    pub(super) fn prefetch_buckets(&self, hashes: &[u64]) {
+        for hash in hashes {
+            self.table.prefetch(*hash);
+        }
     }
 
     /// Prefetches the entries of the keys with these hashes. For each key, the method prefetches as many cache lines as

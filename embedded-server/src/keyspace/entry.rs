@@ -326,7 +326,7 @@ impl<'a> EntryRef<'a> {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     pub(super) fn value_ref(self) -> ValueRef<'a> {
         let layout = self.layout();
         // SAFETY: the header contains the storage, the offset and the length of the value. A value outside the entry lives as
@@ -483,6 +483,11 @@ impl<'a> EntryMut<'a> {
         self.0.access()
     }
 
+    #[inline]
+    pub(super) fn into_ref(self) -> EntryRef<'a> {
+        self.0
+    }
+
     /// Creates a mutable reference to the entry in `block`.
     ///
     /// # Safety
@@ -552,14 +557,17 @@ impl<'a> EntryMut<'a> {
     pub(super) fn resize_inline(&mut self, len: usize, edited: bool) -> Option<&mut [u8]> {
         let layout = self.0.layout();
         let size = (layout.size - layout.value_len).checked_add(len)?;
-        let same_block = size == layout.size
-            || (!is_direct(size)
+        let is_same_block = || {
+            !is_direct(size)
                 && !is_direct(layout.size)
-                && block_bytes(size) == block_bytes(layout.size));
+                && block_bytes(size) == block_bytes(layout.size)
+        };
+        let is_resized = len != layout.value_len;
         let fits = layout.kind == KIND_INLINE
-            && len <= INLINE_LEN_MAX
-            && varint_len(len) == varint_len(layout.value_len)
-            && same_block;
+            && (!is_resized
+                || len <= INLINE_LEN_MAX
+                    && varint_len(len) == varint_len(layout.value_len)
+                    && is_same_block());
         if !fits {
             return None;
         }
@@ -568,7 +576,9 @@ impl<'a> EntryMut<'a> {
         // as before.
         unsafe {
             self.0.block.add(ACCESS_BYTES).write(flags);
-            Writer(self.0.block.add(LENGTHS_AT + varint_len(layout.key_len))).varint(len);
+            if is_resized {
+                Writer(self.0.block.add(LENGTHS_AT + varint_len(layout.key_len))).varint(len);
+            }
             let value = self.0.block.add(layout.value_at());
             if len > layout.value_len {
                 value

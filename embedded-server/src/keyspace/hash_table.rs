@@ -306,9 +306,6 @@ impl Segment {
         mut is_it: impl FnMut(u64) -> bool,
     ) -> Option<(usize, usize)> {
         // Most are in the next bucket, and looking there is cheaper than counting the keys that have passed.
-        if self.buckets[home].overflow() == 0 {
-            return None;
-        }
         let next = self.after(home);
         if let Some(lane) = self.buckets[next].lane_of(tag, h16, &mut is_it) {
             return Some((next, lane));
@@ -471,20 +468,36 @@ impl Table {
 
     /// Returns the position of the key that has this hash and whose payload `is_it` accepts. `is_it` compares the keys.
     #[inline(always)]
-    pub(super) fn find(&self, hash: u64, mut is_it: impl FnMut(u64) -> bool) -> Option<Spot> {
+    pub(super) fn find(&self, hash: u64, is_it: impl FnMut(u64) -> bool) -> Option<Spot> {
+        Some(self.find_payload(hash, is_it)?.0)
+    }
+
+    /// Like [`Table::find`], and also returns the key's payload.
+    #[inline(always)]
+    pub(super) fn find_payload(
+        &self,
+        hash: u64,
+        mut is_it: impl FnMut(u64) -> bool,
+    ) -> Option<(Spot, u64)> {
         let number = self.number(hash);
         let segment = &self.segments[number as usize];
         let h16 = segment.h16(hash);
         let home = segment.home(h16);
-        let (at, lane) = match segment.buckets[home].lane_of(tag(hash), h16, &mut is_it) {
-            Some(lane) => (home, lane),
-            None => segment.find_overflowed(home, (tag(hash), h16), is_it)?,
+        let bucket = &segment.buckets[home];
+        let (at, lane, slot) = match bucket.lane_of(tag(hash), h16, &mut is_it) {
+            Some(lane) => (home, lane, bucket.slots[lane]),
+            None if bucket.overflow() == 0 => return None,
+            None => {
+                let (at, lane) = segment.find_overflowed(home, (tag(hash), h16), is_it)?;
+                (at, lane, segment.buckets[at].slots[lane])
+            }
         };
-        Some(Spot {
+        let spot = Spot {
             segment: number,
             bucket: at as u32,
             lane: lane as u32,
-        })
+        };
+        Some((spot, slot & PAYLOAD))
     }
 
     /// Returns the payload of the key at a position of the hash table, or `None` if there is no key.

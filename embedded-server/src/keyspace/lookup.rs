@@ -1,6 +1,6 @@
 //! Methods that read keys: lookups, random keys, SCAN and iteration.
 
-use super::{Db, Entry, KeyNote, Keyspace, is_due};
+use super::{Db, Entry, KeyNote, Keyspace, Touched, is_due};
 
 /// How a lookup affects the statistics and the eviction policy.
 ///
@@ -60,6 +60,20 @@ impl Keyspace {
         self.dict(db).prefetch(key)
     }
 
+    /// Returns the hash function for the keys of `db`.
+    #[inline]
+    pub(crate) fn hasher(&self, db: Db) -> impl Fn(&[u8]) -> u64 {
+        let dict = self.dict(db);
+        #[inline(always)]
+        move |key| dict.hash(key)
+    }
+
+    /// Prefetches the buckets, and then the entries, of the keys with these hashes.
+    pub(crate) fn prefetch_all(&self, db: Db, hashes: &[u64]) {
+        self.dict(db).prefetch_buckets(hashes);
+        self.prefetch_entries(db, hashes);
+    }
+
     /// Prefetches the entries of the keys with these hashes. The caller must have called [`Keyspace::prefetch`] for
     /// these keys before.
     #[inline]
@@ -70,22 +84,10 @@ impl Keyspace {
     /// Looks up a key. Returns `None` if it does not exist or has expired. `access` says how the lookup affects the
     /// statistics and the eviction policy.
     pub fn lookup(&mut self, db: Db, key: &[u8], access: Access) -> Option<Entry<'_>> {
-        self.lookup_inlined(db, key, access)
-    }
-
-    /// The same for the most frequent commands, which get a copy for their kind of access.
-    #[inline(always)]
-    pub(crate) fn lookup_inlined(
-        &mut self,
-        db: Db,
-        key: &[u8],
-        access: Access,
-    ) -> Option<Entry<'_>> {
         let number = self.number(db);
         let Some(spot) = self.locate_for_read(number, key) else {
             if matches!(access, Access::Read | Access::Peek) {
-                self.counters.misses += 1;
-                self.note(KeyNote::Missed, db, key);
+                self.count_miss(db, key);
             }
             return None;
         };
@@ -97,6 +99,35 @@ impl Keyspace {
             Access::Silent => {}
         }
         self.dicts[number].entry(spot).map(Entry)
+    }
+
+    /// A faster form of [`Keyspace::lookup`] with [`Access::Read`]. It passes the entry to `read`.
+    #[inline(always)]
+    pub(crate) fn read<R>(
+        &mut self,
+        db: Db,
+        key: &[u8],
+        read: impl FnOnce(Entry<'_>) -> R,
+    ) -> Option<R> {
+        let number = self.number(db);
+        match self.find_and_touch(number, self.dicts[number].hash(key), key) {
+            Touched::Found(_, entry) => {
+                let result = read(Entry(entry.into_ref()));
+                self.counters.hits += 1;
+                Some(result)
+            }
+            Touched::Missing => {
+                self.count_miss(db, key);
+                None
+            }
+            Touched::Unusual => self.lookup(db, key, Access::Read).map(read),
+        }
+    }
+
+    #[inline]
+    fn count_miss(&mut self, db: Db, key: &[u8]) {
+        self.counters.misses += 1;
+        self.note(KeyNote::Missed, db, key);
     }
 
     /// Looks up a key. Returns `None` if it does not exist or has expired. The lookup changes nothing, so that the

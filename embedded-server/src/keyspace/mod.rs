@@ -46,6 +46,7 @@ mod write;
 use std::collections::VecDeque;
 
 use self::dict::Dict;
+use self::entry::EntryMut;
 use self::hash_table::Spot;
 use self::journal::Journal;
 use self::key_hasher::KeyHasher;
@@ -121,6 +122,14 @@ pub struct Keyspace {
     exceeded_since_ms: Option<i64>,
     /// The memory that a real server would use, if the directive `memory-like` names one.
     modelled: Option<Box<ModelledMemory>>,
+}
+
+/// The result of [`Keyspace::find_and_touch`].
+enum Touched<'a> {
+    Found(Spot, EntryMut<'a>),
+    Missing,
+    /// The key has expired, or accesses are not recorded as usual. Nothing has changed.
+    Unusual,
 }
 
 /// Methods for the clock, settings and counters.
@@ -418,6 +427,24 @@ impl Keyspace {
         (hash, Some(spot))
     }
 
+    /// A faster form of `locate_and` followed by `touch`, for GET and SET.
+    #[inline(always)]
+    fn find_and_touch(&mut self, number: usize, hash: u64, key: &[u8]) -> Touched<'_> {
+        if self.no_touch {
+            return Touched::Unusual;
+        }
+        let Some((spot, mut entry)) = self.dicts[number].find_mut(hash, key) else {
+            return Touched::Missing;
+        };
+        if let Some(at) = entry.expire_ms()
+            && is_due(at, self.horizon_ms)
+        {
+            return Touched::Unusual;
+        }
+        entry.set_access(self.evictor.on_access(entry.access()));
+        Touched::Found(spot, entry)
+    }
+
     /// Tells the eviction policy that a command accessed the key at a position of the hash table, and stores the new
     /// access metadata of the key.
     #[inline]
@@ -473,6 +500,9 @@ impl Keyspace {
     /// Records that the key at a position of the hash table expired or was evicted, if
     /// [`Keyspace::record_removed_keys`] has turned such records on.
     fn report(&mut self, kind: RemovalReason, number: usize, spot: Spot) {
+        if self.events.is_none() {
+            return;
+        }
         let db = self.db_of(number);
         if let (Some(events), Some(entry)) = (&mut self.events, self.dicts[number].entry(spot)) {
             events.push_back(RemovedKey {

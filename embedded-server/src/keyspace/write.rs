@@ -1,10 +1,10 @@
 //! Methods that change keys. Each write counts as one access to its key, and may exceed `maxmemory`: the server evicts keys
 //! before the next command.
 
-use super::entry::{Content, EntryRef, Header, ValueRef};
+use super::entry::{Content, EntryMut, EntryRef, Header, ValueRef};
 use super::hash_table::Spot;
 use super::modelled_memory::Change;
-use super::{AccessData, Db, Keyspace, WrongType};
+use super::{AccessData, Db, Keyspace, Touched, WrongType};
 use crate::types;
 
 /// The expiration time that a key gets when its value is replaced.
@@ -26,6 +26,16 @@ impl Expiry {
             Self::Keep => old,
             Self::Never => None,
             Self::At(at) => Some(at),
+        }
+    }
+
+    /// Returns the metadata that `entry` has after its value was replaced.
+    #[inline(always)]
+    fn header_after(self, entry: &EntryMut<'_>, edited: bool) -> Header {
+        Header {
+            access: entry.access(),
+            expire_ms: self.after(entry.expire_ms()),
+            edited,
         }
     }
 }
@@ -50,15 +60,30 @@ struct New<'a> {
 impl Keyspace {
     /// Sets `key` to a string, whatever its previous value was.
     pub fn set_string(&mut self, db: Db, key: &[u8], value: &[u8], expiry: Expiry) -> WriteOutcome {
-        self.put(
-            self.number(db),
-            key,
-            New {
-                content: Content::string(value),
-                expiry,
-                edited: false,
-            },
-        )
+        let number = self.number(db);
+        let hash = self.dicts[number].hash(key);
+        let new = || New {
+            content: Content::string(value),
+            expiry,
+            edited: false,
+        };
+        // A snapshot needs the key as it was before this access.
+        let touched = match self.snapshots.is_empty() {
+            true => self.find_and_touch(number, hash, key),
+            false => Touched::Unusual,
+        };
+        match touched {
+            Touched::Found(spot, mut entry) => {
+                let header = expiry.header_after(&entry, false);
+                if !entry.overwrite(header, value) {
+                    self.replace(number, spot, header, Content::string(value));
+                }
+                self.recount(number, hash, Change::Replaced);
+                WriteOutcome::Replaced
+            }
+            Touched::Missing => self.put_at(number, (hash, None), key, new()),
+            Touched::Unusual => self.put(number, key, new()),
+        }
     }
 
     /// Sets `key` to a value of another type than string, whatever its previous value was.
@@ -109,7 +134,7 @@ impl Keyspace {
         Ok(self.put_at(number, (hash, spot), key, new))
     }
 
-    #[inline(always)]
+    #[inline(never)]
     fn put(&mut self, number: usize, key: &[u8], new: New<'_>) -> WriteOutcome {
         let place = self.locate_and(number, key, Self::expire);
         self.save_old_value(number, place.0, place.1);
@@ -156,15 +181,16 @@ impl Keyspace {
         let Some(mut entry) = self.dicts[number].entry_mut(spot) else {
             return;
         };
-        let header = Header {
-            access: entry.access(),
-            expire_ms: new.expiry.after(entry.expire_ms()),
-            edited: new.edited,
-        };
+        let header = new.expiry.header_after(&entry, new.edited);
         let done = matches!(new.content, Content::Inline(value) if entry.overwrite(header, value));
         if !done {
-            self.change(number, |dict| dict.replace(spot, header, new.content));
+            self.replace(number, spot, header, new.content);
         }
+    }
+
+    #[inline(never)]
+    fn replace(&mut self, number: usize, spot: Spot, header: Header, content: Content<'_>) {
+        self.change(number, |dict| dict.replace(spot, header, content));
     }
 }
 
@@ -254,9 +280,7 @@ impl Keyspace {
             expire_ms: entry.expire_ms(),
             edited: true,
         };
-        self.change(number, |dict| {
-            dict.replace(spot, header, Content::string(&value))
-        });
+        self.replace(number, spot, header, Content::string(&value));
     }
 
     /// Calls `edit` with the value of `key` to change it in place, and returns the result of `edit`. If the value has no elements

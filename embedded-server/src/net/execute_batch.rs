@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::rc::Rc;
 
-use super::prefetch_batch::Ahead;
+use super::prefetch_batch::prefetch;
 use crate::command::dispatch;
 use crate::command_info::Command;
 use crate::config::REPLY_BYTES_MAX;
@@ -185,8 +185,6 @@ impl Turn<'_> {
     /// connection, or if the replies reach [`REPLY_BYTES_TO_SEND`]. If a command panics, only its connection is
     /// closed.
     fn execute(&mut self, input: &[u8]) -> Option<Interrupted> {
-        // The number of commands that have been executed, if the batch stops early.
-        let mut carried_out = None;
         let mut begun = 0;
         let ran = catch_unwind(AssertUnwindSafe(|| {
             self.resolve(input);
@@ -202,32 +200,20 @@ impl Turn<'_> {
             } else {
                 REPLY_BYTES_TO_SEND
             };
-            let is_watched =
-                self.server.faults.any() || self.server.keyspace.memory_model().is_some();
-            let commands = self.batch.commands(input).zip(self.commands.iter());
-            for (index, (arguments, command)) in commands.enumerate() {
-                begun = index;
-                let (server, client, reply) =
-                    (&mut *self.server, &mut *self.client, &mut *self.reply);
-                if server.pause.is_on() && server.postpone(client, &arguments, *command) {
-                    carried_out = Some(index);
-                    break;
-                }
-                if is_watched {
-                    run_watched(server, client, reply, &arguments, *command);
-                } else {
-                    dispatch::run(server, client, reply, &arguments, *command);
-                }
-                if self.client.blocked
-                    || self.client.close != Close::No
-                    || self.reply.len() > reply_bytes_max
-                {
-                    carried_out = Some(index + 1);
-                    break;
-                }
-            }
+            let commands = self
+                .batch
+                .commands(input)
+                .zip(self.commands.iter().copied());
+            run_all(
+                self.server,
+                self.client,
+                self.reply,
+                commands,
+                reply_bytes_max,
+                &mut begun,
+            )
         }));
-        if ran.is_err() {
+        let carried_out = ran.unwrap_or_else(|_| {
             self.server.log(
                 Level::Warning,
                 &format!(
@@ -236,8 +222,8 @@ impl Turn<'_> {
                 ),
             );
             self.client.end(Close::Now);
-            carried_out = Some(begun + 1);
-        }
+            Some(begun + 1)
+        });
         if self.reply.is_over() {
             self.close_over_limit();
         }
@@ -265,19 +251,21 @@ impl Turn<'_> {
     }
 
     /// Looks up the commands of the batch in the command table, and prefetches their keys.
+    #[inline(never)]
     fn resolve(&mut self, input: &[u8]) {
         let names = &self.server.config.renames;
         let mut recent = RecentCommands::default();
-        let mut ahead = Ahead::new(&self.server.keyspace, self.client.db, self.hashes);
         self.commands.clear();
         for arguments in self.batch.commands(input) {
-            let command = recent.resolve(&arguments[0], || names.resolve(&arguments));
-            self.commands.push(command);
-            if let Some(command) = command {
-                ahead.fetch_buckets(command, &arguments);
-            }
+            self.commands
+                .push(recent.resolve(&arguments[0], || names.resolve(&arguments)));
         }
-        ahead.fetch_entries(self.batch, self.commands, input);
+        prefetch(
+            (&self.server.keyspace, self.client.db),
+            (self.batch, input),
+            self.commands,
+            self.hashes,
+        );
     }
 
     fn refuse(&mut self, message: &str) {
@@ -287,6 +275,35 @@ impl Turn<'_> {
         }
         self.client.end(Close::AfterReply);
     }
+}
+
+/// Executes `commands`, and sets `begun` to the index of each before it runs. If the batch has to stop early, returns the number of
+/// commands that were executed.
+#[inline(never)]
+fn run_all<'a>(
+    server: &mut Server,
+    client: &mut Client,
+    reply: &mut Reply,
+    commands: impl Iterator<Item = (Arguments<'a>, Option<&'static Command>)>,
+    reply_bytes_max: usize,
+    begun: &mut usize,
+) -> Option<usize> {
+    let is_watched = server.faults.any() || server.keyspace.memory_model().is_some();
+    for (index, (arguments, command)) in commands.enumerate() {
+        *begun = index;
+        if server.pause.is_on() && server.postpone(client, &arguments, command) {
+            return Some(index);
+        }
+        if is_watched {
+            run_watched(server, client, reply, &arguments, command);
+        } else {
+            dispatch::run_inlined(server, client, reply, &arguments, command);
+        }
+        if client.blocked || client.close != Close::No || reply.len() > reply_bytes_max {
+            return Some(index + 1);
+        }
+    }
+    None
 }
 
 /// Executes one command on a server that has injected faults or counts the buffers of a real one.

@@ -139,7 +139,7 @@ impl Server {
 
     /// The number of replicas that count for `min-replicas-to-write`. `None` if that directive or `min-replicas-max-lag` is 0, either
     /// of which turns the check off.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn healthy_replicas(&self) -> Option<usize> {
         if self.config.min_replicas_to_write == 0 || self.config.min_replicas_max_lag_s == 0 {
             return None;

@@ -25,6 +25,9 @@ const BATCH_COMMANDS_MAX: usize = 256;
 /// Number of spans that stay allocated for the next batch. A longer command allocates more, which is freed afterwards.
 const SPANS_KEPT: usize = 4096;
 
+/// The highest number that [`short_header`] reads.
+const SHORT_NUMBER_MAX: usize = 999;
+
 /// The errors for bytes that are not a valid command. The client receives the error, and its connection is closed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 pub enum ProtocolError {
@@ -302,39 +305,18 @@ impl Batch {
         self.ends.last().copied().unwrap_or(0)
     }
 
-    /// Adds the command at `at` and returns its end, if it is complete and has the form of a GET or of a SET of a short value.
-    #[inline(always)]
-    fn push_usual(&mut self, input: &[u8], at: usize) -> Option<usize> {
-        let [
-            b'*',
-            count @ (b'2' | b'3'),
-            b'\r',
-            _,
-            b'$',
-            name @ b'1'..=b'9',
-            b'\r',
-            _,
-        ] = *input.get(at..)?.first_chunk()?
-        else {
-            return None;
-        };
-        let after = |before: Span| {
-            short_header(input, before.end + 2, b'$')
-                .map(|(length, start)| Span::new(start, start + length))
-        };
-        let name = Span::new(at + 8, at + 8 + usize::from(name - b'0'));
-        let key = after(name)?;
-        let last = if count == b'3' { after(key)? } else { key };
-        let end = Some(last.end + 2).filter(|end| *end <= input.len())?;
-        let spans = self.spans.len() + usize::from(count - b'0');
-        // An array would be copied through the stack, where the processor has to wait for it.
-        self.spans.push(name);
-        self.spans.push(key);
-        self.spans.push(last);
-        self.spans.truncate(spans);
-        self.ends.push(spans);
-        self.byte_ends.push(end);
-        Some(end)
+    /// Adds the commands from `at` on while they have the usual form and the batch has room. Returns the offset after the last one.
+    #[inline(never)]
+    fn push_usual(&mut self, input: &[u8], mut at: usize) -> usize {
+        while self.len() < BATCH_COMMANDS_MAX
+            && let Some(end) = usual_command(input, at, &mut self.spans)
+        {
+            self.ends.push(self.spans.len());
+            self.byte_ends.push(end);
+            at = end;
+        }
+        self.spans.truncate(self.open());
+        at
     }
 
     /// Ends the command whose arguments were added last. A command without arguments, from an empty line or `*0`, is
@@ -388,10 +370,12 @@ impl Parser {
         while batch.len() < commands_max && consumed < input.len() {
             if self.missing == 0
                 && limits.authenticated
-                && let Some(end) = batch.push_usual(input, consumed)
+                && limits.bulk_bytes_max >= SHORT_NUMBER_MAX
             {
-                consumed = end;
-                continue;
+                consumed = batch.push_usual(input, consumed);
+                if batch.len() >= commands_max || consumed == input.len() {
+                    break;
+                }
             }
             let is_inline = self.missing == 0 && input.get(consumed) != Some(&b'*');
             match self.command(input, consumed, limits, batch) {
@@ -535,26 +519,64 @@ fn count(input: &[u8], at: usize, limits: Limits) -> Result<Option<(usize, usize
     }
 }
 
-/// Parses a line with a number of one or two digits quickly, since nearly all lines have one. Returns the number and the offset
-/// after the line, or `None` for any other line, valid or not. All limits are at least 100, so they need no check here.
+/// Parses a line with a number of up to three digits quickly, since nearly all lines have one. Returns the number and the offset
+/// after the line, or `None` for any other line, valid or not.
 #[inline(always)]
 fn short_header(input: &[u8], at: usize, mark: u8) -> Option<(usize, usize)> {
-    let digit = |byte: u8| usize::from(byte - b'0');
-    match *input.get(at..)?.first_chunk::<5>()? {
-        [first, one @ b'0'..=b'9', b'\r', _, _] if first == mark => Some((digit(one), at + 4)),
-        [first, ten @ b'1'..=b'9', one @ b'0'..=b'9', b'\r', _] if first == mark => {
-            Some((10 * digit(ten) + digit(one), at + 5))
-        }
-        _ => None,
+    let digit = |byte: u8| usize::from(byte).wrapping_sub(usize::from(b'0'));
+    let [first, a, b, c, d, _] = *input.get(at..)?.first_chunk()?;
+    if first != mark || digit(a) > 9 {
+        return None;
     }
+    if b == b'\r' {
+        return Some((digit(a), at + 4));
+    }
+    if a == b'0' || digit(b) > 9 {
+        return None;
+    }
+    let tens = 10 * digit(a) + digit(b);
+    if c == b'\r' {
+        return Some((tens, at + 5));
+    }
+    if d != b'\r' || digit(c) > 9 {
+        return None;
+    }
+    Some((10 * tens + digit(c), at + 6))
+}
+
+/// Returns the end of the command at `at`, if it is complete and has a short name and a few short arguments. It adds the arguments to
+/// `spans`, and may have added some when it returns `None`.
+#[inline(always)]
+fn usual_command(input: &[u8], at: usize, spans: &mut Vec<Span>) -> Option<usize> {
+    let [
+        b'*',
+        count @ b'1'..=b'9',
+        b'\r',
+        _,
+        b'$',
+        name @ b'1'..=b'9',
+        b'\r',
+        _,
+    ] = *input.get(at..)?.first_chunk()?
+    else {
+        return None;
+    };
+    let mut end = at + 8 + usize::from(name - b'0');
+    spans.push(Span::new(at + 8, end));
+    for _ in b'1'..count {
+        let (length, start) = short_header(input, end + 2, b'$')?;
+        end = start + length;
+        spans.push(Span::new(start, end));
+    }
+    (end + 2 <= input.len()).then_some(end + 2)
 }
 
 /// Parses an argument of a command, such as `$5\r\nhello\r\n`.
 #[inline]
 fn bulk(input: &[u8], at: usize, limits: Limits) -> Result<Bulk, ProtocolError> {
     let (len, start) = match short_header(input, at, b'$') {
-        Some(found) => found,
-        None => match length(input, at, limits)? {
+        Some(found) if found.0 <= limits.bulk_bytes_max => found,
+        _ => match length(input, at, limits)? {
             Some(found) => found,
             None => return Ok(Bulk::Lacks(0)),
         },
@@ -912,6 +934,44 @@ mod tests {
         let mut input = *b"*2\r\n$3\r\nGET\r\n$1000\r\nabc";
         parser.parse(&mut input, OPEN, &mut batch);
         assert_eq!(parser.wanted(), 1000 + 2 - 3);
+    }
+
+    #[test]
+    fn short_lengths_are_checked_like_long_ones() {
+        for length in [0, 9, 10, 99, 100, 999, 1000] {
+            let commands = vec![
+                vec![
+                    b"SET".to_vec(),
+                    b"k".to_vec(),
+                    vec![b'v'; length],
+                    b"NX".to_vec()
+                ];
+                2
+            ];
+            let within = |bulk_bytes_max| {
+                feed(
+                    &encoded(&commands),
+                    &[],
+                    Limits {
+                        bulk_bytes_max,
+                        ..OPEN
+                    },
+                )
+            };
+            assert_eq!(within(1000), (commands.clone(), None));
+            assert_eq!(
+                within(100).1,
+                (length > 100).then_some(ProtocolError::InvalidLength)
+            );
+        }
+        for length in ["01", "001", "1:", "10/", "-1"] {
+            let input = format!("*2\r\n$3\r\nGET\r\n${length}\r\n{}", "k".repeat(200));
+            assert_eq!(
+                refused(input.as_bytes()),
+                Some(ProtocolError::InvalidLength),
+                "{length}"
+            );
+        }
     }
 
     #[test]

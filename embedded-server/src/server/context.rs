@@ -20,6 +20,17 @@ pub struct Context<'a> {
 }
 
 impl Context<'_> {
+    /// Returns a copy to pass to a function that is not inlined. If that function got this context itself, it could replace the three
+    /// references, and the caller would have to load them from memory for each later use.
+    #[inline(always)]
+    pub(crate) fn reborrow(&mut self) -> Context<'_> {
+        Context {
+            server: self.server,
+            client: self.client,
+            reply: self.reply,
+        }
+    }
+
     /// The database that the client has selected.
     #[must_use]
     pub fn db(&self) -> Db {

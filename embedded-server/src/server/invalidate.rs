@@ -49,6 +49,7 @@ impl Server {
         }
     }
 
+    #[inline(never)]
     fn invalidate_readers(&mut self, key: &[u8], by: Option<ClientId>) {
         for id in self.tracking.take_readers(key) {
             let options = self.tracking.of(id);

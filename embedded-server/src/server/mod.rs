@@ -763,7 +763,7 @@ impl Server {
         self.saving.changes += 1;
     }
 
-    #[inline]
+    #[inline(always)]
     fn changed(&mut self, db: Db, key: &[u8], by: Option<ClientId>) {
         if self.migrations.is_exporting() {
             self.migrations.touch(key);

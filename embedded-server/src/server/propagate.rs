@@ -113,6 +113,7 @@ impl Server {
         }
     }
 
+    #[inline(never)]
     fn stream_changed_keys(&mut self) {
         for (db, key) in self.replication.pending_changes.keys.take() {
             let words = self.restore_command(db, &key);

@@ -7,21 +7,26 @@ use super::set::{Deadline, Options};
 use crate::command::error::{Outcome, Refusal, integer_in};
 use crate::command::expire;
 use crate::command::generic::delete;
-use crate::keyspace::Access;
+use crate::keyspace::{Access, WrongType};
 use crate::resp::Arguments;
 use crate::server::context::Context;
 
 /// Replies with the value of a string key, or with null if the key does not exist. Returns whether the key exists.
+#[inline(always)]
 pub(super) fn answer(context: &mut Context<'_>, key: &[u8]) -> Result<bool, Refusal> {
     let db = context.db();
-    let entry = context
-        .server
-        .keyspace
-        .lookup_inlined(db, key, Access::Read);
-    let found = entry.map(|entry| entry.string()).transpose()?;
-    context.reply.bulk_or_null(found);
-    let found = found.is_some();
+    let found = context.server.keyspace.read(
+        db,
+        key,
+        #[inline(always)]
+        |entry| {
+            context.reply.bulk(entry.string()?);
+            Ok::<(), WrongType>(())
+        },
+    );
+    let found = found.transpose()?.is_some();
     if !found {
+        context.reply.null();
         context.missed(key);
     }
     Ok(found)

@@ -128,11 +128,17 @@ impl<'a> Options<'a> {
 
 pub(super) fn set(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outcome {
     let (key, value) = (&arguments[1], &arguments[2]);
-    if arguments.len() == 3 {
-        put(context, key, value, Expiry::Never);
-        context.reply.ok();
-        return Ok(());
+    if arguments.len() > 3 {
+        return set_with_options(context, arguments);
     }
+    put(context, key, value, Expiry::Never);
+    context.reply.ok();
+    Ok(())
+}
+
+#[inline(never)]
+fn set_with_options(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outcome {
+    let (key, value) = (&arguments[1], &arguments[2]);
     let options = Options::parse_set(&arguments.from(3))?;
     let expiry = options.expiry(context.server.now_ms, "set")?;
     let refused = !holds(context, key, options.condition)?;
@@ -153,6 +159,9 @@ pub(super) fn set(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outco
 
 /// Replicates a write command as SET with the final value and an absolute expiry time.
 pub(super) fn tell_replicas(context: &mut Context<'_>, key: &[u8], value: &[u8], expiry: Expiry) {
+    if !context.server.replication.is_recording() {
+        return;
+    }
     match expiry {
         Expiry::Never => context.replicate_as(&[b"SET", key, value]),
         Expiry::Keep => context.replicate_as(&[b"SET", key, value, b"KEEPTTL"]),
