@@ -201,7 +201,7 @@ fn run_turn(
 ) -> Result<(), TraceError> {
     let workers = available_parallelism()
         .map_or(1, |cores| cores.get() - 1)
-        .clamp(1, caches.len().max(1));
+        .min(caches.len());
     let (mut current, mut next) = (Vec::new(), Vec::new());
     requests.read(&mut current)?;
     while !current.is_empty() && !must_part(requests, caches) {

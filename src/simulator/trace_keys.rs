@@ -3,6 +3,7 @@
 use super::request::{AHEAD, Request};
 use cachebench_traces::execution::KeyNumbers;
 use cachebench_traffic::rng::mix;
+use eviction::prefetch::prefetch;
 
 /// Ids below this one are indices. Their table takes at most 64 MiB.
 const SMALL_IDS: u64 = 1 << 24;
@@ -13,6 +14,8 @@ pub(super) struct TraceKeys {
     /// The number of each id, as long as all keys are small ids.
     by_id: Vec<u32>,
     ids: u32,
+    /// [`SMALL_IDS`] as long as all keys are small ids, and then 0.
+    small_ids: u64,
     /// The numbers of all keys, from the first other key on.
     by_hash: Option<KeyNumbers>,
     /// The hashes of the keys in the last requests, whose numbers are not known yet.
@@ -24,6 +27,7 @@ impl TraceKeys {
         Self {
             by_id: Vec::new(),
             ids: 0,
+            small_ids: SMALL_IDS,
             by_hash: None,
             pending: Vec::new(),
         }
@@ -35,54 +39,70 @@ impl TraceKeys {
 
     /// Gives the next number to a new key with this hash.
     pub(super) fn add(&mut self, hash: u64) {
+        self.small_ids = 0;
         self.by_hash().add(hash);
     }
 
-    /// Returns the number of the key with this id, whose hash is `mix(id)`. It may be preliminary, as that of [`Self::of_hash`] is.
+    /// Returns a preliminary number for the key with this id, whose hash is `mix(id)`. [`Self::complete`] replaces it.
     #[inline(always)]
     pub(super) fn of_id(&mut self, id: u64) -> u32 {
-        match self.by_id.get_mut(id as usize) {
-            Some(number) => {
-                let is_new = *number == UNUSED;
-                *number = if is_new { self.ids } else { *number };
-                self.ids += u32::from(is_new);
-                *number
-            }
-            None if id < SMALL_IDS && self.by_hash.is_none() => self.of_larger_id(id),
-            None => self.of_hash(mix(id)),
+        match id < self.small_ids {
+            true => id as u32,
+            false => self.of_hash(mix(id)),
         }
     }
 
     /// Returns a preliminary number for the key with this hash, which [`Self::complete`] replaces.
     #[inline(always)]
     pub(super) fn of_hash(&mut self, hash: u64) -> u32 {
-        self.by_hash();
+        self.small_ids = 0;
         self.pending.push(hash);
         0
     }
 
-    /// Replaces the preliminary numbers in the last `requests`. Many keys are looked up faster than one after another, because
+    /// Replaces the preliminary numbers in `requests`. Many keys are looked up faster than one after another, because
     /// their memory can be prefetched.
     pub(super) fn complete(&mut self, requests: &mut [Request]) {
-        let Some(numbers) = &mut self.by_hash else {
-            return;
-        };
-        let first = requests.len().saturating_sub(self.pending.len());
-        let requests = requests.get_mut(first..).unwrap_or_default();
-        for (place, (request, hash)) in requests.iter_mut().zip(&self.pending).enumerate() {
-            if let Some(later) = self.pending.get(place + AHEAD) {
-                numbers.prefetch(*later);
+        let mut pending = std::mem::take(&mut self.pending);
+        let (with_ids, with_hashes) =
+            requests.split_at_mut(requests.len().saturating_sub(pending.len()));
+        self.complete_ids(with_ids);
+        if !pending.is_empty() {
+            let numbers = self.by_hash();
+            for (place, (request, hash)) in with_hashes.iter_mut().zip(&pending).enumerate() {
+                if let Some(later) = pending.get(place + AHEAD) {
+                    numbers.prefetch(*later);
+                }
+                request.key = numbers.of(*hash);
             }
-            request.key = numbers.of(*hash);
         }
-        self.pending.clear();
+        pending.clear();
+        self.pending = pending;
     }
 
-    #[cold]
-    fn of_larger_id(&mut self, id: u64) -> u32 {
-        let room = (id as usize + 1).next_power_of_two();
-        self.by_id.resize(room, UNUSED);
-        self.of_id(id)
+    #[inline(never)]
+    fn complete_ids(&mut self, requests: &mut [Request]) {
+        for place in 0..requests.len() {
+            // A request takes so little time here that the usual distance would be too short.
+            if let Some(later) = requests.get(place + 4 * AHEAD) {
+                prefetch(self.by_id.as_ptr().wrapping_add(later.key as usize));
+            }
+            let key = &mut requests[place].key;
+            *key = match self.by_id.get(*key as usize) {
+                Some(&number) if number != UNUSED => number,
+                _ => self.add_id(*key as usize),
+            };
+        }
+    }
+
+    #[inline]
+    fn add_id(&mut self, id: usize) -> u32 {
+        if id >= self.by_id.len() {
+            self.by_id.resize((id + 1).next_power_of_two(), UNUSED);
+        }
+        self.by_id[id] = self.ids;
+        self.ids += 1;
+        self.ids - 1
     }
 
     #[inline(always)]

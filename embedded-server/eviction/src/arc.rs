@@ -30,20 +30,20 @@ pub(crate) fn create() -> impl SimulatedEviction {
 
 impl Arc {
     /// Returns the number of keys in the cache.
-    #[inline]
+    #[inline(always)]
     fn len(&self) -> usize {
         self.keys.len(ONCE) + self.keys.len(OFTEN)
     }
 
     /// Returns the number of remembered keys that were evicted from each of the two lists.
-    #[inline]
+    #[inline(always)]
     fn ghosts(&self) -> (usize, usize) {
         (self.keys.len(ONCE_GHOSTS), self.keys.len(OFTEN_GHOSTS))
     }
 
     /// Forgets old keys before a new one is inserted, so that the policy knows at most as many keys with one access as the cache
     /// has keys, and at most twice as many keys in total.
-    #[inline]
+    #[inline(always)]
     fn forget(&mut self) {
         let room = self.len();
         let (once, often) = self.ghosts();
@@ -56,7 +56,7 @@ impl Arc {
     }
 
     /// Returns the list from which a key should be evicted, because it has more keys than its target.
-    #[inline]
+    #[inline(always)]
     fn larger_list(&self) -> usize {
         let (len, target) = (self.keys.len(ONCE) as f64, self.once_target);
         match len > target || self.returning == Some(OFTEN_GHOSTS) && len >= target {
@@ -67,17 +67,17 @@ impl Arc {
 }
 
 impl SimulatedEviction for Arc {
-    #[inline]
+    #[inline(always)]
     fn contains(&self, key: u32) -> bool {
         self.keys.list(key).is_some_and(|list| list < ONCE_GHOSTS)
     }
 
-    #[inline]
+    #[inline(always)]
     fn prefetch(&self, key: u32) {
         self.keys.prefetch(key);
     }
 
-    #[inline]
+    #[inline(always)]
     fn on_miss(&mut self, key: u32, _: u64) {
         let (once, often) = self.ghosts();
         let (once, often) = (once as f64, often as f64);
@@ -92,23 +92,23 @@ impl SimulatedEviction for Arc {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn insert(&mut self, key: u32) {
         let list = self.returning.take().map_or(ONCE, |_| OFTEN);
         self.keys.push(list, key, ());
     }
 
-    #[inline]
+    #[inline(always)]
     fn on_access(&mut self, key: u32) {
         self.keys.move_to(OFTEN, key);
     }
 
-    #[inline]
+    #[inline(always)]
     fn remove(&mut self, key: u32) {
         self.keys.remove(key);
     }
 
-    #[inline]
+    #[inline(always)]
     fn evict(&mut self) -> Option<u32> {
         let has_one_list = self.keys.len(OFTEN) == 0;
         if self.returning.is_none() {

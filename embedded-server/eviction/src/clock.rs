@@ -15,32 +15,32 @@ pub(crate) fn create() -> impl SimulatedEviction {
 }
 
 impl SimulatedEviction for Clock {
-    #[inline]
+    #[inline(always)]
     fn contains(&self, key: u32) -> bool {
         self.0.list(key).is_some()
     }
 
-    #[inline]
+    #[inline(always)]
     fn prefetch(&self, key: u32) {
         self.0.prefetch(key);
     }
 
-    #[inline]
+    #[inline(always)]
     fn insert(&mut self, key: u32) {
         self.0.push(ALL, key, false);
     }
 
-    #[inline]
+    #[inline(always)]
     fn on_access(&mut self, key: u32) {
         self.0.set_value(key, true);
     }
 
-    #[inline]
+    #[inline(always)]
     fn remove(&mut self, key: u32) {
         self.0.remove(key);
     }
 
-    #[inline]
+    #[inline(always)]
     fn evict(&mut self) -> Option<u32> {
         while let Some(key) = self.0.oldest(ALL)
             && self.0.value(key)

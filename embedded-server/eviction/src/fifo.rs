@@ -18,34 +18,34 @@ pub(crate) fn create_lru() -> impl SimulatedEviction {
 }
 
 impl<const RENEWS: bool> SimulatedEviction for Fifo<RENEWS> {
-    #[inline]
+    #[inline(always)]
     fn contains(&self, key: u32) -> bool {
         self.0.list(key).is_some()
     }
 
-    #[inline]
+    #[inline(always)]
     fn prefetch(&self, key: u32) {
         self.0.prefetch(key);
     }
 
-    #[inline]
+    #[inline(always)]
     fn insert(&mut self, key: u32) {
         self.0.push(ALL, key, ());
     }
 
-    #[inline]
+    #[inline(always)]
     fn on_access(&mut self, key: u32) {
         if RENEWS {
             self.0.move_to(ALL, key);
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn remove(&mut self, key: u32) {
         self.0.remove(key);
     }
 
-    #[inline]
+    #[inline(always)]
     fn evict(&mut self) -> Option<u32> {
         self.0.remove_oldest(ALL)
     }

@@ -58,13 +58,13 @@ impl<T, const LISTS: usize> Default for KeyQueues<T, LISTS> {
 
 impl<T: Copy + Default, const LISTS: usize> KeyQueues<T, LISTS> {
     /// Returns the number of keys in a list.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn len(&self, list: usize) -> usize {
         self.lists[list].len
     }
 
     /// Returns the list that contains a key, or `None` if the key is in no list.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn list(&self, key: u32) -> Option<usize> {
         let list = self.keys.get(key as usize)?.list;
         (list != NO_LIST).then_some(usize::from(list))
@@ -76,18 +76,18 @@ impl<T: Copy + Default, const LISTS: usize> KeyQueues<T, LISTS> {
         prefetch(self.keys.as_ptr().wrapping_add(key as usize));
     }
 
-    #[inline]
+    #[inline(always)]
     pub(crate) fn value(&self, key: u32) -> T {
         self.keys[key as usize].value
     }
 
-    #[inline]
+    #[inline(always)]
     pub(crate) fn set_value(&mut self, key: u32, value: T) {
         self.keys[key as usize].value = value;
     }
 
     /// Returns the oldest key of a list.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn oldest(&mut self, list: usize) -> Option<u32> {
         let from = self.lists[list].oldest;
         let (position, key) = self.next(list, from)?;
@@ -96,7 +96,7 @@ impl<T: Copy + Default, const LISTS: usize> KeyQueues<T, LISTS> {
     }
 
     /// Returns the next newer key in the list of `key`, or `None` if `key` is the newest.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn newer(&self, key: u32) -> Option<u32> {
         let State { position, list, .. } = self.keys[key as usize];
         let next = self.next(self.index(list), position as usize + 1);
@@ -104,7 +104,7 @@ impl<T: Copy + Default, const LISTS: usize> KeyQueues<T, LISTS> {
     }
 
     /// Adds a key that is in no list to a list, as the newest one.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn push(&mut self, list: usize, key: u32, value: T) {
         if key as usize >= self.keys.len() {
             self.add_keys(key);
@@ -114,7 +114,7 @@ impl<T: Copy + Default, const LISTS: usize> KeyQueues<T, LISTS> {
     }
 
     /// Makes a key the newest one of a list, which may be another list than before.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn move_to(&mut self, list: usize, key: u32) {
         let State {
             position,
@@ -126,7 +126,7 @@ impl<T: Copy + Default, const LISTS: usize> KeyQueues<T, LISTS> {
     }
 
     /// Removes a key from its list, if the key is in one. Returns this list.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn remove(&mut self, key: u32) -> Option<usize> {
         let list = self.list(key)?;
         let state = &mut self.keys[key as usize];
@@ -137,7 +137,7 @@ impl<T: Copy + Default, const LISTS: usize> KeyQueues<T, LISTS> {
     }
 
     /// Removes the oldest key of a list, and returns it.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn remove_oldest(&mut self, list: usize) -> Option<u32> {
         let oldest = self.oldest(list)?;
         self.keys[oldest as usize].list = NO_LIST;
@@ -147,7 +147,7 @@ impl<T: Copy + Default, const LISTS: usize> KeyQueues<T, LISTS> {
     }
 
     /// Removes the oldest keys of a list until at most `room` keys are left.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn shrink_to(&mut self, list: usize, room: usize) {
         while self.len(list) > room && self.remove_oldest(list).is_some() {}
     }
@@ -159,7 +159,7 @@ impl<T: Copy + Default, const LISTS: usize> KeyQueues<T, LISTS> {
         if LISTS == 1 { ALL } else { usize::from(list) }
     }
 
-    #[inline]
+    #[inline(always)]
     fn append(&mut self, list: usize, key: u32) {
         if self.lists[list].entries.len() == self.lists[list].entries.capacity() {
             self.remove_outdated(list);
@@ -178,7 +178,7 @@ impl<T: Copy + Default, const LISTS: usize> KeyQueues<T, LISTS> {
     }
 
     /// Returns the first key of a list from `position` on, and its position.
-    #[inline]
+    #[inline(always)]
     fn next(&self, list: usize, position: usize) -> Option<(usize, u32)> {
         let list = &self.lists[list];
         let found = list.next(position)?;
@@ -228,19 +228,21 @@ impl<T: Copy + Default, const LISTS: usize> KeyQueues<T, LISTS> {
             list: NO_LIST,
             value: T::default(),
         };
-        self.keys.resize(last as usize + 1, unlisted);
+        // New keys come one by one.
+        self.keys
+            .resize((last as usize + 1).next_multiple_of(ROOM_MIN), unlisted);
     }
 }
 
 impl List {
-    #[inline]
+    #[inline(always)]
     fn outdate(&mut self, position: usize) {
         self.current[position / WORD] &= !(1 << (position % WORD));
         self.len -= 1;
     }
 
     /// Returns the position of the first current entry from `position` on.
-    #[inline]
+    #[inline(always)]
     fn next(&self, position: usize) -> Option<usize> {
         let bits = self.current.get(position / WORD)? >> (position % WORD);
         if bits != 0 {
@@ -251,7 +253,7 @@ impl List {
     }
 
     /// Returns the positions of the current entries whose bits are in one word.
-    #[inline]
+    #[inline(always)]
     fn positions(&self, word: usize) -> impl Iterator<Item = usize> + use<> {
         let mut bits = self.current.get(word).copied().unwrap_or(0);
         std::iter::from_fn(move || {

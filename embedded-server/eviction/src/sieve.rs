@@ -38,7 +38,7 @@ pub(crate) fn create_simulated() -> impl SimulatedEviction {
 
 impl<K: Order> Sieve<K> {
     /// Moves the hand to the next key to evict, and returns this key.
-    #[inline]
+    #[inline(always)]
     fn advance(&mut self, may_evict: impl Fn(&K, u32) -> bool) -> Option<u32> {
         let mut rounds = 0;
         loop {
@@ -58,7 +58,7 @@ impl<K: Order> Sieve<K> {
     }
 
     /// Moves the hand away from a key that will be removed.
-    #[inline]
+    #[inline(always)]
     fn leave(&mut self, key: u32) {
         if self.hand == Some(key) {
             self.hand = self.keys.newer(key);
@@ -96,33 +96,33 @@ impl EvictionPolicy for Sieve<KeyList<bool>> {
 }
 
 impl SimulatedEviction for Sieve<KeyQueues<bool>> {
-    #[inline]
+    #[inline(always)]
     fn contains(&self, key: u32) -> bool {
         self.keys.list(key).is_some()
     }
 
-    #[inline]
+    #[inline(always)]
     fn prefetch(&self, key: u32) {
         self.keys.prefetch(key);
     }
 
-    #[inline]
+    #[inline(always)]
     fn insert(&mut self, key: u32) {
         self.keys.push(ALL, key, false);
     }
 
-    #[inline]
+    #[inline(always)]
     fn on_access(&mut self, key: u32) {
         self.keys.set_value(key, true);
     }
 
-    #[inline]
+    #[inline(always)]
     fn remove(&mut self, key: u32) {
         self.leave(key);
         self.keys.remove(key);
     }
 
-    #[inline]
+    #[inline(always)]
     fn evict(&mut self) -> Option<u32> {
         let evicted = self.advance(|_, _| true)?;
         self.remove(evicted);
@@ -147,17 +147,17 @@ impl Order for KeyList<bool> {
 }
 
 impl Order for KeyQueues<bool> {
-    #[inline]
+    #[inline(always)]
     fn oldest(&mut self) -> Option<u32> {
         self.oldest(ALL)
     }
 
-    #[inline]
+    #[inline(always)]
     fn newer(&self, key: u32) -> Option<u32> {
         self.newer(key)
     }
 
-    #[inline]
+    #[inline(always)]
     fn take_mark(&mut self, key: u32) -> bool {
         let is_marked = self.value(key);
         self.set_value(key, false);
