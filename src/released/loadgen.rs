@@ -149,7 +149,8 @@ pub mod resp {
 
 pub mod schedule {
 
-    pub use cachebench_loadgen::schedule::{PreciseSleep, Schedule, nanoseconds};
+    pub use cachebench_loadgen::precise_sleep::PreciseSleep;
+    pub use cachebench_loadgen::schedule::{Schedule, nanoseconds};
 }
 
 pub mod server_address {
