@@ -53,26 +53,33 @@ impl Connection {
     async fn replies(&mut self, requests: &[u8], count: usize) -> io::Result<Vec<Value>> {
         self.stream.write_all(requests).await?;
         self.stream.flush().await?;
-        let mut replies = Vec::new();
+        let (mut replies, mut used) = (Vec::new(), 0);
         for _ in 0..count {
-            replies.push(self.next_reply().await?);
+            replies.push(self.next_reply(&mut used).await?);
         }
+        self.received.drain(..used);
         Ok(replies)
     }
 
-    async fn next_reply(&mut self) -> io::Result<Value> {
+    /// Reads the reply at `start` in `received`, and moves `start` behind it.
+    async fn next_reply(&mut self, start: &mut usize) -> io::Result<Value> {
         let invalid = |error| io::Error::new(io::ErrorKind::InvalidData, error);
         let (mut scanner, mut scanned) = (Scanner::default(), 0);
         loop {
-            let rest = self.received.get(scanned..).unwrap_or_default();
+            let rest = self.received.get(*start + scanned..).unwrap_or_default();
             match scanner.next(rest).map_err(invalid)? {
                 Step::Reply(used, _) => {
-                    let reply: Vec<_> = self.received.drain(..scanned + used).collect();
+                    let reply = self
+                        .received
+                        .get(*start..*start + scanned + used)
+                        .unwrap_or_default();
+                    *start += reply.len();
                     self.reply_bytes += reply.len();
-                    return Value::parse(&reply).map_err(invalid);
+                    return Value::parse(reply).map_err(invalid);
                 }
                 Step::More(used) => scanned += used,
             }
+            self.received.drain(..std::mem::take(start));
             if self.received.len() > REPLY_MAX {
                 let why = format!("it is longer than {} MiB", REPLY_MAX >> 20);
                 return Err(io::Error::new(io::ErrorKind::FileTooLarge, why));

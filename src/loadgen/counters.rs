@@ -370,6 +370,39 @@ impl WorkerCounters {
         }
     }
 
+    /// Counts the replies to `requests` with their latencies, for as long as `reply_to` returns one. Returns their number.
+    #[inline(always)]
+    pub(super) fn count_answers<'a>(
+        &mut self,
+        requests: impl IntoIterator<Item = &'a Sent> + Copy,
+        now_ns: u64,
+        mut reply_to: impl FnMut(&Sent) -> Option<Reply>,
+    ) -> usize {
+        let (kinds, timeline, mut count) =
+            (self.by_operation.as_mut_slice(), &mut self.timeline, 0);
+        for sent in requests {
+            let Some(kind) = kinds.get_mut(usize::from(sent.operation)) else {
+                break;
+            };
+            let Some(reply) = reply_to(sent) else { break };
+            count += 1;
+            kind.answered += 1;
+            kind.replies.nil += u64::from(reply == Reply::Nil);
+            kind.latency
+                .push(now_ns.saturating_sub(sent.due_ns), |ns, times| {
+                    timeline.record(ns, times)
+                });
+        }
+        self.counts.operations += count as u64;
+        if let Some(open) = &mut self.open {
+            for sent in requests.into_iter().take(count) {
+                open.service
+                    .push(now_ns.saturating_sub(sent.sent_ns), |_, _| ());
+            }
+        }
+        count
+    }
+
     /// Counts a read as a hit if the key was `found`, else as a miss.
     #[inline]
     pub fn read(&mut self, found: bool) {

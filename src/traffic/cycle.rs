@@ -11,6 +11,8 @@ use cachebench_model::plan::{Cycle, KeyDistribution, Load};
 
 /// A client's turn ends after this number of requests, even if its cycle is longer.
 const LONGEST_TURN: u64 = 1000;
+/// [`CycleRequests::draw_all`] draws at least this many requests at a time.
+const DRAWN_AHEAD: usize = 128;
 
 /// Generates the operations and keys of one worker.
 #[derive(Debug, Clone)]
@@ -37,6 +39,11 @@ pub struct CycleRequests {
     stream: Stream,
     /// If all clients draw the same keys, the stream as it was when the current turns began.
     stream_before: Option<Stream>,
+    /// Whether a turn depends on nothing but `stream_before` and `place_before`.
+    has_equal_turns: bool,
+    /// Requests that were drawn ahead, and the index of the next one.
+    drawn: Vec<(u16, u64)>,
+    next_drawn: usize,
 }
 
 /// How some operations choose their keys.
@@ -109,8 +116,55 @@ impl CycleRequests {
             place: (0, 0),
             place_before: (0, 0),
             group: 0,
+            has_equal_turns: cycle.has_same_keys
+                && !cycle.splits_keys
+                && keys
+                    .iter()
+                    .all(|(_, order)| matches!(order, KeyDistribution::Uniform)),
+            drawn: Vec::new(),
+            next_drawn: 0,
             stream_before: cycle.has_same_keys.then(|| stream.clone()),
             stream,
+        }
+    }
+
+    /// Draws the operation and the key for each of `places`. Every request must have one key, and must be drawn by this method.
+    #[inline(never)]
+    pub fn draw_all<'a>(&mut self, places: impl Iterator<Item = (&'a mut u16, &'a mut u64)>) {
+        let mut next = self.next_drawn;
+        for (operation, key) in places {
+            if next == self.drawn.len() {
+                self.draw_ahead();
+                next = 0;
+            }
+            (*operation, *key) = self.drawn[next];
+            next += 1;
+        }
+        self.next_drawn = next;
+    }
+
+    /// Replaces `drawn` by the requests of the next turns. A turn that is the same for all clients is drawn only once.
+    #[inline(never)]
+    fn draw_ahead(&mut self) {
+        self.drawn.clear();
+        while self.drawn.len() < DRAWN_AHEAD {
+            let start = self.drawn.len();
+            self.next_turn();
+            while self.left_in_turn > 0 {
+                let request = (self.operation(), self.key());
+                self.drawn.push(request);
+            }
+            if self.has_equal_turns {
+                let turn = self.drawn.len() - start;
+                let copies = (self.clients - 1 - self.client).min(DRAWN_AHEAD / turn);
+                let end = self.drawn.len() + copies * turn;
+                while self.drawn.len() < end {
+                    self.drawn.extend_from_within(
+                        start..self.drawn.len().min(start + end - self.drawn.len()),
+                    );
+                }
+                self.client += copies;
+            }
         }
     }
 
@@ -160,6 +214,7 @@ impl CycleRequests {
         }
     }
 
+    #[inline(always)]
     fn next_turn(&mut self) {
         self.client += 1;
         if self.client < self.clients {
@@ -190,4 +245,42 @@ fn part(range: &Range<u64>, client: u64, clients: u64) -> Range<u64> {
     let length = keys.div_ceil(clients);
     let start = range.start + client % keys.div_ceil(length) * length;
     start..range.end.min(start + length)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use cachebench_model::plan::{Operation, PhaseEnd};
+
+    #[test]
+    fn requests_that_are_drawn_ahead_equal_those_drawn_one_by_one() {
+        let orders = [KeyDistribution::Uniform, KeyDistribution::Sequential];
+        for (clients, gets, requests) in [(1, 1, 50), (7, 10, 1000), (300, 1, 900), (3, 1500, 7000)]
+        {
+            for case in 0..8 {
+                let cycle = Cycle {
+                    steps: vec![(0, 1), (1, gets)],
+                    separate: Vec::new(),
+                    splits_keys: case & 1 != 0,
+                    has_same_keys: case & 2 != 0,
+                };
+                let load = Load {
+                    clients,
+                    order: orders[case / 4].clone(),
+                    until: PhaseEnd::Count(requests),
+                    ..Load::of(vec![Operation::get(); 2], 0..100_000)
+                };
+                let mut single = CycleRequests::new(&cycle, &load, (0, 1), |worker| {
+                    Stream::new(1, 0, 0, worker)
+                });
+                let (mut ahead, mut drawn) = (single.clone(), vec![(0, 0); requests as usize]);
+                for batch in drawn.chunks_mut(13) {
+                    ahead.draw_all(batch.iter_mut().map(|(operation, key)| (operation, key)));
+                }
+                let expected =
+                    Vec::from_iter((0..requests).map(|_| (single.operation(), single.key())));
+                assert_eq!(drawn, expected, "{clients} clients, {cycle:?}");
+            }
+        }
+    }
 }

@@ -61,7 +61,9 @@ impl NumberedText {
 /// Returns the number of decimal digits of `number`.
 #[inline]
 pub fn decimal_digits(number: u64) -> usize {
-    number.checked_ilog10().map_or(1, |log| log as usize + 1)
+    // The logarithm of 32 bits needs one division less.
+    let log = u32::try_from(number).map_or_else(|_| number.ilog10(), |small| (small | 1).ilog10());
+    log as usize + 1
 }
 
 /// Appends `number` in decimal, padded with zeros to `digits`. The number must not have more digits.

@@ -4,7 +4,7 @@ use super::Engine;
 use crate::connection::Connection;
 use crate::lookups::is_absent;
 use crate::resp::scan::Reply;
-use cachebench_traffic::phase::encode::RequestKeys;
+use cachebench_traffic::phase::encode::EncoderExt as _;
 
 impl Engine {
     /// Whether each request is one command for one key, and nothing depends on its reply but the counts.
@@ -22,31 +22,30 @@ impl Engine {
     }
 
     /// Counts the replies at the start of `bytes` that are short and complete. Returns the remaining bytes.
-    #[inline]
+    #[inline(never)]
     pub(super) fn count_replies<'a>(
         &mut self,
         connection: &mut Connection,
         mut bytes: &'a [u8],
         now_ns: u64,
     ) -> &'a [u8] {
-        let (mut answered, mut hits, mut misses) = (0, 0, 0);
-        for sent in &connection.pending {
-            let Some(rule) = self.rules.get(usize::from(sent.operation)) else {
-                break;
-            };
-            let Some((used, reply)) = connection.scanner.next_if_whole(bytes) else {
-                break;
-            };
-            bytes = bytes.get(used..).unwrap_or_default();
-            answered += 1;
-            self.tally.answered(sent.operation);
-            self.tally.count_if_nil(sent.operation, reply);
-            (self.tally).record_latency(sent.operation, sent.due_ns, sent.sent_ns, now_ns);
-            let is_read = rule.effect.may_miss();
-            let is_miss = reply != Reply::Value && is_absent(*rule, reply);
-            hits += u64::from(is_read & !is_miss);
-            misses += u64::from(is_read & is_miss);
-        }
+        let (mut hits, mut misses) = (0, 0);
+        let (rules, scanner) = (self.rules.as_slice(), &connection.scanner);
+        let answered = self.tally.count_answers(
+            &connection.pending,
+            now_ns,
+            #[inline(always)]
+            |sent| {
+                let rule = rules.get(usize::from(sent.operation))?;
+                let (used, reply) = scanner.next_if_whole(bytes)?;
+                bytes = bytes.get(used..).unwrap_or_default();
+                let is_read = rule.effect.may_miss();
+                let is_miss = reply != Reply::Value && is_absent(*rule, reply);
+                hits += u64::from(is_read & !is_miss);
+                misses += u64::from(is_read & is_miss);
+                Some(reply)
+            },
+        );
         connection.pending.drain(..answered);
         self.in_flight -= answered as u64;
         self.tally.reads(hits, misses);
@@ -63,16 +62,19 @@ impl Engine {
         out: &mut Vec<u8>,
     ) {
         self.take_batch(limit, now_ns);
-        self.draw_batch();
-        let source = &mut self.source;
-        for sent in &self.batch {
-            let keys = RequestKeys {
-                first: sent.key,
-                others: &[],
-                version: 0,
-            };
-            (source.encoder).append(sent.operation, keys, &mut source.numbers, out);
+        match &mut self.source.cycle {
+            Some(cycle) => cycle.draw_all(
+                self.batch
+                    .iter_mut()
+                    .map(|sent| (&mut sent.operation, &mut sent.key)),
+            ),
+            None => self.draw_batch(),
         }
+        let source = &mut self.source;
+        let requests = self.batch.iter().map(|sent| (sent.operation, sent.key));
+        source
+            .encoder
+            .append_each(requests, &mut source.numbers, out);
         connection.pending.extend(&self.batch);
         self.in_flight += self.batch.len() as u64;
     }

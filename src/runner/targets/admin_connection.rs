@@ -459,7 +459,7 @@ impl Info {
     fn keys_where(&self, counts: impl Fn(&str) -> bool) -> u64 {
         let databases = self
             .0
-            .iter()
+            .range("db".to_owned().."dc".to_owned())
             .filter(|(name, _)| is_database(name) && counts(name));
         let keys = databases.filter_map(|(_, value)| {
             value

@@ -13,11 +13,13 @@ const OF_UPSTASH: [(&str, &str); 2] = [
 /// Removes the faked figures from the `fields` of INFO, and gives the real ones their usual names.
 pub(super) fn correct(fields: &mut BTreeMap<String, String>) {
     let is_zero = |value: &String| value.bytes().all(|byte| byte == b'0');
-    let has_keys =
-        (fields.values()).any(|value| value.starts_with("keys=") && !value.starts_with("keys=0"));
-    fields.retain(|name, value| {
-        !(is_zero(value) && (name == "run_id" || name == "used_memory" && has_keys))
-    });
+    let has_keys = |value: &String| value.starts_with("keys=") && !value.starts_with("keys=0");
+    if fields.get("run_id").is_some_and(is_zero) {
+        fields.remove("run_id");
+    }
+    if fields.get("used_memory").is_some_and(is_zero) && fields.values().any(has_keys) {
+        fields.remove("used_memory");
+    }
     if !fields.contains_key("max_data_size") {
         return;
     }

@@ -395,6 +395,24 @@ impl Encoder {
 
 #[easy_ext::ext(EncoderExt)]
 pub impl Encoder {
+    /// Appends `requests`, each of which is an operation with a single key.
+    #[inline(never)]
+    fn append_each(
+        &self,
+        requests: impl Iterator<Item = (u16, u64)>,
+        stream: &mut Stream,
+        out: &mut Vec<u8>,
+    ) {
+        for (operation, first) in requests {
+            let keys = RequestKeys {
+                first,
+                others: &[],
+                version: 0,
+            };
+            self.append(operation, keys, stream, out);
+        }
+    }
+
     /// Lets the requests of these `operations` have cursors, and the names and values in `data`.
     fn use_options(
         &mut self,
