@@ -13,7 +13,7 @@
 #   memory     their memory per key for every type, and that of Redis 8.8
 #   client     CPU time and memory of the load generators
 #   memcached  CPU time per request on memcached, beside memtier_benchmark
-#   lateness   how late the load generator sends requests in an open loop
+#   lateness   CPU time and lateness of paced load, beside valkey-benchmark, a minimal client and the last release
 #   cluster    how fast clusters start, fail over and move hash slots
 #   simulate   how fast traces are simulated, beside libCacheSim
 #   proxy      CPU time per request of `cachebench record`, beside HAProxy

@@ -7,9 +7,6 @@ use std::process::{Command, Stdio};
 use std::thread;
 use std::time::Duration;
 
-use cachebench::recording::model::PhaseRecord;
-use cachebench::recording::read::read;
-
 use crate::common::{Kind, Server};
 use crate::ratio::{Spread, alternate};
 use crate::{command, on_core, peer};
@@ -243,26 +240,6 @@ impl Generator {
         run.stdout(Stdio::null()).stderr(Stdio::null());
         run
     }
-}
-
-/// Runs the `workload` on the second core, and returns what was recorded of its last phase.
-pub(crate) fn last_phase(workload: &str, target: &str) -> PhaseRecord {
-    let folder = tempfile::tempdir().expect("a temporary folder");
-    fs::write(folder.path().join("workload.yaml"), workload).expect("room for a workload");
-    let mut run = command(&on_core("1"), Path::new(env!("CARGO_BIN_EXE_cachebench")));
-    run.args([
-        "run",
-        "workload.yaml",
-        "--quiet",
-        "--out",
-        "out",
-        "--target",
-        target,
-    ]);
-    succeed(run.current_dir(folder.path()).stdout(Stdio::null()));
-    let recording = read(&folder.path().join("out")).unwrap_or_else(|error| panic!("{error}"));
-    let phases = &recording.variants[0].repetitions[0].phases;
-    phases.last().expect("a phase").clone()
 }
 
 /// Runs `command`, and returns the maximum of its resident memory, and that of the anonymous part.

@@ -9,6 +9,7 @@ use crate::{command, on_core};
 
 const VALUE_BYTES: usize = 200;
 const PIPELINE: &str = "64";
+const FEW_CONNECTIONS: &str = "4";
 const REQUESTS: u64 = 400_000;
 /// So many names that nearly every write adds a key.
 const NAMES: &str = "2000000000";
@@ -28,12 +29,12 @@ pub(crate) fn measure(rounds: usize, keys: u64) {
     let start = |kind| Server::start_behind(&on_core("0"), kind, &["--maxmemory", "0"]);
     let servers: Vec<_> = Kind::ALL.into_iter().filter_map(start).collect();
     for server in &servers {
-        write(&generator, server, keys, LONG_TTL);
+        write(&generator, server, keys, LONG_TTL, CONNECTIONS);
         configure(server, "maxmemory", &server.info("used_memory").to_string());
     }
-    let flood = |ttl| -> Vec<Series> {
+    let flood = |ttl, connections| -> Vec<Series> {
         in_rounds(&servers, rounds, REQUESTS, |server| {
-            write(&generator, server, REQUESTS, ttl)
+            write(&generator, server, REQUESTS, ttl, connections)
         })
     };
     for policy in [
@@ -48,12 +49,22 @@ pub(crate) fn measure(rounds: usize, keys: u64) {
         servers
             .iter()
             .for_each(|server| configure(server, "maxmemory-policy", policy));
-        print_line(&format!("{policy:15}"), &servers, &flood(LONG_TTL));
+        for connections in [CONNECTIONS, FEW_CONNECTIONS] {
+            print_line(
+                &format!("{policy:15} {connections:>2} connections"),
+                &servers,
+                &flood(LONG_TTL, connections),
+            );
+        }
     }
     servers
         .iter()
         .for_each(|server| configure(server, "maxmemory", "0"));
-    print_line(&format!("{:15}", "expiring"), &servers, &flood(SHORT_TTL));
+    print_line(
+        &format!("{:30}", "expiring"),
+        &servers,
+        &flood(SHORT_TTL, CONNECTIONS),
+    );
 }
 
 fn configure(server: &Server, directive: &str, value: &str) {
@@ -63,9 +74,9 @@ fn configure(server: &Server, directive: &str, value: &str) {
         .expect("the server takes the directive");
 }
 
-fn write(generator: &Path, server: &Server, requests: u64, ttl: [&str; 2]) {
+fn write(generator: &Path, server: &Server, requests: u64, ttl: [&str; 2], connections: &str) {
     let status = command(&on_core("1"), generator)
-        .args(["-p", &server.port.to_string(), "-c", CONNECTIONS, "-q"])
+        .args(["-p", &server.port.to_string(), "-c", connections, "-q"])
         .args(["-n", &requests.to_string(), "-r", NAMES, "-P", PIPELINE])
         .args(["SET", "key:__rand_int__", &"x".repeat(VALUE_BYTES)])
         .args(ttl)

@@ -2,14 +2,13 @@
 //! system calls that no server or client can do without.
 
 use std::net::{Ipv4Addr, TcpStream};
-use std::path::Path;
-use std::process::{Child, Command};
+use std::process::Child;
 
 use crate::client::{SLICES, cpu_of_children, own_cpu_us, succeed};
 use crate::common::wait::wait_until;
-use crate::common::{Kind, Server, cpu_of, free_port, program_or_skip};
+use crate::common::{Kind, Server, cpu_of, free_port};
 use crate::ratio::alternate;
-use crate::{command, on_core};
+use crate::{command, compile, on_core};
 
 struct FloorServer(Child);
 
@@ -21,17 +20,13 @@ impl Drop for FloorServer {
 }
 
 pub(crate) fn measure(rounds: usize) {
-    let Some(compiler) = program_or_skip("cc", "CPU time beside the floor") else {
+    let (folder, port) = (
+        tempfile::tempdir().expect("a temporary folder"),
+        free_port(),
+    );
+    let Some(floor) = compile("floor", folder.path()) else {
         return;
     };
-    let folder = tempfile::tempdir().expect("a temporary folder");
-    let (floor, port) = (folder.path().join("floor"), free_port());
-    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("benches/peers/floor.c");
-    succeed(
-        Command::new(compiler)
-            .args(["-O2", "-o"])
-            .args([&floor, &source]),
-    );
     let theirs = FloorServer(
         command(&on_core("0"), &floor)
             .args(["server", &port.to_string()])

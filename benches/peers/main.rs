@@ -147,7 +147,7 @@ fn main() {
         memcached::measure(options.rounds);
     }
     if options.wants("lateness") {
-        lateness::measure();
+        lateness::measure(options.rounds);
     }
     if options.wants("cluster") {
         cluster::measure(options.rounds);
@@ -171,6 +171,21 @@ fn main() {
 fn peer(name: &str, variable: &str, check: &str) -> Option<std::path::PathBuf> {
     let named = std::env::var_os(variable).map(Into::into);
     named.or_else(|| program_or_skip(name, check))
+}
+
+/// Compiles a C program of this benchmark into `folder`. Without a compiler, prints that it is skipped.
+fn compile(name: &str, folder: &std::path::Path) -> Option<std::path::PathBuf> {
+    let compiler = program_or_skip("cc", &format!("the comparison with {name}.c"))?;
+    let (source, program) = (
+        format!("{}/benches/peers/{name}.c", release::ROOT),
+        folder.join(name),
+    );
+    client::succeed(
+        Command::new(compiler)
+            .args(["-O2", &source, "-o"])
+            .arg(&program),
+    );
+    Some(program)
 }
 
 /// Returns the start of a command line that binds a program to one core with taskset. Empty if taskset is not available
