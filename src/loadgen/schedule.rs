@@ -1,4 +1,4 @@
-//! Schedules requests.
+//! Decides when each request of a worker is due.
 //!
 //! In an open loop, the arrival process determines the scheduled times, independent of the server. Requests that are
 //! waiting to be sent need no queue, because their scheduled times can be generated again.

@@ -102,6 +102,7 @@ impl CycleRequests {
             .iter()
             .map(|step| step.1)
             .fold(0, u64::saturating_add);
+        let is_uniform = keys.iter().all(|one| *one.1 == KeyDistribution::Uniform);
         let stream = stream_of(if cycle.has_same_keys { 0 } else { worker });
         Self {
             steps: cycle.steps.iter().map(step).collect(),
@@ -116,11 +117,7 @@ impl CycleRequests {
             place: (0, 0),
             place_before: (0, 0),
             group: 0,
-            has_equal_turns: cycle.has_same_keys
-                && !cycle.splits_keys
-                && keys
-                    .iter()
-                    .all(|(_, order)| matches!(order, KeyDistribution::Uniform)),
+            has_equal_turns: cycle.has_same_keys && !cycle.splits_keys && is_uniform,
             drawn: Vec::new(),
             next_drawn: 0,
             stream_before: cycle.has_same_keys.then(|| stream.clone()),
