@@ -32,7 +32,6 @@ pub mod moved_keys;
 pub mod name_lookup;
 pub mod optimum;
 mod outdated;
-pub mod precise_sleep;
 mod progress;
 mod pubsub;
 pub mod released;

@@ -1,16 +1,44 @@
-//! Decides when each request of a worker is due.
+//! Schedules requests and waits for their scheduled times.
 //!
 //! In an open loop, the arrival process determines the scheduled times, independent of the server. Requests that are
 //! waiting to be sent need no queue, because their scheduled times can be generated again.
 
+use std::io;
+use std::thread::available_parallelism;
 use std::time::Duration;
 
 use super::replay::Replay;
 use cachebench_model::plan::Load;
+use cachebench_support::system::Timer;
 use cachebench_traffic::{Arrivals, Stream, worker_share};
 
 /// Maximum time between two checks for new requests of a trace.
 const READING_NS: u64 = 1_000_000;
+
+/// The limits that decide whether the load generator waits for a scheduled time with a timer or by polling the clock. A
+/// timer wakes the thread too late by the time that the core needs to leave its sleep state, so short waits poll the
+/// clock instead. That occupies a core, which must not be the server's.
+#[derive(Debug, Clone, Copy)]
+struct Watch {
+    /// The timer is set to this many nanoseconds before the scheduled time. The rest of the wait is spent polling the
+    /// clock.
+    early_ns: u64,
+    /// Waits of up to this many nanoseconds use no timer.
+    gap_ns: u64,
+}
+
+/// The limits for using a timer if there is a spare core: the timer is early enough for nearly every core to wake up.
+/// Sleeping through shorter gaps would save CPU time, but the server or another program can take the core meanwhile. That
+/// adds milliseconds to the measured latency.
+const WITH_A_CORE: Watch = Watch {
+    early_ns: 200_000,
+    gap_ns: 1_000_000,
+};
+/// The limits for using a timer if there is no spare core, so that polling the clock takes little time from the server.
+const WITHOUT: Watch = Watch {
+    early_ns: 40_000,
+    gap_ns: 60_000,
+};
 
 /// The schedule of the requests that one worker sends in a phase.
 #[derive(Debug)]
@@ -210,12 +238,6 @@ impl Schedule {
         (open.fallen < self.count && due_ns < self.end_ns).then_some(due_ns)
     }
 
-    /// Whether the next request can become due at any moment, because a trace is replayed at full speed or is still being read.
-    pub(super) fn is_next_unknown(&mut self, now_ns: u64) -> bool {
-        self.replay()
-            .is_some_and(|replay| !replay.is_paced() || replay.next_after(now_ns).is_none())
-    }
-
     /// Whether the load has a fixed number of requests, and all of them have been taken from the schedule.
     #[inline]
     #[must_use]
@@ -289,6 +311,66 @@ fn end_ns(load: &Load, began_ns: u64) -> u64 {
     elapsed.map_or(u64::MAX, |length| {
         began_ns.saturating_add(nanoseconds(length))
     })
+}
+
+/// Whether there is a spare CPU core for a thread that polls the clock.
+pub(super) fn has_a_core() -> bool {
+    available_parallelism().is_ok_and(|cores| cores.get() > 1)
+}
+
+/// Waits for the scheduled times of requests, with a timer or by polling the clock.
+#[derive(Debug)]
+pub struct PreciseSleep {
+    timer: Timer,
+    watch: Watch,
+}
+
+impl PreciseSleep {
+    /// Creates the timer for waiting. Must be called within the runtime that will use the timer.
+    ///
+    /// # Errors
+    ///
+    /// When the system cannot create a timer.
+    pub fn new() -> io::Result<Self> {
+        Ok(Self {
+            timer: Timer::new()?,
+            watch: if has_a_core() { WITH_A_CORE } else { WITHOUT },
+        })
+    }
+
+    /// Creates a timer that never polls the clock, so that it takes no time from other threads. It wakes up some
+    /// microseconds late.
+    ///
+    /// # Errors
+    ///
+    /// When the system cannot create a timer.
+    pub fn without_polling() -> io::Result<Self> {
+        let watch = Watch {
+            early_ns: 0,
+            gap_ns: 0,
+        };
+        Ok(Self {
+            timer: Timer::new()?,
+            watch,
+        })
+    }
+
+    /// Waits for a little less than `gap_ns` nanoseconds, so that the caller can poll the clock for the rest. If this
+    /// time is too short for the timer, only lets other tasks run and returns true.
+    ///
+    /// # Errors
+    ///
+    /// When the timer fails.
+    pub async fn wait(&mut self, gap_ns: u64) -> io::Result<bool> {
+        if gap_ns <= self.watch.gap_ns {
+            tokio::task::yield_now().await;
+            return Ok(true);
+        }
+        self.timer
+            .sleep(Duration::from_nanos(gap_ns - self.watch.early_ns))
+            .await?;
+        Ok(false)
+    }
 }
 
 /// Converts a duration to nanoseconds. The maximum is 584 years.

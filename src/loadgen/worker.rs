@@ -21,8 +21,8 @@ use super::error::LoadError;
 use super::job::Job;
 use super::key_history::KeyHistory;
 use super::outdated::Outdated;
-use super::precise_sleep::PreciseSleep;
 use super::progress::PhaseProgress;
+use super::schedule::PreciseSleep;
 use super::server_address::Access;
 use super::socket_counters;
 use super::stop_flag::StopFlag;
@@ -344,14 +344,14 @@ async fn run_until_done(shared: &Shared, job: &Job<'_>, line: &Line<'_>) {
 /// The pacer: sends requests at their scheduled times until the end of the schedule.
 async fn pace(shared: &Shared, waiter: &mut PreciseSleep) -> Result<(), LoadError> {
     loop {
-        let (wait_ns, everything_sent, is_idle, before) = {
+        let (wait_ns, everything_sent, before) = {
             let mut state = shared.state.borrow_mut();
             let now_ns = state.now();
             let everything_sent = state.send_due(now_ns);
             let Some(next_ns) = state.engine.schedule.next_after(now_ns) else {
                 return Ok(());
             };
-            // The clock is read again, because sending has used up some of the wait, and is no busy-waiting.
+            // The clock is read again, because sending has used up part of the wait, and does not count as busy-waiting.
             let before = (state.now(), state.engine.batches);
             let gap_ns = next_ns.saturating_sub(before.0);
             let wait_ns = if everything_sent {
@@ -359,12 +359,10 @@ async fn pace(shared: &Shared, waiter: &mut PreciseSleep) -> Result<(), LoadErro
             } else {
                 gap_ns.max(FULL_WAIT_NS)
             };
-            let is_idle =
-                state.engine.in_flight == 0 && !state.engine.schedule.is_next_unknown(now_ns);
-            (wait_ns, everything_sent, is_idle, before)
+            (wait_ns, everything_sent, before)
         };
         let watched = tokio::select! {
-            watched = waiter.wait_or_idle(wait_ns, is_idle) => watched?,
+            watched = waiter.wait(wait_ns) => watched?,
             () = shared.room.notified(), if !everything_sent => false,
         };
         if watched {

@@ -149,8 +149,7 @@ pub mod resp {
 
 pub mod schedule {
 
-    pub use cachebench_loadgen::precise_sleep::PreciseSleep;
-    pub use cachebench_loadgen::schedule::{Schedule, nanoseconds};
+    pub use cachebench_loadgen::schedule::{PreciseSleep, Schedule, nanoseconds};
 }
 
 pub mod server_address {
