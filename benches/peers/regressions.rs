@@ -42,9 +42,10 @@ pub(crate) fn measure(rounds: usize, only: &str) {
         run(line, &programs[usize::from(is_ours)], folder.path(), &host)
     };
     fs::write(folder.path().join("application.yaml"), APPLICATION).expect("room for the workload");
+    // A prediction needs 500 sampled keys, which takes five seconds.
     let inputs = "cachebench record --out main.trace -- pytest && cp main.trace new.trace && cp main.trace traffic.trace && \
         { cachebench run application.yaml --target redis://HOST --out suite & sleep 2; \
-        cachebench capture redis://HOST --for 3s --with-log --out keys.json && wait; }";
+        cachebench capture redis://HOST --for 6s --with-log --out keys.json && wait; }";
     assert!(
         run(inputs, false).is_finite(),
         "{RELEASE} could not record the inputs"
@@ -54,7 +55,7 @@ pub(crate) fn measure(rounds: usize, only: &str) {
     for line in lines().into_iter().filter(|line| line.contains(only)) {
         let (ours, theirs) = in_turn(rounds, |is_ours| {
             server.ask::<()>("FLUSHALL");
-            match line.contains(" --for ") {
+            match line.contains(" --for ") || line.contains(" --watch ") {
                 true => {
                     // `capture` refuses an empty server.
                     server.ask::<()>("SET page:0 value");
@@ -128,7 +129,7 @@ fn watch(line: &str, program: &Path, host: &str) -> f64 {
     );
     for place in 1..words.len() {
         match words[place - 1].as_str() {
-            "--for" => words[place] = WATCHED.to_owned(),
+            "--for" | "--watch" => words[place] = WATCHED.to_owned(),
             "--listen" => {
                 (words[place], target) = (proxy.to_string(), format!("127.0.0.1:{proxy}"))
             }
