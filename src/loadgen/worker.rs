@@ -351,14 +351,14 @@ async fn pace(shared: &Shared, waiter: &mut PreciseSleep) -> Result<(), LoadErro
             let Some(next_ns) = state.engine.schedule.next_after(now_ns) else {
                 return Ok(());
             };
-            // The clock is read again, because sending has used up part of the wait, and does not count as busy-waiting.
-            let before = (state.now(), state.engine.batches);
-            let gap_ns = next_ns.saturating_sub(before.0);
+            let gap_ns = next_ns - now_ns;
             let wait_ns = if everything_sent {
                 gap_ns
             } else {
                 gap_ns.max(FULL_WAIT_NS)
             };
+            // The clock is read again, because time spent sending does not count as busy-waiting.
+            let before = (state.now(), state.engine.batches);
             (wait_ns, everything_sent, before)
         };
         let watched = tokio::select! {
