@@ -10,6 +10,12 @@ from rq import Queue, SimpleWorker
 JOBS = 36
 
 
+class Worker(SimpleWorker):
+    def unsubscribe(self):
+        # RQ would also wait for its listening thread, which sleeps for a minute if it sees this reply before it is told to stop.
+        self.pubsub.unsubscribe()
+
+
 def send():
     queue = Queue(connection=Redis.from_url(sys.argv[1]))
     for number in range(0, JOBS, 3):
@@ -24,5 +30,5 @@ def send():
 
 sender = threading.Thread(target=send, daemon=True)
 sender.start()
-SimpleWorker(["default"], connection=Redis.from_url(sys.argv[1])).work(max_jobs=JOBS, logging_level="CRITICAL")
+Worker(["default"], connection=Redis.from_url(sys.argv[1])).work(max_jobs=JOBS, logging_level="CRITICAL")
 sender.join()
