@@ -54,6 +54,7 @@ mod wire;
 mod worker;
 mod worker_state;
 pub mod written_keys;
+mod yielding;
 
 pub use acked_writes::AckedWritesExt;
 pub use cluster::slot_map::MapExt;

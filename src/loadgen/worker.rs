@@ -28,6 +28,7 @@ use super::socket_counters;
 use super::stop_flag::StopFlag;
 use super::tls::Connector;
 use super::worker_state::{Closed, State};
+use super::yielding::Yielding;
 use cachebench_traffic::rng::derive;
 use cachebench_traffic::worker_share;
 
@@ -237,8 +238,9 @@ fn begin(
     }
     if needs_pacing {
         let (shared, mut waiter) = (Rc::clone(shared), PreciseSleep::new()?);
+        let yielding = Yielding::to(&access.peer);
         tokio::task::spawn_local(async move {
-            if let Err(fault) = pace(&shared, &mut waiter).await {
+            if let Err(fault) = pace(&shared, &mut waiter, yielding).await {
                 shared.with(|state| state.fail(fault));
             }
         });
@@ -342,7 +344,11 @@ async fn run_until_done(shared: &Shared, job: &Job<'_>, line: &Line<'_>) {
 }
 
 /// The pacer: sends requests at their scheduled times until the end of the schedule.
-async fn pace(shared: &Shared, waiter: &mut PreciseSleep) -> Result<(), LoadError> {
+async fn pace(
+    shared: &Shared,
+    waiter: &mut PreciseSleep,
+    mut yielding: Yielding,
+) -> Result<(), LoadError> {
     loop {
         let (wait_ns, everything_sent, before) = {
             let mut state = shared.state.borrow_mut();
@@ -365,8 +371,13 @@ async fn pace(shared: &Shared, waiter: &mut PreciseSleep) -> Result<(), LoadErro
             watched = waiter.wait(wait_ns) => watched?,
             () = shared.room.notified(), if !everything_sent => false,
         };
+        let mut state = shared.state.borrow_mut();
         if watched {
-            shared.state.borrow_mut().note_spin(before);
+            state.note_spin(before);
+        }
+        let polls_for_reply = watched && state.engine.in_flight > 0;
+        if yielding.is_due(before.0, state.engine.batches, polls_for_reply) {
+            std::thread::yield_now();
         }
     }
 }
