@@ -7,12 +7,12 @@
 use crate::PeerExt as _;
 use crate::server_address::Peer;
 
-/// A local server that has a core answers a simple command well within this time.
+/// A local server that is not waiting for a CPU core answers a simple command well within this time.
 const OVERDUE_NS: u64 = 100_000;
 
 pub(super) struct Yielding {
     is_local: bool,
-    /// Since when the thread has polled for a reply, and the number of batches of replies at that time.
+    /// When the current wait for a reply began, and the value of `batches` at that time.
     waiting: Option<(u64, u64)>,
 }
 
@@ -31,7 +31,7 @@ impl Yielding {
         }
     }
 
-    /// Whether to yield now. `batches` is the number of batches of replies so far.
+    /// Whether to yield now. `batches` is a counter that rises whenever replies arrive.
     pub(super) fn is_due(&mut self, now_ns: u64, batches: u64, polls_for_reply: bool) -> bool {
         if !(self.is_local && polls_for_reply) {
             self.waiting = None;
