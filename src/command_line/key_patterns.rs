@@ -109,7 +109,9 @@ pub(super) fn table(
     let traces = &Traces::default();
     let reactions = analyse(files, traces, sample, false)?;
     let _step = LongStep::begin("reading the commands", false);
-    let table = table_of(&log(files), traces, &reactions, u64::MAX).map_err(BadInput)?;
+    let mut table = table_of(&log(files), traces, &reactions, u64::MAX).map_err(BadInput)?;
+    let trace = traces.open(&log(files)).map_err(BadInput)?;
+    table.warnings.extend(trace.remark().map(str::to_owned));
     if table.patterns.is_empty() {
         return Err(without_keys(&table.file));
     }

@@ -37,6 +37,11 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
     }) {
         draft.begin_with(format!("{sentence}."));
     }
+    if run.recording.has_warning(warning::Kind::TraceGaps) && has_result {
+        draft.begin_with(
+            "The trace lacks requests, so this covers only a part of the traffic.".to_owned(),
+        );
+    }
     if !run.is_complete() {
         draft.begin_with(ended_early(run, has_result));
     } else if draft.is_empty() {

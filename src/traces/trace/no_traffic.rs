@@ -60,6 +60,8 @@ fn of_line(line: &str) -> Option<&'static str> {
         }
         // stats cachedump, and memcached-tool dump
         ["item", _, _, "b;", _, "s]"] | ["dumping", "memcache", "contents"] => Some(MEMCACHED),
+        // memcached-tool display
+        ["#", "item_size", "max_age", ..] => Some(MEMCACHED),
         ["add", _, flags, expiry, bytes] if [flags, expiry, bytes].into_iter().all(is_number) => {
             Some(MEMCACHED)
         }

@@ -83,7 +83,9 @@ impl Survey {
     ) -> Result<(), Fault> {
         let mut bytes = open()?;
         if recorded::is_trace(bytes.fill_buf()?) {
-            self.block_fault = recorded::read::Records::new(bytes)?.find_block_fault();
+            let mut records = recorded::read::Records::new(bytes)?;
+            self.block_fault = records.find_block_fault();
+            self.remark = records.remark();
             return Ok(());
         }
         if *format != Format::Monitor {

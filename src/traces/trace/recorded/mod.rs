@@ -80,6 +80,12 @@ pub struct Header {
     pub hash_check: Option<String>,
 }
 
+impl Header {
+    pub fn is_of_memcached(&self) -> bool {
+        self.program == MEMCACHED_WATCH
+    }
+}
+
 /// The last record of a complete file, in JSON.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
@@ -93,6 +99,9 @@ pub struct End {
     /// The blocks before that of this record. Earlier releases did not write it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub blocks: Option<Chain>,
+    /// Present if the trace stands for a log of memcached, and so in no file.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub memcached: Option<super::memcached_watch::Findings>,
 }
 
 /// Stands for a sequence of blocks. Each block is valid alone, so only this shows that one was lost, repeated or moved.

@@ -228,7 +228,8 @@ impl Blocks {
                 tag::GAP => self.missing = self.missing.saturating_add(cursor.number()?),
                 tag::END => {
                     let end: End = serde_json::from_slice(cursor.bytes()?).map_err(|_| Invalid)?;
-                    self.fault = end.blocks.and_then(|written| self.chains.0.fault(written));
+                    let fault = end.blocks.and_then(|written| self.chains.0.fault(written));
+                    self.fault = fault.or_else(|| end.memcached?.loss());
                     self.end = Some(end);
                 }
                 _ => return Err(Invalid),
@@ -368,7 +369,7 @@ impl Records {
     }
 
     pub(in crate::trace) fn description(&self) -> String {
-        if self.header.program == super::MEMCACHED_WATCH {
+        if self.header.is_of_memcached() {
             return format!(
                 "{}, in which touch, incr and delete can look like reads",
                 self.header.program
@@ -397,10 +398,15 @@ impl Records {
     }
 
     /// Reads all blocks, and says how they differ from those that were written.
-    pub(in crate::trace) fn find_block_fault(mut self) -> Option<String> {
+    pub(in crate::trace) fn find_block_fault(&mut self) -> Option<String> {
         // The reader of the commands reports a damaged block, if a phase gets that far.
         while let Ok(true) = self.blocks.next(&mut self.batch, &mut self.sizes) {}
-        self.blocks.fault
+        self.blocks.fault.clone()
+    }
+
+    /// After the last block, says what a log of memcached does not show.
+    pub(in crate::trace) fn remark(&self) -> Option<String> {
+        self.blocks.end.as_ref()?.memcached?.remark()
     }
 
     /// Makes a fault known before the end, which a replay with a limit never reads.
