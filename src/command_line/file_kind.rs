@@ -7,15 +7,11 @@ use cachebench_planning::files;
 use cachebench_support::input::{self, BadInput};
 use cachebench_traces::trace::{decompressed, no_traffic};
 
-/// Returns the first bytes of the content, and all of it. A log of memcached decides the words of all later advice.
+/// Returns the first bytes of the content, and all of it.
 fn open(path: &Path) -> Option<(Vec<u8>, Box<dyn BufRead + Send>)> {
     // Opening a pipe would take its first bytes.
     let file = (path.is_file() || input::is_stdin(path)).then(|| input::open(path))?;
-    let (begin, file) = decompressed(file.ok()?).ok()?;
-    if cachebench_traces::trace::memcached_watch::started_us(&begin).is_some() {
-        cachebench_report::server_words::speak_of_memcached();
-    }
-    Some((begin, file))
+    decompressed(file.ok()?).ok()
 }
 
 /// Whether the file is a sample, an RDB file or an output of INFO.

@@ -164,7 +164,5 @@ fn print_json(figures: &impl Serialize) -> anyhow::Result<()> {
             "cannot format the result as JSON: {error}; use --output-format text instead"
         )
     })?;
-    Ok(terminal::result(&cachebench_support::mask::in_json(
-        &cachebench_report::server_words::worded(text),
-    ))?)
+    Ok(terminal::result(&cachebench_support::mask::in_json(&text))?)
 }

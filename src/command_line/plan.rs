@@ -14,6 +14,7 @@ use cachebench_planning::policy as plan_policy;
 use cachebench_planning::workload_writer::names;
 use cachebench_report::plan as report;
 use cachebench_report::plot_files::{ANSWER_FILE, Pngs};
+use cachebench_sizing::advice::ServerKind;
 use cachebench_sizing::details::{DetailedAnswer, Mismatch};
 use cachebench_sizing::plan::{PlanRequest, Planned, Wishes, check, plan_with};
 use cachebench_sizing::policy::Policy;
@@ -117,7 +118,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         Err(mismatch) => return Err(refusal(&mismatch, &folder, pngs).into()),
     };
     planned.details.key_spaces = names::of(&planned.sale, arguments.sources.pattern_names);
-    if cachebench_report::server_words::is_memcached() {
+    if planned.details.server_kind == ServerKind::Memcached {
         // memcached cannot write a value and keep its TTL, and would refuse a workload that does.
         for pattern in &mut planned.sale.patterns {
             pattern.usage.renews = pattern.usage.renews.max(1.0 - pattern.usage.reads);
@@ -236,7 +237,7 @@ fn sources(
     let loaded = arguments.sources.read(rules)?;
     (request.server, request.requests_per_s) =
         (loaded.server.memory(), loaded.given.requests_per_s);
-    if cachebench_report::server_words::is_memcached() {
+    if loaded.server_kind() == ServerKind::Memcached {
         request.replicas_per_master = 0;
         terminal::warning(
             "memcached has no replicas, so the plan has none, whatever --replicas says. The speed and the memory reserve of a node are those of Redis.",

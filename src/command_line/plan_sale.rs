@@ -44,11 +44,9 @@ pub(super) fn put_aside(folder: &Path) -> anyhow::Result<()> {
 /// Without a `text`, a file at `path` is renamed, so that it is not taken for that of this plan.
 fn save(path: &Path, text: Option<&str>) -> io::Result<()> {
     match text {
-        Some(text) => write_file(path, |out| {
-            out.write_all(cachebench_report::server_words::worded(text).as_bytes())
-        })
-        .map(drop)
-        .map_err(|error| error.source),
+        Some(text) => write_file(path, |out| out.write_all(text.as_bytes()))
+            .map(drop)
+            .map_err(|error| error.source),
         None if path.is_file() => set_aside(path, "is not part of this plan"),
         None => Ok(()),
     }

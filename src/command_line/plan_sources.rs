@@ -133,7 +133,7 @@ impl SourceArgs {
         add(&mut own, path)?;
         own.join_texts()?;
         match own.into_sample().filter(|one| !one.sample.sampled.is_empty()) { None => Err(BadInput(format!(
-                "--sizes {}: this is not a sample of keys; write one with `cachebench capture redis://HOST --out keys.json`",
+                "--sizes {}: this is not a sample of keys; write one with `cachebench capture URL --out keys.json`",
                 path.display()
             ))
             .into()),
@@ -214,9 +214,6 @@ pub(super) fn add_all(files: &mut Files, first: &Path, more: &[PathBuf]) -> anyh
         }
     }
     files.join_texts()?;
-    if files.is_of_memcached() {
-        cachebench_report::server_words::speak_of_memcached();
-    }
     for warning in files.leave_out_stale_logs() {
         terminal::warning(&warning);
     }

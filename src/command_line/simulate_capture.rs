@@ -52,12 +52,7 @@ pub(super) fn outlook(loaded: &Loaded, policies: Vec<String>) -> Result<Outlook,
         return Err(BadInput(disagreement.to_string()));
     }
     let policies = if policies.is_empty() {
-        let mut usual = fitted.usual_policies();
-        if cachebench_report::server_words::is_memcached() {
-            // It has no other policy than today's.
-            usual.truncate(1);
-        }
-        usual
+        fitted.usual_policies()
     } else {
         policies
     };

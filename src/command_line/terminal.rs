@@ -76,7 +76,7 @@ fn write_labelled(style: Style, label: &str, text: &str) {
 
 /// A text for stderr, in which even a colour would have come from a server or a file.
 fn unstyled(text: &str) -> String {
-    let lines: Vec<String> = mask::message(&cachebench_report::server_words::worded(text))
+    let lines: Vec<String> = mask::message(text)
         .split('\n')
         .map(mask::one_line)
         .collect();

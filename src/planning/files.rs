@@ -69,14 +69,19 @@ impl Files {
     }
 
     /// Reads a sample or an output of INFO. Its extension and its first bytes tell what a file is.
-    pub fn add(&mut self, path: &Path, begin: &[u8], file: impl Read) -> Result<(), BadInput> {
+    pub fn add(
+        &mut self,
+        path: &Path,
+        begin: &[u8],
+        file: Box<dyn BufRead + Send>,
+    ) -> Result<(), BadInput> {
         let name = path.display();
         if !is_rdb(begin) && texts::is_text(begin) {
             let (_, texts) = self
                 .memcached
                 .get_or_insert_with(|| (path.to_owned(), Texts::default()));
-            return texts
-                .read(&mut std::io::BufReader::new(file))
+            return input::decoded(file, begin.len() as u64)
+                .and_then(|(_, mut text)| texts.read(&mut text))
                 .map_err(|error| BadInput(format!("cannot read {name}: {error}")));
         }
         let text = decode(begin).unwrap_or_default();
@@ -109,7 +114,9 @@ impl Files {
     /// Makes one sample of the replies of a memcached, after all files have been added.
     pub fn join_texts(&mut self) -> Result<(), BadInput> {
         if let Some((path, texts)) = self.memcached.take() {
-            self.samples.push((path, texts.capture()?));
+            let captures = texts.captures()?.into_iter();
+            self.samples
+                .extend(captures.map(|capture| (path.clone(), capture)));
         }
         match self.is_of_memcached()
             && (!self.infos.is_empty() || self.samples.iter().any(|(_, one)| one.slabs.is_none()))
@@ -122,7 +129,7 @@ impl Files {
         }
     }
 
-    pub fn is_of_memcached(&self) -> bool {
+    fn is_of_memcached(&self) -> bool {
         self.samples.iter().any(|(_, one)| one.slabs.is_some())
     }
 

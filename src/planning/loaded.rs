@@ -7,6 +7,8 @@ use crate::workload_writer::collections;
 use cachebench_model::plan::modes::Mode;
 use cachebench_model::plan::{Operation, Plan};
 use cachebench_model::server_memory::ServerVersion;
+use cachebench_sizing::SizingErrorExt as _;
+use cachebench_sizing::advice::ServerKind;
 use cachebench_sizing::capture::Capture;
 use cachebench_sizing::evidence::{Given, PatternOptions, Sources};
 use cachebench_sizing::fitted::Fitted;
@@ -119,6 +121,13 @@ impl Loaded {
         Ok((loaded, warnings))
     }
 
+    pub fn server_kind(&self) -> ServerKind {
+        ServerKind::of(
+            self.sampled.capture.as_ref().or(self.sizes.as_ref()),
+            self.log.as_ref(),
+        )
+    }
+
     /// What the user says about a pattern, with the growth that the sources show if the user does not say it.
     fn options(&self, pattern: &str) -> PatternOptions {
         let mut options = self.rules.of(pattern);
@@ -156,7 +165,7 @@ impl Loaded {
             Fitted::new(&sources, traffic_factor).map_err(|error| {
             let is_idle = sources.capture.is_some_and(|capture| capture.sample.reads_per_s.is_some() && capture.sample.hit_ratio.is_none());
             let cause = if is_idle { "no client has read from the server during the capture; capture it again under its usual traffic. As it is, " } else { "" };
-            BadInput(format!("{cause}{error}"))
+            BadInput(format!("{cause}{}", error.text(sources.server_kind())))
         })?;
         fitted.notes.extend(self.sampled.notes.iter().cloned());
         Ok(then(&sources, fitted))

@@ -8,12 +8,15 @@ use cachebench_capture::names;
 use cachebench_model::plan::{self, Load, PhaseEnd, Plan, RecordedTrace, TraceFormat};
 use cachebench_model::server_memory::ServerVersion;
 use cachebench_simulator::{LogFindings, for_each_command_use, for_each_use};
+use cachebench_sizing::advice::ServerKind;
 use cachebench_sizing::capture::Capture;
 use cachebench_sizing::log::Log;
 use cachebench_sizing::touches::{KeyUse, TouchCollector};
 use cachebench_support::input::BadInput;
 use cachebench_traces::Traces;
 use cachebench_traces::reactions::{Reactions, Sample};
+use cachebench_traces::trace::TraceExt as _;
+use cachebench_traces::trace::recorded::Header;
 
 /// The patterns are found in at most so many names.
 const NAMES_MAX: usize = 20_000;
@@ -146,10 +149,16 @@ pub(crate) fn read(
     });
     let mut collector = TouchCollector::new(reactions.is_some());
     let mut accept = |one: KeyUse| collector.add(one);
+    let mut server_kind = ServerKind::Redis;
+    let mut remark = None;
     let findings = match commands(plan).zip(reactions) {
         Some(((log, limit), reactions)) => {
             let touches = reactions.touches().with_sample(sample.as_ref());
             let trace = traces.open(log).map_err(BadInput)?;
+            if trace.header().is_some_and(Header::is_of_memcached) {
+                server_kind = ServerKind::Memcached;
+                remark = trace.remark().map(str::to_owned);
+            }
             for_each_command_use(trace, limit, touches, server, &group_of, &mut accept)
         }
         None => for_each_use(plan, traces, server.memory(), &group_of, &mut accept)
@@ -165,9 +174,21 @@ pub(crate) fn read(
     };
     log.has_times &= plan.loads().any(is_timed);
     log.coverage = coverage;
+    log.server_kind = server_kind;
+    findings.remarks.extend(remark);
     if let Some(capture) = capture {
         log.add_sizes(&capture.hot_keys, &findings.checksums);
     }
+    describe_patterns(&mut log, &names, groups, &mut findings);
+    Ok((log, findings.remarks))
+}
+
+fn describe_patterns(
+    log: &mut Log,
+    names: &[Vec<u8>],
+    groups: &Groups,
+    findings: &mut LogFindings,
+) {
     let unknown = names::Content::default();
     let kinds = names::kinds(names.iter().map(|name| {
         (
@@ -185,5 +206,4 @@ pub(crate) fn read(
             .unwrap_or_default()
             .to_owned();
     }
-    Ok((log, findings.remarks))
 }

@@ -9,6 +9,7 @@ use super::document::{Block, Cell, Column, Document, Notice, Section, TableOf, T
 use super::document::{detail, literal, prose};
 use super::{key_patterns, memory_account};
 use cachebench_model::stats::format;
+use cachebench_sizing::advice::ServerKind;
 use cachebench_sizing::contents::{Contents, Counters, PatternContents};
 use cachebench_support::words::counted;
 use cachebench_traces::usage::table::{KeyTable, PatternRow};
@@ -17,7 +18,6 @@ use cachebench_traces::usage::table::{KeyTable, PatternRow};
 const PATTERNS_SHOWN: usize = 5;
 /// Above this share of `maxmemory`, one large write or client buffer reaches the limit.
 const NEARLY_FULL: f64 = 0.95;
-const CAPTURE: &str = "`cachebench capture redis://HOST --with-log --out keys.json`";
 
 /// What `cachebench report` finds in a sample, a dump or the output of INFO.
 #[derive(Debug, Serialize, JsonSchema)]
@@ -313,9 +313,13 @@ fn patterns(contents: &Contents) -> Section {
         .iter()
         .map(|row| row.memory_bytes)
         .reduce(u64::saturating_add);
+    let measure = match contents.server_kind() {
+        ServerKind::Redis => "like MEMORY USAGE",
+        ServerKind::Memcached => "as the size of the items",
+    };
     Section::new("Memory by key pattern")
         .caption(format!(
-            "From {}. Memory is counted like MEMORY USAGE, and ± is the margin of the sample at 95% confidence. \
+            "From {}. Memory is counted {measure}, and ± is the margin of the sample at 95% confidence. \
              “No TTL” is a share of the pattern's keys, “idle” a share of its memory, and \
              “TTL left” the median.",
             counted(contents.sampled_keys, "key")
@@ -553,14 +557,17 @@ fn log_shares(log: &KeyTable) -> Option<String> {
 
 fn next_step(contents: &Contents) -> Option<String> {
     let is_large = |row: &&PatternContents| row.memory_bytes > key_bytes(contents) / 10;
+    let kind = contents.server_kind();
+    let is_redis = kind == ServerKind::Redis;
     Some(match contents.counters {
         _ if contents.patterns.is_empty() => {
-            format!("To see which keys fill the cache and which grow, run {CAPTURE} and then `cachebench report keys.json keys*.monitor`.")
+            format!("To see which keys fill the cache and which grow, run `cachebench capture {} --with-log --out keys.json` and then `cachebench report keys.json keys*.monitor`.", kind.url())
         }
-        None if contents.slabs.is_some() && contents.maxmemory_bytes.is_some() => return None,
-        None => "For the memory limit and the misses, add the output of `redis-cli INFO`.".to_owned(),
+        None if is_redis => "For the memory limit and the misses, add the output of `redis-cli INFO`.".to_owned(),
+        None if contents.maxmemory_bytes.is_some() => return None,
+        None => "For the memory limit and the misses, add the output of `stats`.".to_owned(),
         Some(_)
-            if contents
+            if is_redis && contents
                 .patterns
                 .iter()
                 .filter(is_large)
@@ -569,7 +576,7 @@ fn next_step(contents: &Contents) -> Option<String> {
             "For smaller margins, give a dump.rdb, or capture with `--rate 1500`, which loads the server more.".to_owned()
         }
         Some(counters)
-            if counters.evicted_per_s > Some(0.0) && contents.watched_stores.is_none() =>
+            if is_redis && counters.evicted_per_s > Some(0.0) && contents.watched_stores.is_none() =>
         {
             "`cachebench simulate` of the same files predicts other sizes, and `capture --watch` observes them.".to_owned()
         }

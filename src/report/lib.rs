@@ -46,7 +46,6 @@ pub mod released;
 pub mod replayed_log;
 mod replies;
 mod sampled_lru;
-pub mod server_words;
 pub mod simulation;
 mod slabs;
 mod summary;

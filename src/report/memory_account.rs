@@ -4,6 +4,7 @@ use cachebench_model::stats::format;
 use cachebench_plot::Plot;
 use cachebench_plot::memory_account::{self, Bar};
 use cachebench_sizing::account::{Account, Item, Use};
+use cachebench_sizing::advice::ServerKind;
 use cachebench_sizing::contents::Contents;
 use cachebench_support::words::counted;
 
@@ -120,6 +121,9 @@ fn of_pattern(contents: &Contents, pattern: &str, all: u64) -> (String, Option<&
 }
 
 fn unexplained_advice(contents: &Contents) -> &'static str {
+    if contents.server_kind() == ServerKind::Memcached {
+        return "It may be in expired items, which a metadump leaves out.";
+    }
     match contents.patterns.is_empty() || contents.is_of_dump {
         true => {
             "It is in no key, so look at modules, client tracking and `lazyfree_pending_objects` in `INFO everything`."

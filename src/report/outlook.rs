@@ -111,6 +111,12 @@ impl<'a> Prediction<'a> {
                 self.today(),
                 self.ranking(),
             ],
+            None if self.is_of_full_memcached() => [
+                self.today(),
+                self.observed(),
+                self.other_sizes(),
+                self.ranking(),
+            ],
             None => [
                 self.today(),
                 self.other_sizes(),
@@ -132,6 +138,12 @@ impl<'a> Prediction<'a> {
                 .chain(cluster),
         )
         .join(" ")
+    }
+
+    fn is_of_full_memcached(&self) -> bool {
+        self.outlook
+            .turnover
+            .is_some_and(|turnover| turnover.memcached.is_some())
     }
 
     fn today(&self) -> Option<String> {
@@ -179,6 +191,12 @@ impl<'a> Prediction<'a> {
             .map_or(largest, |cache| cache.bytes);
         let command = self.outlook.advised_watch(decisive);
         let Some(watch) = &self.outlook.watch else {
+            if self.is_of_full_memcached() {
+                return Some(format!(
+                    "Larger sizes are a guess, which can be far off. To observe them, run {}.",
+                    command?
+                ));
+            }
             return Some(format!(
                 "Larger sizes are a guess, because the capture does not show whether evicted keys come back. To observe that, run {}.",
                 command?
@@ -600,6 +618,7 @@ mod tests {
             turnover: Some(Turnover {
                 seconds: 280.0,
                 watched_s: 0.0,
+                memcached: None,
             }),
             ..outlook(0.03)
         };
@@ -649,6 +668,7 @@ mod tests {
             turnover: Some(Turnover {
                 seconds: 280.0,
                 watched_s: 0.0,
+                memcached: None,
             }),
             ..outlook(0.0)
         };

@@ -9,6 +9,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::account::{Account, ReportedMemory};
+use super::advice::ServerKind;
 use super::calibration::Calibration;
 use super::capture::{Activity, Capture, MasterMemory, WeightedKey};
 use super::chance::ENOUGH;
@@ -174,6 +175,14 @@ impl Counters {
 }
 
 impl Contents {
+    pub fn server_kind(&self) -> ServerKind {
+        if self.slabs.is_some() {
+            ServerKind::Memcached
+        } else {
+            ServerKind::Redis
+        }
+    }
+
     /// Adds a sample to what INFO has shown, if anything.
     /// If it is a dump, `live` can be a sample of the running server.
     pub fn add_sample(&mut self, capture: &Capture, live: Option<&Capture>) {

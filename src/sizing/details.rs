@@ -4,6 +4,7 @@
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::advice::ServerKind;
 use super::answer::Estimate;
 use super::answer::{Answer, Curve, Order};
 use super::key_growth::KeyGrowth;
@@ -19,6 +20,8 @@ pub struct DetailedAnswer {
 
 #[derive(Debug, Clone, Default, Serialize, JsonSchema)]
 pub struct Details {
+    #[serde(skip)]
+    pub server_kind: ServerKind,
     /// What the sources lack that can make the whole answer wrong, as complete sentences.
     pub caveat: Option<String>,
     /// Whether any available node size and count meets the goal.

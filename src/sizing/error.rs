@@ -2,6 +2,7 @@
 
 use thiserror::Error;
 
+use super::advice::ServerKind;
 use cachebench_model::stats::format;
 use cachebench_support::words::monitor_risk;
 
@@ -146,6 +147,37 @@ const TRAFFIC_FACTOR_MAX: f64 = 100.0;
 
 #[easy_ext::ext(SizingErrorExt)]
 pub impl SizingError {
+    /// The message for a kind of server. `Display` gives that for Redis.
+    fn text(&self, kind: ServerKind) -> String {
+        if kind == ServerKind::Redis {
+            return self.to_string();
+        }
+        let (lack, other_way) = match self {
+            Self::NoSizes { .. } => ("how large the values are", "add a metadump".to_owned()),
+            Self::NoRate => (
+                "how many requests per second the cache gets",
+                "add `stats` or a rate such as `--rate 35k/s`".to_owned(),
+            ),
+            Self::UnknownServer => (
+                "how many reads miss and whether the server evicts",
+                "add `stats` or figures such as `--hit-ratio 93% --maxmemory 8gb`".to_owned(),
+            ),
+            Self::UnknownHitRatio => (
+                "how many reads miss",
+                "add a hit ratio such as `--hit-ratio 93%`".to_owned(),
+            ),
+            Self::TooFewKeys { sampled, needed } => (
+                "enough keys",
+                format!("give a metadump with at least {needed} keys instead of {sampled}"),
+            ),
+            _ => return self.to_string(),
+        };
+        format!(
+            "the source does not show {lack}; {other_way}, or run `cachebench capture {} --out keys.json` while the server has its usual keys and traffic",
+            kind.url()
+        )
+    }
+
     /// Returns an error if the traffic factor is out of range.
     fn check_traffic_factor(factor: f64) -> Result<(), SizingError> {
         let is_valid = (1.0..=TRAFFIC_FACTOR_MAX).contains(&factor);

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::advice::ServerKind;
 use super::calibration::Calibration;
 use super::capture::{Capture, KeyKind};
 use super::chance::ENOUGH;
@@ -93,6 +94,10 @@ pub struct Sources<'a> {
 }
 
 impl Sources<'_> {
+    pub fn server_kind(&self) -> ServerKind {
+        ServerKind::of(self.sized(), self.log)
+    }
+
     /// The sample that shows the sizes of keys.
     pub(super) fn sized(&self) -> Option<&Capture> {
         self.capture.or(self.sizes)

@@ -4,6 +4,7 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
+use super::advice::{FullMemcached, ServerKind};
 use super::anchor::Anchor;
 use super::answer::{Basis, SourceKind};
 use super::calibration::Calibration;
@@ -111,6 +112,7 @@ pub struct Fitted {
     pub(super) basis: Basis,
     pub(super) network: Network,
     pub(super) server: ServerVersion,
+    pub(super) server_kind: ServerKind,
     /// The memory of one of today's nodes that belongs to no key, if it was measured.
     pub(super) other_bytes: Option<u64>,
     pub(super) clients: Option<u64>,
@@ -172,6 +174,11 @@ impl Fitted {
         };
         match Self::of_all(&sample, traffic_factor) {
             Ok(mut fitted) if fitted.disagreement.is_none() => {
+                // The advice must know the log that was of no use.
+                fitted.turnover = fitted.turnover.map(|turnover| Turnover {
+                    memcached: fitted.full_memcached(sources),
+                    ..turnover
+                });
                 fitted.notes.insert(
                     0,
                     format!("The model is made from the sample alone, because the log {flaw}."),
@@ -199,6 +206,7 @@ impl Fitted {
             fitted.turnover = fitted.reading.evicts.then_some(Turnover {
                 seconds: counted.unwrap_or(fitted.age_s),
                 watched_s: 0.0,
+                memcached: fitted.full_memcached(sources),
             });
             fitted.add_watch(sources);
         }
@@ -206,6 +214,16 @@ impl Fitted {
             fitted.add_caveat(&caveat);
         }
         Ok(fitted)
+    }
+
+    fn full_memcached(&self, sources: &Sources<'_>) -> Option<FullMemcached> {
+        (self.server_kind == ServerKind::Memcached).then(|| FullMemcached {
+            keys: sources.keys() / self.masters,
+            reads_per_s: self.today.reads_per_s / self.masters,
+            logged_s: sources.log.map_or(0.0, |log| log.seconds),
+            logged_reads: sources.log.map_or(0.0, Log::reads),
+            logged_keys: sources.log.map_or(0.0, |log| log.keys.len() as f64),
+        })
     }
 
     pub(super) fn add_caveat(&mut self, sentence: &str) {
@@ -257,7 +275,11 @@ impl Fitted {
         let notes = source_notes(&reader, &attempt, &fitted);
         fitted.notes.extend(notes);
         fitted.peak_notes = peak_notes(&fitted);
-        fitted.order_notes = Vec::from_iter(fitted.network.note(reader.log.is_some()));
+        fitted.order_notes = Vec::from_iter(
+            fitted
+                .network
+                .note(reader.log.is_some(), fitted.server_kind),
+        );
         fitted.admit_misfit(&attempt);
         Ok(fitted)
     }
@@ -282,6 +304,7 @@ impl Fitted {
             basis: basis(reader, &patterns),
             network: Network::of(reader, &patterns),
             server: sources.server,
+            server_kind: sources.server_kind(),
             other_bytes: sources
                 .capture
                 .and_then(super::capture::Capture::other_bytes_of_node),
@@ -379,6 +402,7 @@ impl Fitted {
             .misses_per_s()
             .filter(|_| self.today.removed_per_s.is_none())?;
         (is_turning_over && self.missed_share < MISSED_MIN).then_some(Disagreement::TooFewMisses {
+            server_kind: self.server_kind,
             hit_ratio: self.today.hit_ratio?,
             misses_per_s,
             stored_per_s: self.stored_per_s(),

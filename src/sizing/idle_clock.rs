@@ -86,6 +86,10 @@ pub(super) fn wraps(idle_s: &[f64]) -> bool {
 
 /// Names the patterns whose idle times have begun again.
 pub(super) fn wrapped(capture: &Capture) -> Option<String> {
+    // The clock of memcached does not wrap.
+    if capture.slabs.is_some() {
+        return None;
+    }
     let mut by_pattern = BTreeMap::<&str, Vec<f64>>::new();
     for key in capture
         .sample

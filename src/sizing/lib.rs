@@ -5,6 +5,7 @@
 //! [`answer`]. Nothing here uses files, sockets or clocks.
 
 pub mod account;
+pub mod advice;
 mod anchor;
 pub mod answer;
 mod assumptions;

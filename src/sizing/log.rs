@@ -1,5 +1,6 @@
 //! What a log of commands, a trace or a workload shows about each pattern of keys.
 
+use super::advice::ServerKind;
 use super::bursts::Peaks;
 use super::capture::HotKey;
 use super::chance::ENOUGH;
@@ -42,6 +43,7 @@ pub struct Log {
     pub is_steady: bool,
     /// Whether these are the commands that a server has got, with the writes after its misses.
     pub is_of_server: bool,
+    pub server_kind: ServerKind,
     /// The share of the keys of a cluster that the log covers.
     pub coverage: f64,
     /// Whether any time has passed between the requests.
@@ -129,6 +131,7 @@ impl Log {
             is_steady: false,
             is_of_server: collected.is_of_server,
             coverage: 1.0,
+            server_kind: ServerKind::Redis,
         }
     }
 

@@ -15,6 +15,7 @@ impl Fitted {
             Disagreement::AboveLimit {
                 keys_bytes,
                 limit_bytes,
+                ..
             } => figure("memory", Quantity::Bytes, limit_bytes, keys_bytes),
             Disagreement::TooFewMisses {
                 misses_per_s,

@@ -1,11 +1,11 @@
 //! The bytes that requests put on the network, and how they spread over the keys.
 
+use super::advice::{Advice, ServerKind};
 use super::details::Compared;
 use super::fitted::FittedPattern;
 use super::popularity::Popularity;
 use super::reading::Reader;
 use super::sampled_keys::bytes_per_request;
-use super::today::RECORD;
 use cachebench_model::stats::format;
 
 #[derive(Debug, Clone)]
@@ -53,12 +53,12 @@ impl Network {
     }
 
     /// Says so if it is unknown which keys cause most of the traffic.
-    pub(super) fn note(&self, has_log: bool) -> Option<String> {
+    pub(super) fn note(&self, has_log: bool, kind: ServerKind) -> Option<String> {
         let Compared { server, model } = self.mbit_per_s?;
         let advice = if has_log {
-            "run `redis-cli --memkeys`"
+            Advice::FindLargeKeys.text(kind)
         } else {
-            RECORD
+            Advice::LogWithSample.text(kind)
         };
         (model < server * EXPLAINED_MIN).then(|| {
             format!(

@@ -105,6 +105,7 @@ pub fn plan_with(
     let (changes, cheapest_change) = changes(&situation, &outcome, unchanged_policy);
     let (start, beginning) = start(&situation, &outcome, &today, wishes.rise_s);
     let details = Details {
+        server_kind: fitted.server_kind,
         caveat: fitted.caveat.clone(),
         verdict: Some(outcome.verdict(situation.goal)),
         todays_server: situation.todays_server(&outcome, &wished, wishes.node_requests_per_s),

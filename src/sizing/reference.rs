@@ -162,7 +162,10 @@ impl Fitted {
             let modelled = combined(model.at(bytes).misses, edge, |ratio, _| {
                 (ratio + TINY) * edge.value / (at_edge + TINY)
             });
-            let continued = self.turnover.map(|_| beyond.at(multiple, modelled));
+            let continued = self.turnover.map(|turnover| match turnover.memcached {
+                Some(_) => beyond.open_at(multiple, modelled),
+                None => beyond.at(multiple, modelled),
+            });
             add(&mut curve, bytes, continued.unwrap_or(modelled));
         }
         Some(curve)

@@ -1,5 +1,6 @@
 //! The notes about the sources of a plan: what they do not show, and what was assumed to explain them.
 
+use super::advice::{Advice, ServerKind};
 use super::capture::unreached_replicas;
 use super::evidence::{SizesFrom, Sources};
 use super::fitted::{Fitted, MISFIT_NOTED};
@@ -7,23 +8,19 @@ use super::key_growth::KeyGrowth;
 use super::pattern_names::names;
 use super::popularity::ASSUMED_HOTTEST;
 use super::reading::{Attempt, FIGURE_ERROR_MAX, Reader};
-use super::today::RECORD;
 use cachebench_model::server_memory::unmeasured;
 use cachebench_model::stats::format;
-use cachebench_support::words::monitor_risk;
 
 /// Returns what must be said before any answer.
 pub(super) fn caveats(sources: &Sources<'_>, fitted: &Fitted) -> Vec<String> {
     if sources.log.is_some_and(|log| {
         !log.is_of_server && !log.is_steady && log.keys.iter().all(|key| key.requests <= 1)
     }) {
-        let caveat = concat!(
+        return vec![format!(
             "Do not rely on this: no key occurs twice in the source, so it may be a list of keys and not traffic. Record the \
-                      server with `cachebench capture redis://HOST --with-log`. ",
-            monitor_risk!(),
-            "."
-        );
-        return vec![caveat.to_owned()];
+             server with {}.",
+            Advice::Log.text(sources.server_kind())
+        )];
     }
     let rough = (sources.log.is_none() && !sources.has_idle_times() && fitted.watched.is_none())
         .then(|| "This is a rough estimate: without idle times and without a log, nothing shows which keys are popular. Add a log from \
@@ -183,11 +180,13 @@ fn quiet_log(reader: &Reader<'_>) -> Option<String> {
 
 fn written(reader: &Reader<'_>, fitted: &Fitted) -> Option<String> {
     let hit_ratio = format::percent(fitted.today.hit_ratio?);
-    let advice = reader
-        .log
-        .map_or(format!(" Check the hit ratio, or {RECORD}."), |_| {
-            String::new()
-        });
+    let advice = reader.log.map_or(
+        format!(
+            " Check the hit ratio, or {}.",
+            Advice::LogWithSample.text(fitted.server_kind)
+        ),
+        |_| String::new(),
+    );
     if fitted.missed_share < 0.97 {
         return Some(format!(
             "The hit ratio of {hit_ratio} explains only {} of the keys that are stored. The model assumes that the others are \
@@ -206,11 +205,15 @@ fn written(reader: &Reader<'_>, fitted: &Fitted) -> Option<String> {
 
 fn unexplained(fitted: &Fitted) -> Option<String> {
     let share = fitted.other_misses.median() / fitted.today.misses_per_s()?;
+    let source = match fitted.server_kind {
+        ServerKind::Redis => "a trace of `cachebench record`",
+        ServerKind::Memcached => "`cachebench report` of a log",
+    };
     (share > FIGURE_ERROR_MAX).then(|| {
         format!(
             "The stored keys do not explain {} of today's misses. The model treats them as reads of keys that were deleted or \
-             are never stored, which miss at any cache size and grow with the traffic. Check the hit ratio; a trace of \
-             `cachebench record` shows which keys miss.",
+             are never stored, which miss at any cache size and grow with the traffic. Check the hit ratio; {source} \
+             shows which keys miss.",
             format::percent((share.min(1.0) * 100.0).round() / 100.0)
         )
     })
@@ -219,8 +222,9 @@ fn unexplained(fitted: &Fitted) -> Option<String> {
 fn repeated_misses(fitted: &Fitted) -> Option<String> {
     let names = names(fitted, |_, one| one.costs.misses.round() > 1.0)?;
     Some(format!(
-        "The reads of {names} look for a missing key a second time before it is stored. The hit ratio counts that miss, as INFO \
-         does, but the database gets no further request."
+        "The reads of {names} look for a missing key a second time before it is stored. The hit ratio counts that miss, as {} \
+         does, but the database gets no further request.",
+        fitted.server_kind.counters()
     ))
 }
 
@@ -279,8 +283,7 @@ fn unsampled(fitted: &Fitted, found_bytes: u64) -> Option<String> {
     (fitted.unsampled_bytes > 0.0).then(|| {
         format!(
             "The sampled keys do not explain {} of the server's memory. The model attributes it to a few large keys that do not \
-             grow; `redis-cli --memkeys` finds them.",
-            format::redis_memory(fitted.unsampled_bytes)
+             grow; to find them, {}.", format::redis_memory(fitted.unsampled_bytes), Advice::FindLargeKeys.text(fitted.server_kind)
         )
     })
 }
@@ -312,6 +315,17 @@ fn misfit(reader: &Reader<'_>, attempt: &Attempt) -> Option<String> {
              during the recording, or if the keys have very different TTLs."))
 }
 
+/// A further sentence that advises a capture with a log for this `purpose`, unless that is what a memcached has given.
+fn record_both(purpose: &str, sources: &Sources<'_>) -> String {
+    let kind = sources.server_kind();
+    let logs = sources.capture.and_then(|capture| capture.logs.as_ref());
+    if kind == ServerKind::Memcached && logs.is_some_and(|logs| !logs.is_empty()) {
+        String::new()
+    } else {
+        format!(" {purpose}, {}.", Advice::LogWithSample.text(kind))
+    }
+}
+
 fn only_sizes(reader: &Reader<'_>, attempt: &Attempt) -> Option<String> {
     let is_of_server = reader.log.is_some_and(|log| log.is_of_server);
     let shows_more = reader.sources.has_idle_times() || reader.sources.residence_s().is_some();
@@ -327,7 +341,8 @@ fn only_sizes(reader: &Reader<'_>, attempt: &Attempt) -> Option<String> {
         None => "The idle times of the sample do not agree with the log".to_owned(),
     };
     Some(format!(
-        "{why}, so only the sizes of the sampled keys are used. To use all of it, {RECORD}."
+        "{why}, so only the sizes of the sampled keys are used.{}",
+        record_both("To use all of it", reader.sources)
     ))
 }
 
@@ -357,9 +372,9 @@ fn short_log(reader: &Reader<'_>, attempt: &Attempt) -> Option<String> {
         .filter(|one| one.usage.ttl_s.is_finite());
     let pattern = expiring.find(|one| one.usage.ttl_s > 5.0 * log.seconds)?;
     Some(format!(
-        "The log is much shorter than the TTL of `{}`, so it hardly shows how many keys a large cache holds. For a better answer, \
-         {RECORD}.",
-        pattern.name
+        "The log is much shorter than the TTL of `{}`, so it hardly shows how many keys a large cache holds.{}",
+        pattern.name,
+        record_both("For a better answer", reader.sources)
     ))
 }
 
@@ -408,10 +423,9 @@ fn only_sample(reader: &Reader<'_>, attempt: &Attempt) -> Option<String> {
     (reader.log.is_none() && !is_watched).then(|| {
         format!(
             "A sample of keys does not show whether visitors repeat their own requests, which would lower the hit ratio. The \
-             most popular key is assumed to get {} of the requests.{larger} To measure both, add a log with `cachebench capture \
-             redis://HOST --with-log`. {}.",
+             most popular key is assumed to get {} of the requests.{larger} To measure both, add a log with {}.",
             format::percent(ASSUMED_HOTTEST),
-            monitor_risk!()
+            Advice::Log.text(reader.sources.server_kind())
         )
     })
 }

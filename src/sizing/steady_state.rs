@@ -1,5 +1,6 @@
 //! Computes from the fitted model the curves of today's traffic, by `maxmemory` and policy.
 
+use super::advice::{Advice, ServerKind};
 use super::anchor::Anchor;
 use super::answer::{Curve, CurvePoint};
 use super::fitted::{Fitted, FittedPattern};
@@ -10,7 +11,6 @@ use super::outlook::{Outlook, PolicyCurve};
 use super::policy::Policy;
 use super::reading::FIGURE_ERROR_MAX;
 use super::reading::FULL;
-use super::today::RECORD;
 
 /// The factor by which the odds of a miss may be off in a rough estimate. On real servers, they were by 3 to 7.
 const ROUGH_FACTOR: f64 = 5.0;
@@ -55,6 +55,10 @@ impl Fitted {
     /// Today's policy, and LRU and LFU among the keys that it may evict, or among all keys if it spares too many.
     pub fn usual_policies(&self) -> Vec<String> {
         let today = self.scenario(1.0).policy;
+        // memcached has no other policy.
+        if self.server_kind == ServerKind::Memcached {
+            return vec![today.0];
+        }
         let scope = if today.evicts_only_with_ttl() && self.lasting_share().is_none() {
             "volatile"
         } else {
@@ -105,8 +109,10 @@ impl Fitted {
             "nearly all keys are evicted before they are read again, so nothing shows at which size they would hit".to_owned()
         } else if !self.reading.uses_sample && self.watched.is_none() {
             match self.anchor.filter(|_| self.other_bytes.is_some()) {
+                // The answer itself says what observes other sizes.
+                _ if self.server_kind == ServerKind::Memcached && self.check.memory_bytes.is_some() => "only the log shows how the keys are used".to_owned(),
                 Some(_) => "only the log shows how the keys are used. `cachebench capture --watch` follows them for longer".to_owned(),
-                None => format!("only the log shows how the keys are used; {RECORD}"),
+                None => format!("only the log shows how the keys are used; {}", Advice::LogWithSample.text(self.server_kind)),
             }
         } else if fills_limit && !self.reading.evicts && is_unexplained {
             "the server seems to be full and to refuse writes, so its keys do not show what the application would store".to_owned()

@@ -2,6 +2,7 @@
 
 use thiserror::Error;
 
+use super::advice::{Advice, ServerKind};
 use super::bursts::Peaks;
 use super::capture::Activity;
 use super::error::SizingError;
@@ -9,7 +10,6 @@ use super::evidence::{Known, Sources};
 use super::log::Log;
 use super::sampled_keys::check_rate;
 use cachebench_model::stats::format;
-use cachebench_support::words::monitor_risk;
 
 /// The time over which figures count as measured if no source says it.
 const MEASURED_S: f64 = 60.0;
@@ -22,22 +22,20 @@ const RECENT_KEYS: usize = 400;
 /// If reads hit, more different keys are used per second than are missed, at least by this factor.
 const REUSE_MIN: f64 = 1.12;
 
-/// What to do if the model cannot explain a sample.
-pub(super) const RECORD: &str = concat!(
-    "record a log together with a sample (`cachebench capture redis://HOST \
-                                 --with-log --out keys.json`), and give both files. ",
-    monitor_risk!()
-);
-
 /// Why there is no order: the sources contradict each other.
 #[derive(Debug, Clone, PartialEq, Error)]
 pub enum Disagreement {
     #[error(
-        "the keys need {}, but `maxmemory` is given as {}; give the sum of `maxmemory` on all masters, as `INFO memory` shows it",
+        "the keys need {}, but `maxmemory` is given as {}; give the sum of `maxmemory` on all masters, as `{}` shows it",
         format::redis_memory(*keys_bytes),
-        format::redis_memory(*limit_bytes)
+        format::redis_memory(*limit_bytes),
+        server_kind.counters()
     )]
-    AboveLimit { keys_bytes: f64, limit_bytes: f64 },
+    AboveLimit {
+        keys_bytes: f64,
+        limit_bytes: f64,
+        server_kind: ServerKind,
+    },
     #[error(
         "MONITOR has overloaded a server during the capture, and its clients sent only {} of the commands that they had sent \
          before, so neither the log nor the sample shows the usual traffic; capture again without `--with-log`",
@@ -59,15 +57,17 @@ pub enum Disagreement {
     },
     #[error(
         "a hit ratio of {} means {} misses per second, but the idle times and TTLs show that about {} keys are stored per second. \
-         Check the hit ratio and the rate. If most keys are written without a miss, {RECORD}",
+         Check the hit ratio and the rate. If most keys are written without a miss, {}",
         format::percent(*hit_ratio),
         format::estimated_count(*misses_per_s),
-        format::estimated_count(*stored_per_s)
+        format::estimated_count(*stored_per_s),
+        Advice::LogWithSample.text(*server_kind)
     )]
     TooFewMisses {
         hit_ratio: f64,
         misses_per_s: f64,
         stored_per_s: f64,
+        server_kind: ServerKind,
     },
 }
 
@@ -205,6 +205,7 @@ impl Today {
         let limit_bytes = sources.given.maxmemory_bytes.unwrap_or(0) as f64;
         if limit_bytes > 0.0 && keys_bytes > MEMORY_ERROR * limit_bytes {
             return Some(Disagreement::AboveLimit {
+                server_kind: sources.server_kind(),
                 keys_bytes,
                 limit_bytes,
             });

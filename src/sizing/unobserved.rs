@@ -69,6 +69,16 @@ impl Continuation {
         }
     }
 
+    /// The same with a range down to the unavoidable misses. The exponents are for one LRU list, and the queues of memcached can hide
+    /// a loop over more keys than fit, which a little more memory ends.
+    pub(super) fn open_at(&self, multiple: f64, model: Estimate) -> Estimate {
+        let misses = self.at(multiple, model);
+        Estimate {
+            low: misses.low.min(self.unavoidable),
+            ..misses
+        }
+    }
+
     /// The most misses that a `multiple` below 1 may have, if the model has missed a steep part of the curve.
     pub(super) fn most_below(&self, multiple: f64, misfit: f64) -> f64 {
         self.with_odds(
@@ -169,5 +179,15 @@ mod tests {
         }
         .at(64.0, exactly(0.45));
         assert!((0.4..0.401).contains(&misses.low), "{misses:?}");
+    }
+
+    #[test]
+    fn an_open_range_ends_at_the_unavoidable_misses() {
+        let beyond = Continuation {
+            unavoidable: 0.1,
+            ..from_half(1.0)
+        };
+        let misses = beyond.open_at(2.0, exactly(0.45));
+        assert_eq!((misses.low, misses.high), (0.1, 0.5));
     }
 }

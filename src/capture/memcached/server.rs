@@ -5,13 +5,13 @@ use std::net::{TcpStream, ToSocketAddrs};
 use std::time::{Duration, Instant};
 
 use cachebench_runner::StopFlag;
-use cachebench_traces::trace::memcached_watch::next_line;
+use cachebench_sizing::advice::LOG_BYTES_MAX;
+use cachebench_traces::trace::memcached_watch::{field, next_line, skipped};
 
-use super::texts::{KEYS_MAX, Texts};
+use super::texts::{KEYS_MAX, Texts, is_busy};
 
 /// The longest time for a reply, including the metadump.
 pub const REPLY_TIME_MAX: Duration = Duration::from_secs(10);
-pub const LOG_BYTES_MAX: u64 = 1 << 30;
 /// How soon a wait notices its end.
 const POLL: Duration = Duration::from_millis(100);
 
@@ -49,9 +49,10 @@ impl Connection {
             match self.poll()?.as_deref().map(str::trim) {
                 None => {}
                 Some(line) if texts.add(line) || line.starts_with("STAT") => lines += 1,
+                // From memcached 1.6.43 on, a metadump begins with this line.
+                Some("OK") if command.starts_with("lru_crawler") => {}
                 Some("END" | "OK") => return Ok(()),
-                // The crawler also runs on its own, to free expired items.
-                Some(line) if line.starts_with("BUSY") && began.elapsed() < REPLY_TIME_MAX / 2 => {
+                Some(line) if is_busy(line) && began.elapsed() < REPLY_TIME_MAX / 2 => {
                     std::thread::sleep(POLL);
                     self.socket.get_mut().write_all(request.as_bytes())?;
                 }
@@ -114,15 +115,19 @@ impl Server<'_> {
         Ok(())
     }
 
-    /// Writes the log of `watch`, and returns why it has ended early, if so.
+    /// Writes the log of `watch`, and returns remarks on what it lacks.
     pub fn log(
         &self,
         until: Instant,
         stop: &StopFlag,
         file: &mut dyn Write,
-    ) -> io::Result<Option<String>> {
-        let (mut connection, mut file, mut bytes, mut cause) =
-            (self.connect()?, BufWriter::new(file), 0, None);
+    ) -> io::Result<Vec<String>> {
+        let mut connection = self.connect()?;
+        let mut file = BufWriter::new(file);
+        let mut counters = Texts::default();
+        let mut written = Written::default();
+        let mut cause = None;
+        connection.ask("stats", &mut counters)?;
         connection.ask_or(
             "watch fetchers mutations deletions",
             "watch fetchers mutations",
@@ -133,17 +138,52 @@ impl Server<'_> {
                 Ok(None) => {}
                 Ok(Some(line)) => {
                     file.write_all(line.as_bytes())?;
-                    bytes += line.len() as u64;
-                    cause = (bytes >= LOG_BYTES_MAX)
+                    written.add(&line);
+                    cause = (written.bytes >= LOG_BYTES_MAX)
                         .then(|| "it has reached its largest size".to_owned());
                 }
                 Err(error) => cause = Some(error.to_string()),
             }
         }
-        match bytes {
-            0 => Err(io::Error::other("no client has sent a request")),
-            _ => file.flush().map(|()| cause),
+        if written.bytes == 0 {
+            return Err(io::Error::other("no client has sent a request"));
         }
+        drop(connection);
+        let asked = self
+            .connect()
+            .and_then(|mut connection| connection.ask("stats", &mut counters));
+        // The server marks only some of its losses in the log. The rest get the same mark, so that the file alone shows them.
+        let lost = counters
+            .stats
+            .difference(&["log_worker_dropped", "log_watcher_skipped"]);
+        if lost > written.skipped {
+            writeln!(file, "skipped={}", lost - written.skipped)?;
+        }
+        file.flush()?;
+        let remarks = [
+            cause.map(|cause| format!("The log ended early, because {cause}.")),
+            asked
+                .err()
+                .map(|error| format!("It is unknown whether the log is complete: {error}.")),
+            counters.stats.false_reads_remark(written.deletions),
+        ];
+        Ok(remarks.into_iter().flatten().collect())
+    }
+}
+
+/// What a log contains so far.
+#[derive(Default)]
+struct Written {
+    bytes: u64,
+    skipped: u64,
+    deletions: u64,
+}
+
+impl Written {
+    fn add(&mut self, line: &str) {
+        self.bytes += line.len() as u64;
+        self.skipped = self.skipped.saturating_add(skipped(line).unwrap_or(0));
+        self.deletions += u64::from(field(line, "type") == Some("deleted"));
     }
 }
 
@@ -189,5 +229,52 @@ mod tests {
             ),
             (false, 70)
         );
+    }
+
+    /// A server that sends one of these texts on each connection.
+    fn replying(texts: &'static [&str]) -> Server<'static> {
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let port = listener.local_addr().unwrap().port();
+        std::thread::spawn(move || {
+            for text in texts {
+                let mut socket = listener.accept().unwrap().0;
+                socket.write_all(text.as_bytes()).unwrap();
+                socket.shutdown(std::net::Shutdown::Write).unwrap();
+                socket.read_to_end(&mut Vec::new()).unwrap();
+            }
+        });
+        Server {
+            host: "127.0.0.1",
+            port,
+        }
+    }
+
+    #[test]
+    fn a_dump_may_begin_with_ok_and_find_the_hash_table_locked() {
+        let server = replying(&[
+            "OK\r\nERROR locked try again later\r\nOK\r\nkey=a exp=-1 la=5 cls=1 size=70 \nEND\r\n",
+        ]);
+        let mut texts = Texts::default();
+        server.dump(&mut texts).unwrap();
+        assert!(texts.is_shuffled);
+        assert_eq!(texts.capture().unwrap().sample.sampled.len(), 1);
+    }
+
+    #[test]
+    fn a_log_is_checked_against_the_counters() {
+        let server = replying(&[
+            "STAT log_worker_dropped 5\nSTAT log_watcher_skipped 0\nSTAT get_hits 0\nSTAT delete_hits 0\nEND\nOK\nskipped=2\ntype=deleted\n",
+            "STAT log_worker_dropped 75\nSTAT log_watcher_skipped 3\nSTAT get_hits 3\nSTAT delete_hits 2\nEND\n",
+        ]);
+        let mut log = Vec::new();
+        let remarks = server
+            .log(
+                Instant::now() + Duration::from_secs(3600),
+                &StopFlag::default(),
+                &mut log,
+            )
+            .unwrap();
+        assert_eq!(log, b"skipped=2\ntype=deleted\nskipped=71\n");
+        assert!(remarks[1].starts_with("25"), "{remarks:?}");
     }
 }

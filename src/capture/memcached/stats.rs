@@ -3,12 +3,19 @@
 use std::collections::BTreeMap;
 
 use cachebench_model::plan::memcached_options::PAGE_BYTES;
+use cachebench_model::stats::format;
 use cachebench_sizing::account::{ReportedMemory, Use};
 use cachebench_sizing::capture::{Activity, MasterMemory};
 use cachebench_sizing::slabs::{SlabClass, Slabs};
 
 /// Far more than 63 classes have.
 const FIELDS_MAX: usize = 20_000;
+
+/// `gat`, `gats` and `mg` with a new TTL are reads, which memcached counts as touches.
+pub(super) const HITS: &[&str] = &["get_hits", "touch_hits"];
+pub(super) const READS: &[&str] = &["get_hits", "touch_hits", "get_misses", "touch_misses"];
+/// A smaller share of doubtful reads cannot move a hit ratio by a point.
+const DOUBTFUL_SHARE_MIN: f64 = 0.01;
 
 #[derive(Default)]
 pub(super) struct Stats {
@@ -81,6 +88,52 @@ impl Stats {
             .map_or(self.count(name), |[first, last]| last.saturating_sub(first))
     }
 
+    /// By how much these counters rose between two outputs, even within a second.
+    pub(super) fn difference(&self, names: &[&str]) -> u64 {
+        let pairs = names.iter().filter_map(|name| self.pair(name));
+        pairs
+            .map(|[first, last]| last.saturating_sub(first))
+            .fold(0, u64::saturating_add)
+    }
+
+    pub(super) fn touch_remark(&self) -> Option<String> {
+        let share = self.per_s(&["touch_hits", "touch_misses"])? / self.per_s(READS)?;
+        (share >= DOUBTFUL_SHARE_MIN).then(|| format!(
+        "{} of the reads are `gat`, `mg` with a TTL, or `touch`, which memcached counts together. A log does not show their new TTLs.",
+        format::percent(share)))
+    }
+
+    pub(super) fn loss_remark(&self) -> Option<String> {
+        let lost = self
+            .rise("log_worker_dropped")
+            .saturating_add(self.rise("log_watcher_skipped"));
+        let when = self
+            .seconds()
+            .map_or("since its start".to_owned(), |seconds| {
+                format!("in {}", format::seconds(seconds))
+            });
+        (lost > 0).then(|| format!(
+        "memcached has dropped {} lines of `watch` {when}, so a log of that time lacks requests. Its options `-o worker_logbuf_size` \
+             and `-o watcher_logbuf_size` enlarge the buffers.", format::count(lost)))
+    }
+
+    /// Says how many of the reads in a log between two outputs are none, if it names so many `deletions`.
+    pub(super) fn false_reads_remark(&self, deletions: u64) -> Option<String> {
+        let changes = self.difference(&[
+            "delete_hits",
+            "delete_misses",
+            "incr_hits",
+            "incr_misses",
+            "decr_hits",
+            "decr_misses",
+        ]);
+        let unnamed = changes.saturating_sub(deletions) as f64;
+        let share = unnamed / (unnamed + self.difference(READS) as f64);
+        (share >= DOUBTFUL_SHARE_MIN).then(|| format!(
+        "{} of the reads in the log are really `delete`, `incr` or `decr`, which memcached logs alike, so the log has too many hits \
+             or misses. The hit ratio of the sample is not affected.", format::percent(share)))
+    }
+
     pub(super) fn per_s(&self, names: &[&str]) -> Option<f64> {
         let seconds = self.seconds().unwrap_or(self.get("uptime")?.max(1) as f64);
         Some(names.iter().map(|name| self.rise(name) as f64).sum::<f64>() / seconds)
@@ -128,7 +181,11 @@ impl Stats {
                     .min(bytes),
                 evicted: evictions().next().map(|_| lost(evicted(id))),
                 refused: lost(refused(id)),
-                hits: seconds.map_or(0, |_| lost(format!("{id}:get_hits"))),
+                hits: seconds.map_or(0, |_| {
+                    HITS.iter()
+                        .map(|name| lost(format!("{id}:{name}")))
+                        .fold(0, u64::saturating_add)
+                }),
                 age_s: self
                     .count(&format!("items:{id}:age"))
                     .max(self.count(&format!("items:{id}:evicted_time"))),

@@ -11,11 +11,21 @@ use cachebench_support::input::{BadInput, decode};
 use cachebench_traces::key_pattern;
 use cachebench_traces::trace::memcached_watch::{field, key, next_line};
 
-use super::stats::Stats;
+use super::stats::{HITS, READS, Stats};
 use crate::names::{self, Content};
 
 /// Maximum number of sampled keys.
 pub const KEYS_MAX: usize = 100_000;
+
+/// The figures by which a table without its heading is recognized.
+const OWN_NAMES: [&str; 4] = [
+    "accepting_conns",
+    "pointer_size",
+    "curr_items",
+    "limit_maxbytes",
+];
+/// Bounds the memory for a file of headings.
+const SERVERS_MAX: usize = 1000;
 
 /// A line of a metadump. Its times are Unix times.
 struct Item {
@@ -38,26 +48,76 @@ impl Item {
     }
 }
 
+/// The name and the value in `STAT pid 1`, in `pid: 1` of memcstat, or in `pid 1` of memcached-tool.
 fn stat(line: &str) -> Option<(&str, &str)> {
-    line.strip_prefix("STAT ")?.split_once(' ')
+    if let Some(rest) = line.strip_prefix("STAT ") {
+        return rest.split_once(' ');
+    }
+    let (name, value) = line.split_once([' ', '\t'])?;
+    let is_name = name
+        .bytes()
+        .all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'_' | b':'));
+    is_name.then(|| (name.trim_end_matches(':'), value.trim_start()))
+}
+
+/// The address in the heading that memcached-tool or memcstat prints before the figures of a server.
+fn heading(line: &str) -> Option<String> {
+    match line.split_whitespace().collect::<Vec<_>>()[..] {
+        [address, "Field", "Value"] => Some(address.strip_prefix('#')?.to_owned()),
+        ["Server:", host, port] => {
+            let port: u16 = port.strip_prefix('(')?.strip_suffix(')')?.parse().ok()?;
+            Some(format!("{host}:{port}"))
+        }
+        _ => None,
+    }
+}
+
+/// Whether this reply to `lru_crawler metadump` asks to try again: the crawler is freeing expired items, or the hash table is growing.
+pub(super) fn is_busy(line: &str) -> bool {
+    line == "BUSY" || line.starts_with("BUSY currently") || line.starts_with("ERROR locked")
+}
+
+fn refuses_dump(line: &str) -> bool {
+    is_busy(line)
+        || [
+            "ERROR metadump",
+            "ERROR cannot pipeline",
+            "CLIENT_ERROR lru crawler",
+            "BADCLASS ",
+        ]
+        .iter()
+        .any(|start| line.starts_with(start))
 }
 
 /// Whether a file that begins like this has such replies.
 pub fn is_text(begin: &[u8]) -> bool {
-    decode(begin)
-        .unwrap_or_default()
+    let text = decode(begin).unwrap_or_default();
+    let is_figure = |line: &str| {
+        stat(line).is_some_and(|(name, value)| {
+            value.parse::<u64>().is_ok() && (line.starts_with("STAT ") || OWN_NAMES.contains(&name))
+        })
+    };
+    let mut lines = text
         .lines()
         .map(str::trim)
-        .any(|line| {
-            stat(line).is_some_and(|(_, value)| value.parse::<u64>().is_ok())
-                || Item::of(line).is_some()
-        })
+        .filter(|line| !matches!(*line, "" | "OK"));
+    let is_dump_without_keys = lines.clone().next().is_some()
+        && lines
+            .clone()
+            .all(|line| line == "END" || refuses_dump(line));
+    is_dump_without_keys
+        || lines.any(|line| is_figure(line) || heading(line).is_some() || Item::of(line).is_some())
 }
 
 /// The replies so far.
 #[derive(Default)]
 pub struct Texts {
-    stats: Stats,
+    pub(super) stats: Stats,
+    /// The address of the server of `stats`, if a heading has named it, and the figures under other headings.
+    address: Option<String>,
+    others: BTreeMap<String, Stats>,
+    /// The last reply that has refused a metadump.
+    refusal: Option<String>,
     /// The items with the lowest hashes. They are a fair sample even if the crawler meets an item twice.
     items: BTreeMap<u64, Item>,
     has_dropped_items: bool,
@@ -71,6 +131,11 @@ impl Texts {
         let mut line = Vec::new();
         while next_line(text, &mut line)? {
             self.add(&String::from_utf8_lossy(&line));
+            if self.others.len() >= SERVERS_MAX {
+                return Err(io::Error::other(format!(
+                    "it names more than {SERVERS_MAX} servers; give fewer at a time"
+                )));
+            }
             line.clear();
         }
         Ok(())
@@ -87,7 +152,16 @@ impl Texts {
             self.has_dropped_items |=
                 self.items.len() > KEYS_MAX && self.items.pop_last().is_some();
             self.is_dump_open = true;
+        } else if let Some(address) = heading(line) {
+            if let Some(previous) = self.address.replace(address.clone()) {
+                self.others
+                    .insert(previous, std::mem::take(&mut self.stats));
+                self.stats = self.others.remove(&address).unwrap_or_default();
+            }
         } else {
+            if refuses_dump(line) {
+                self.refusal = Some(line.to_owned());
+            }
             self.is_dump_open &= line != "END";
             return false;
         }
@@ -197,7 +271,30 @@ impl Texts {
         all.into_iter()
             .filter(|(applies, _)| *applies)
             .map(|(_, text)| text.to_owned())
+            .chain(self.refusal.as_ref().filter(|_| dumped == 0).map(|reply| {
+                format!("The metadump has no keys, because the server replied `{reply}`.")
+            }))
+            .chain(stats.touch_remark())
+            .chain(stats.loss_remark())
             .collect()
+    }
+
+    /// A sample for each server that the headings name.
+    pub fn captures(mut self) -> Result<Vec<Capture>, BadInput> {
+        let others = std::mem::take(&mut self.others);
+        let are_told_apart = self.items.is_empty()
+            && others
+                .values()
+                .chain([&self.stats])
+                .all(|stats| stats.get("pid").is_some());
+        if !others.is_empty() && !are_told_apart {
+            return Err(BadInput("the files name several servers, and do not show which keys or slabs belong to which; give `stats` of each without a metadump, or the files of one memcached".to_owned()));
+        }
+        let others = others.into_values().map(|stats| Self {
+            stats,
+            ..Self::default()
+        });
+        others.chain([self]).map(|texts| texts.capture()).collect()
     }
 
     pub fn capture(&self) -> Result<Capture, BadInput> {
@@ -235,7 +332,7 @@ impl Texts {
             memory_bytes: (one.key.memory_bytes as f64 * factor).round() as u64,
             ..one.key.clone()
         };
-        let reads_per_s = stats.per_s(&["get_hits", "get_misses"]);
+        let reads_per_s = stats.per_s(READS);
         let sample = KeySample {
             schema: SCHEMA.to_owned(),
             server: format!("memcached {}", stats.version),
@@ -254,7 +351,7 @@ impl Texts {
             reads_per_s,
             hit_ratio: reads_per_s
                 .filter(|all| *all > 0.0)
-                .and_then(|all| Some(stats.per_s(&["get_hits"])? / all)),
+                .and_then(|all| Some(stats.per_s(HITS)? / all)),
             remarks: self.remarks(keys, &slabs),
             sampled: weighted.iter().map(charged).collect(),
         };
@@ -330,5 +427,62 @@ mod tests {
             );
         }
         assert!(capture(&format!("{early},time 200,uptime 20"), "").is_err());
+    }
+
+    fn saved(text: &str) -> Vec<Capture> {
+        assert!(is_text(text.as_bytes()), "{text}");
+        let mut texts = Texts::default();
+        texts.read(&mut text.as_bytes()).unwrap();
+        texts.captures().unwrap()
+    }
+
+    #[test]
+    fn the_tables_of_tools_say_the_same_as_the_reply() {
+        let reply = saved("STAT uptime 9\r\nSTAT curr_items 700\r\nEND\r\n");
+        for table in [
+            "#a:11211  Field  Value\n  curr_items    700\r\n      uptime      9",
+            "Server: a (11211)\n\tuptime: 9\n\tcurr_items: 700",
+            "uptime 9\ncurr_items 700\n",
+        ] {
+            assert_eq!(saved(table), reply);
+        }
+        for other in ["used_memory: 5\n", "page:1 100\n", "BUSY\nIDLE\n", "OK\r\n"] {
+            assert!(!is_text(other.as_bytes()), "{other}");
+        }
+    }
+
+    #[test]
+    fn each_server_of_memcstat_is_a_sample() {
+        let both = saved(
+            "Server: a (1)\n\tpid: 1\n\tcurr_items: 3\nServer: a (2)\n\tpid: 1\n\tcurr_items: 4\n",
+        );
+        assert_eq!([both[0].sample.keys, both[1].sample.keys], [3, 4]);
+    }
+
+    #[test]
+    fn gat_is_a_read() {
+        let sample = capture(
+            "uptime 10,curr_items 1,get_hits 5,get_misses 4,touch_hits 90,touch_misses 1",
+            "",
+        )
+        .unwrap()
+        .sample;
+        assert_eq!(
+            (sample.reads_per_s, sample.hit_ratio),
+            (Some(10.0), Some(0.95))
+        );
+        assert!(sample.remarks.concat().contains("`gat`"));
+    }
+
+    #[test]
+    fn a_refused_dump_and_dropped_lines_are_told() {
+        let busy = "BUSY currently processing crawler request\r\n";
+        assert!(is_text(busy.as_bytes()));
+        let stats = "curr_items 1,time 1,uptime 1,log_worker_dropped 5,time 9,uptime 9,log_worker_dropped 75";
+        let remarks = capture(stats, busy).unwrap().sample.remarks.concat();
+        assert!(
+            remarks.contains("`BUSY") && remarks.contains("dropped 70 lines"),
+            "{remarks}"
+        );
     }
 }

@@ -3,12 +3,13 @@
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use cachebench_capture::memcached::server::{self, LOG_BYTES_MAX, REPLY_TIME_MAX, Server};
+use cachebench_capture::memcached::server::{self, REPLY_TIME_MAX, Server};
 use cachebench_capture::memcached::texts::{KEYS_MAX, Texts};
 use cachebench_files::write::Saved;
 use cachebench_model::plan::{Address, Endpoint, Tls};
 use cachebench_model::stats::format;
 use cachebench_runner::StopFlag;
+use cachebench_sizing::advice::LOG_BYTES_MAX;
 use cachebench_sizing::capture::Capture;
 use cachebench_support::input::BadInput;
 
@@ -63,11 +64,7 @@ pub(super) fn sample(
             format::bytes(LOG_BYTES_MAX as f64)
         ));
         let record = |file: &mut std::fs::File| {
-            remarks.extend(
-                server
-                    .log(until, interrupt, file)?
-                    .map(|cause| format!("The log ended early, because {cause}.")),
-            );
+            remarks.extend(server.log(until, interrupt, file)?);
             Ok(())
         };
         match files::write_private(&log_path, record) {

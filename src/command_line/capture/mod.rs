@@ -233,6 +233,13 @@ fn sample_memcached(
     )?;
     let capture = fit_to_replace(capture, &path)?;
     let saved = files::save_sample(&path, &capture)?;
+    anyhow::ensure!(
+        capture.sample.keys == 0 || !capture.sample.sampled.is_empty(),
+        "{endpoint} counts {} keys but has listed none, so {} has only its counters; check that the keys have not all expired or been \
+         flushed, and that memcached runs without -X and `-o no_lru_crawler`",
+        format::count(capture.sample.keys),
+        saved.path.display()
+    );
     terminal::result(&summary(&capture, &saved.path, &logs))?;
     check_places([saved])
 }

@@ -15,6 +15,7 @@ mod text;
 mod timing;
 
 use cachebench_model::server_memory::ServerVersion;
+use cachebench_sizing::advice::ServerKind;
 use cachebench_sizing::answer::Order;
 use cachebench_sizing::details::{KeySpaceName, PatternResult};
 use cachebench_sizing::fitted::Fitted;
@@ -70,6 +71,7 @@ pub struct Prediction<'a> {
     traffic_factor: f64,
     order: &'a Order,
     patterns: &'a [PatternResult],
+    server_kind: ServerKind,
 }
 
 /// The model cannot be written as a valid workload.
@@ -104,6 +106,7 @@ impl<'a> Prediction<'a> {
             traffic_factor: planned.answer.question.traffic_factor,
             order: &planned.answer.order,
             patterns: &planned.details.patterns,
+            server_kind: planned.details.server_kind,
         }
     }
 }

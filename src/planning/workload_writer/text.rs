@@ -90,7 +90,7 @@ fn sale(traffic: &Traffic<'_>, prediction: Prediction<'_>) -> Map {
             "{masters} with maxmemory {maxmemory} and maxmemory-policy {policy}.\nIn this file's folder:\n\n"
         ))
         .comment(&format!(
-            "  cachebench run {SALE_FILE} --target redis://HOST:6379"
+            "  cachebench run {SALE_FILE} --target {}", prediction.server_kind.url()
         ))
         .comment(&format!(
             "  cachebench run {SMALL_SALE_FILE}      without nodes, in a minute"

@@ -2,8 +2,6 @@
 
 use std::ops::Add;
 
-use crate::server_words::worded;
-
 /// Stands for a figure that was not measured.
 pub(crate) const MISSING: &str = "–";
 
@@ -38,8 +36,11 @@ pub(super) enum Shown {
 
 impl Text {
     fn of(kind: Kind, text: impl Into<String>) -> Self {
-        let (text, shown) = (worded(text), Shown::Everywhere);
-        Self(vec![Span { kind, text, shown }])
+        Self(vec![Span {
+            kind,
+            text: text.into(),
+            shown: Shown::Everywhere,
+        }])
     }
 
     fn shown(mut self, shown: Shown) -> Self {
@@ -67,8 +68,7 @@ impl Text {
 
 /// A sentence in which pairs of backticks enclose code.
 pub(crate) fn prose(sentence: &str) -> Text {
-    let sentence = worded(sentence);
-    let (mut text, mut rest) = (Text::default(), sentence.as_str());
+    let (mut text, mut rest) = (Text::default(), sentence);
     while let Some((before, after)) = rest.split_once('`')
         && let Some((code, after)) = after.split_once('`')
     {

@@ -10,7 +10,7 @@ use cachebench_model::recording::warm_start::{HitRange, HitRanges, WarmStart};
 use cachebench_model::stats::format;
 use cachebench_verdicts::gate::expectations::{open_range, verdict};
 
-const CAPTURE: &str = "cachebench capture redis://HOST --for 60s --with-log --out keys.json";
+const CAPTURE_OPTIONS: &str = "--for 60s --with-log --out keys.json";
 
 /// A measured phase that replays such a log.
 struct WarmLog<'a> {
@@ -54,9 +54,7 @@ pub(super) fn tell(run: &Run<'_>, has_goal: bool, draft: &mut Draft) -> bool {
         range.text()
     ));
     draft.say(format!("{}.", log.recorded()));
-    draft.say(format!(
-        "To decide, run `{CAPTURE}` and simulate its files."
-    ));
+    draft.say(log.advice());
     draft.about(log.subject.phase);
     draft.figure("possible hit ratio", range.text(), None, Rating::Neutral);
     draft.figure(
@@ -124,6 +122,20 @@ impl<'a> WarmLog<'a> {
                 "The log says too little to choose a size or a policy: it does not show which keys exist"
             }
             false => "The log is too short to choose a size or a policy: it began on a warm server",
+        }
+    }
+
+    fn advice(&self) -> String {
+        // A log with replies may be of memcached, whose capture would only give such a log again.
+        if self.start.has_replies {
+            format!(
+                "To decide, record a longer log, with over 20 reads for each key that the cache holds. On Redis or Valkey, you can instead run \
+                 `cachebench capture URL {CAPTURE_OPTIONS}` and simulate its files."
+            )
+        } else {
+            format!(
+                "To decide, run `cachebench capture redis://HOST {CAPTURE_OPTIONS}` and simulate its files."
+            )
         }
     }
 

@@ -2,6 +2,7 @@
 
 use cachebench_model::stats::format;
 use cachebench_plot::plan::selection::{is_undecided, may_be_enough};
+use cachebench_sizing::advice::ServerKind;
 use cachebench_sizing::answer::{
     Answer, Assumption, AssumptionKind, Goal, Order, SourceKind, VisitorCase,
 };
@@ -160,8 +161,12 @@ fn unsatisfied(answer: &Answer, details: &Details) -> String {
             format!("the capture cannot tell whether any size {goal}. The best guess")
         }
         SourceKind::KeySample => {
+            let log = match details.server_kind {
+                ServerKind::Redis => "MONITOR log",
+                ServerKind::Memcached => "log",
+            };
             format!(
-                "the sample of keys cannot tell whether any size {goal}; a MONITOR log can. The best guess"
+                "the sample of keys cannot tell whether any size {goal}; a {log} can. The best guess"
             )
         }
         SourceKind::Requests => {

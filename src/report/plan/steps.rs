@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use cachebench_model::stats::format;
+use cachebench_sizing::advice::ServerKind;
 use cachebench_sizing::answer::{Answer, Goal, Order};
 use cachebench_sizing::details::{Details, KeySpaceName};
 use cachebench_support::shell;
@@ -25,19 +26,26 @@ pub(super) fn steps(answer: &Answer, details: &Details) -> Vec<String> {
 
 /// Returns the steps without which nobody should order.
 pub(super) fn first_steps(answer: &Answer, details: &Details) -> Vec<String> {
-    let steps = [Some(settings(answer, details)), node_test(answer)];
+    let steps = [Some(settings(answer, details)), node_test(answer, details)];
     steps.into_iter().flatten().collect()
 }
 
-fn node_test(answer: &Answer) -> Option<String> {
-    let command = run_command(answer, "sale.yaml", " --target redis://HOST")?;
+fn node_test(answer: &Answer, details: &Details) -> Option<String> {
+    let command = run_command(
+        answer,
+        "sale.yaml",
+        &format!(" --target {}", details.server_kind.url()),
+    )?;
     Some(format!("Test the nodes with {command}."))
 }
 
 fn proof(answer: &Answer, details: &Details) -> Option<String> {
     let small = run_command(answer, "sale-small.yaml", "")
         .map(|command| format!("To check the hit ratio without nodes, use {command}."));
-    let mut sentences: Vec<String> = node_test(answer).into_iter().chain(small).collect();
+    let mut sentences: Vec<String> = node_test(answer, details)
+        .into_iter()
+        .chain(small)
+        .collect();
     if sentences.is_empty() {
         return None;
     }
@@ -71,7 +79,7 @@ fn settings(answer: &Answer, details: &Details) -> String {
         .any(|one| one.is_planned && one.options.contains("--policy"));
     let has_lasting_keys = details.patterns.iter().any(|one| one.ttl_s.is_none());
     match &details.policy_today {
-        _ if crate::server_words::is_memcached() => format!(
+        _ if details.server_kind == ServerKind::Memcached => format!(
             "Start memcached with `-m {}` on each node.",
             answer.order.maxmemory_bytes / MEGABYTE
         ),

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use crate::advice::FullMemcached;
 use cachebench_support::words;
 
 /// On production traces, twice the memory is observed after 2 to 4 turnovers, and four times after 5 to 10.
@@ -15,7 +16,7 @@ pub fn length_for(multiple: f64, turnover_s: f64) -> Duration {
     rounded_up((1.0 + TURNOVERS_PER_MULTIPLE * (multiple - 1.0)) * turnover_s)
 }
 
-fn rounded_up(seconds: f64) -> Duration {
+pub(crate) fn rounded_up(seconds: f64) -> Duration {
     let unit = [86_400.0, 3600.0, 300.0]
         .into_iter()
         .find(|unit| seconds >= 2.0 * unit)
@@ -30,11 +31,19 @@ pub struct Turnover {
     pub seconds: f64,
     /// The length of the watch so far.
     pub watched_s: f64,
+    pub memcached: Option<FullMemcached>,
 }
 
 impl Turnover {
     /// The command that observes a `multiple` of today's memory.
     pub fn command(self, multiple: f64) -> String {
+        if let Some(memcached) = self.memcached {
+            return memcached.command(if multiple.is_finite() {
+                multiple
+            } else {
+                ADVISED_MAX
+            });
+        }
         let length = length_for(multiple.clamp(2.0, ADVISED_MAX), self.seconds)
             .max(rounded_up(2.0 * self.watched_s));
         format!(
@@ -50,7 +59,14 @@ mod tests {
 
     #[test]
     fn the_advice_is_a_round_time_and_longer_than_a_watch_that_was_too_short() {
-        let advice = |seconds, watched_s| Turnover { seconds, watched_s }.command(2.0);
+        let advice = |seconds, watched_s| {
+            Turnover {
+                seconds,
+                watched_s,
+                memcached: None,
+            }
+            .command(2.0)
+        };
         assert!(advice(280.0, 0.0).contains("--watch 20m "));
         assert!(advice(5.0, 0.0).contains("--watch 1m "));
         assert!(advice(280.0, 1800.0).contains("--watch 1h "));

@@ -82,6 +82,7 @@ impl Fitted {
         self.turnover = watched.evicts.then(|| Turnover {
             seconds: watched.observed.turnover_s(),
             watched_s: watched.seconds,
+            memcached: None,
         });
         if !watched.is_rate_given {
             self.take_busiest_time(

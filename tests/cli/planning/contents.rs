@@ -184,6 +184,17 @@ fn a_memcached_is_captured_without_a_write_and_gets_no_advice_for_redis() {
 }
 
 #[test]
+fn a_capture_fails_if_a_memcached_lists_none_of_its_keys() {
+    let Some(server) = crate::common::memcached::Memcached::start("-m 64 -X") else {
+        return;
+    };
+    server.ask("set a 0 0 1 noreply\r\nx\r\nget a\r\n", "END");
+    let line = format!("capture {} --for 1s --out keys.json", server.url());
+    let told = Place::with("").must_end(1, &line).stderr;
+    assert!(told.contains("has listed none"), "{told}");
+}
+
+#[test]
 fn memory_is_not_ruled_out_against_a_counter() {
     let place = Place::with("");
     for counter in [
