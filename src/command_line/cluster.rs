@@ -24,7 +24,7 @@ pub(super) struct Arguments {
     /// bus uses its port plus 10000
     #[arg(long, default_value_t = 7000)]
     port: u16,
-    /// Folder for the nodes.conf files of the nodes [default: a temporary folder]
+    /// Folder for the nodes.conf files of the nodes. A second start in it continues the same cluster [default: a temporary folder]
     #[arg(long, value_name = "FOLDER")]
     folder: Option<PathBuf>,
     /// Set a configuration directive on every node, for example cluster-node-timeout=5000; may be repeated

@@ -75,8 +75,8 @@ pub enum ClusterError {
     /// The cluster needs ports above 65535, which do not exist.
     #[error("there are not enough ports after {0}: choose a lower port")]
     Ports(u16),
-    /// The folder of a node cannot be created.
-    #[error("cannot create {0}: {1}; choose another folder")]
+    /// The folder of a node cannot be created, or the folder holds another cluster.
+    #[error("cannot use {0}: {1}; choose another folder")]
     Folder(PathBuf, std::io::Error),
     /// A configuration directive is unknown or has an invalid value.
     #[error(transparent)]
@@ -140,7 +140,8 @@ pub struct EmbeddedCluster {
 /// Methods that create a cluster and control its nodes.
 impl EmbeddedCluster {
     /// Starts the nodes and creates the cluster. Returns when every node reports the state `ok` and every replica is
-    /// synchronized. The masters have the lowest indexes.
+    /// synchronized. The masters have the lowest indexes. If the folder holds an earlier cluster of this size, its nodes
+    /// start again with their IDs, roles and slots.
     ///
     /// # Errors
     /// [`ClusterError`].
@@ -158,12 +159,40 @@ impl EmbeddedCluster {
             reserved: Vec::new(),
             patience: options.patience,
         };
-        for index in 0..masters * (replicas + 1) {
+        cluster.add(options, 0)?;
+        let saved = cluster.saved_size()?;
+        let count = masters * (replicas + 1);
+        if let Some((saved_masters, nodes)) = saved.filter(|size| *size != (masters, count)) {
+            let why = format!(
+                "it holds a cluster of another size (nodes: {nodes}, masters: {saved_masters}), which starts only with that size"
+            );
+            return Err(ClusterError::Folder(
+                options.folder.clone(),
+                std::io::Error::other(why),
+            ));
+        }
+        for index in 1..count {
             cluster.add(options, index)?;
         }
-        cluster.form(masters)?;
+        if saved.is_some() {
+            // The ports may differ from those in nodes.conf.
+            (0..count).try_for_each(|index| cluster.meet_all(index))?;
+            cluster.wait_until_ok()?;
+        } else {
+            cluster.form(masters)?;
+        }
         cluster.delay_synchronization()?;
         Ok(cluster)
+    }
+
+    /// The numbers of masters and of all nodes that the first node has found in its nodes.conf, unless it is new.
+    fn saved_size(&self) -> Result<Option<(usize, usize)>, Ended> {
+        self.node(0).ok_or(Ended)?.visit(|server| {
+            let table = server.cluster.as_ref()?.cluster.table();
+            let nodes = table.iter().count();
+            let masters = table.iter().filter(|(_, peer)| peer.is_master()).count();
+            (nodes > 1 || table.me().config_epoch > 0).then_some((masters, nodes))
+        })
     }
 
     fn add(&mut self, options: &ClusterOptions, index: usize) -> Result<(), ClusterError> {
@@ -211,13 +240,13 @@ impl EmbeddedCluster {
                 cluster.add_slots(&slots)
             })?;
         }
-        self.meet_all()?;
+        self.meet_all(0)?;
         let mut since_meet = Stopwatch::start();
         self.wait("the nodes have not met", |nodes| {
             let have_met = nodes.iter().flatten().all(|node| node.known == count);
             if !have_met && Duration::from_nanos(since_meet.elapsed_ns()) > MEET_INTERVAL {
                 // An error means that the first node has stopped. Then the nodes do not meet, which is reported.
-                let _ = self.meet_all();
+                let _ = self.meet_all(0);
                 since_meet = Stopwatch::start();
             }
             have_met
@@ -231,10 +260,15 @@ impl EmbeddedCluster {
         self.wait_until_ok()
     }
 
-    /// Lets the first node meet all others, as CLUSTER MEET does.
-    fn meet_all(&self) -> Result<(), ClusterError> {
-        for (port, bus_port) in self.ports.iter().skip(1).copied() {
-            self.administer(0, move |cluster| {
+    /// Lets a node meet all others, as CLUSTER MEET does.
+    fn meet_all(&self, index: usize) -> Result<(), ClusterError> {
+        let others = self
+            .ports
+            .iter()
+            .enumerate()
+            .filter(|(other, _)| *other != index);
+        for (_, &(port, bus_port)) in others {
+            self.administer(index, move |cluster| {
                 cluster.meet(IpAddr::V4(Ipv4Addr::LOCALHOST), port, bus_port);
                 Ok(())
             })?;
@@ -466,4 +500,31 @@ fn view(server: &mut Server) -> Option<NodeView> {
             .count(),
         is_synchronized: me.is_master() || server.replication.is_linked,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_cluster_starts_again_in_its_folder_but_not_with_another_size() {
+        let folder = tempfile::tempdir().unwrap();
+        let mut options = ClusterOptions::in_folder(folder.path());
+        let start = || -> Vec<_> {
+            let nodes = EmbeddedCluster::start(&options)
+                .unwrap()
+                .views()
+                .into_iter()
+                .flatten();
+            nodes
+                .map(|node| (node.id, node.master, node.slots))
+                .collect()
+        };
+        let first = start();
+        assert_eq!(first.len(), 6);
+        assert_eq!(start(), first);
+        options.masters = 4;
+        let error = EmbeddedCluster::start(&options).unwrap_err().to_string();
+        assert!(error.contains("nodes: 6, masters: 3"), "{error}");
+    }
 }
