@@ -32,7 +32,7 @@ pub(super) const THOROUGH: [&[u8]; 2] = [b"SAMPLES", b"100"];
 /// Maximum number of databases of a server in which keys are searched. Servers have 16 unless they are configured otherwise.
 const DATABASES_MAX: u32 = 100_000;
 
-/// A question to the server about a sampled key. Its command changes neither the idle time nor the LFU counter of the key.
+/// A question to the server about a sampled key. Its command is no access to the key; `watch/side_effects.rs` has the exceptions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Question {
     /// Seconds since the last access to the key.

@@ -4,6 +4,7 @@
 //! record within its memory, and carries on after a lost connection, a restart or a failover.
 
 mod servers;
+mod side_effects;
 mod slice;
 mod tracker;
 
@@ -68,6 +69,8 @@ pub struct Watcher {
     /// The share of the keys that is replaced per second, smoothed over the recent polls.
     replaced_per_s: f64,
     record_bytes: usize,
+    /// What the watch cannot ask these servers, until the user has been told.
+    remark: Option<&'static str>,
     /// The time in which the servers evict as many keys as they have: infinite without evictions, and absent if they hide them.
     pub turnover_s: Option<f64>,
 }
@@ -116,6 +119,7 @@ impl Watcher {
             replaced_per_s: evicted_per_s.into_iter().chain(expired_per_s).sum::<f64>()
                 / keys.max(1) as f64,
             record_bytes: 0,
+            remark: servers.remark(),
             turnover_s: evicted_per_s.map(|per_s| keys.max(1) as f64 / per_s),
         };
         watcher.wanted_keys =
@@ -222,6 +226,7 @@ impl Watcher {
                     cause.as_deref().unwrap_or_default()
                 )
             });
+            let remark = remark.or_else(|| self.remark.take().map(str::to_owned));
             told.extend(incident);
             capture.sample.remarks.extend(remark.clone());
             on_poll(capture, remark.as_deref(), cause.is_none());
@@ -273,7 +278,7 @@ impl Watcher {
         }
         let mut incident = has_restarted.then_some(Incident::Restarted);
         if let Some(segment) = watch.segments.last_mut() {
-            segment.accesses = servers.access_source();
+            segment.accesses = servers.access_source(&found.keys);
             let keys = self.tracker.keys.len().max(THINNED_KEYS_MIN);
             self.record(found, segment);
             if segment

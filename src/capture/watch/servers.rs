@@ -1,8 +1,10 @@
 //! Polls all servers of a cache: their counters, and the keys of the slice.
 
+use std::collections::BTreeSet;
 use std::hash::{BuildHasher as _, RandomState};
 use std::time::Instant;
 
+use super::side_effects::harmful_question;
 use super::slice::{BATCH, Slice};
 use super::tracker::{Details, Evictions, Keys, Recency, Tracker};
 use crate::node::{Node, Question, Reads};
@@ -14,8 +16,11 @@ use cachebench_runner::targets::{Info, product};
 use cachebench_sizing::policy::Policy;
 use cachebench_sizing::watch::record::{AccessSource, Lookups, Poll};
 
-/// With a larger share of the lookups on replicas, the masters do not show which keys are read.
-const REPLICA_SHARE_MAX: f64 = 0.1;
+/// With a larger share of the lookups on replicas, or of keys with shared integers, the masters do not show which keys are read.
+const UNSEEN_SHARE_MAX: f64 = 0.1;
+
+/// A key with an integer takes less memory than this besides its name, so larger keys need not be asked whether they share it.
+const INTEGER_KEY_BYTES_MAX: i64 = 100;
 
 /// Turns names into what is stored of them.
 #[derive(Default)]
@@ -58,6 +63,8 @@ struct Server {
     lookups: f64,
     /// See [`Node::histogram_bytes`].
     histogram_bytes: [u64; 2],
+    /// Why a question is not asked.
+    remark: Option<&'static str>,
 }
 
 impl Server {
@@ -106,7 +113,20 @@ impl Servers {
             let mut node = Node::connect(server)?;
             let info = node.control.info()?;
             let has_histograms = server.master.is_none() && product(&info).0 != "cachebench";
+            let harmful = harmful_question(&info, || {
+                let directives = node.control.configuration("lfu-decay-time").ok()?;
+                directives.values().next()?.parse().ok()
+            });
+            match harmful {
+                // A node turns to LFU counters when idle times are refused.
+                Some((Question::Frequency, _)) => {
+                    node.questions.retain(|asked| *asked != Question::IdleTime)
+                }
+                Some((question, _)) => node.questions.retain(|asked| *asked != question),
+                None => {}
+            }
             Ok(Server {
+                remark: harmful.map(|(_, remark)| remark),
                 histogram_bytes: if has_histograms {
                     node.histogram_bytes()
                 } else {
@@ -196,7 +216,18 @@ impl Servers {
         Ok(keys)
     }
 
-    pub(super) fn access_source(&self) -> AccessSource {
+    pub(super) fn remark(&self) -> Option<&'static str> {
+        self.all
+            .iter()
+            .filter(|server| server.is_master)
+            .find_map(|server| server.remark)
+    }
+
+    pub(super) fn access_source(&self, keys: &Keys) -> AccessSource {
+        let shared = keys
+            .values()
+            .filter(|(recency, _)| *recency == Recency::Shared)
+            .count();
         let lookups = |of_masters| {
             self.all
                 .iter()
@@ -209,7 +240,10 @@ impl Servers {
                 .iter()
                 .all(|server| !server.is_master || server.node.questions.contains(&question))
         };
-        if self.settings().1.ignores_reads() || lookups(false) > REPLICA_SHARE_MAX * lookups(true) {
+        if self.settings().1.ignores_reads()
+            || lookups(false) > UNSEEN_SHARE_MAX * lookups(true)
+            || shared as f64 > UNSEEN_SHARE_MAX * keys.len() as f64
+        {
             AccessSource::Unknown
         } else if asks(Question::IdleTime) {
             AccessSource::IdleTime
@@ -326,11 +360,20 @@ fn inspect(
         &names,
     )?;
     let (ttls, asked_at_s) = (node.ask_each(database, &[Question::Ttl], &names)?, now_s());
-    for (place, (key, name, recency)) in changed.into_iter().enumerate() {
-        // Without MEMORY USAGE, all keys count the same.
-        let bytes = sizes
+    // Without MEMORY USAGE, all keys count the same.
+    let sizes_of = |place: usize| {
+        sizes
             .as_ref()
-            .map_or(Some(1), |(_, replies)| replies[place]);
+            .map_or(Some(1), |(_, replies)| replies[place])
+    };
+    let shared = shared_integers(node, database, &names, sizes_of)?;
+    for (place, (key, name, recency)) in changed.into_iter().enumerate() {
+        let recency = if shared.contains(name) {
+            Recency::Shared
+        } else {
+            recency
+        };
+        let bytes = sizes_of(place);
         let ttl_ms = ttls
             .as_ref()
             .map_or(Some(-1), |(_, replies)| replies[place]);
@@ -348,4 +391,24 @@ fn inspect(
         }
     }
     Ok(found)
+}
+
+fn shared_integers<'a>(
+    node: &mut Node,
+    database: u32,
+    names: &[&'a [u8]],
+    size_of: impl Fn(usize) -> Option<i64>,
+) -> Result<BTreeSet<&'a [u8]>, CaptureError> {
+    let small = names.iter().enumerate().filter(|(place, name)| {
+        size_of(*place) <= Some(2 * name.len() as i64 + INTEGER_KEY_BYTES_MAX)
+    });
+    let names: Vec<_> = small.map(|(_, name)| *name).collect();
+    let replies = node.ask_each(database, &[Question::References], &names)?;
+    let references = replies.into_iter().flat_map(|(_, replies)| replies);
+    Ok(names
+        .iter()
+        .zip(references)
+        .filter(|(_, references)| *references > Some(1))
+        .map(|(name, _)| *name)
+        .collect())
 }

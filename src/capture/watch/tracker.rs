@@ -25,6 +25,8 @@ pub(super) enum Recency {
     /// Seconds since the Unix epoch.
     AccessedAt(f64),
     LfuCounter(u8),
+    /// The value is a small integer whose one object, with its idle time, belongs to all keys with that value.
+    Shared,
     Unknown,
 }
 
@@ -70,6 +72,9 @@ impl Tracker {
     /// Returns the details of a key if they need not be asked for again.
     pub(super) fn unchanged(&self, key: u32, recency: Recency, now_s: f64) -> Option<Details> {
         let (before, details) = *self.keys.get(&key)?;
+        if before == Recency::Shared {
+            return None;
+        }
         // Only an idle time shows every command that restarts a TTL.
         let knows_ttl =
             matches!(recency, Recency::AccessedAt(_)) || details.expires_at_s.is_infinite();
@@ -131,7 +136,7 @@ impl Tracker {
             // Small steps must add up, or a key that is in use all the time would seem idle.
             *details = *old;
             match (count, before) {
-                (0, Recency::AccessedAt(_)) => *recency = *before,
+                (0, Recency::AccessedAt(_)) if *recency != Recency::Shared => *recency = *before,
                 (0, _) => {}
                 _ => poll.accessed.push(Access(*key, idle_s, count)),
             }
@@ -164,7 +169,7 @@ impl Tracker {
         let rank = |recency: Recency| match recency {
             Recency::AccessedAt(at_s) => at_s,
             Recency::LfuCounter(counter) => counter.into(),
-            Recency::Unknown => 0.0,
+            Recency::Shared | Recency::Unknown => 0.0,
         };
         let mut staying = Vec::from_iter(
             (self.keys.iter())

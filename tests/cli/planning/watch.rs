@@ -82,3 +82,26 @@ fn a_watch_keeps_its_slice_and_leaves_no_trace_through_growth_a_lost_connection_
         assert_eq!(number(&later.last().unwrap()["lookups"]["hits"]), 0.0);
     }
 }
+
+#[test]
+fn a_watch_does_not_take_the_idle_time_of_a_shared_integer_for_that_of_its_keys() {
+    let Some(server) = Server::start(Kind::Redis, &[]) else {
+        return;
+    };
+    server.ask::<()>("MSET flag:1 1 flag:2 1 page:1 text");
+    if server.ask::<u64>("OBJECT REFCOUNT flag:1") == 1 {
+        return println!("SKIPPED: shared integers: this redis-server has none");
+    }
+    let place = Place::with("");
+    place.must_end(
+        0,
+        &format!(
+            "capture {} --for 1s --watch 2s --out keys.json",
+            server.url()
+        ),
+    );
+    assert_eq!(
+        place.json("keys.json")["watch"]["segments"][0]["accesses"],
+        "unknown"
+    );
+}
