@@ -176,7 +176,10 @@ fn with_traffic(rows: Rows<'_>, has_round_trips: bool) -> Rows<'_> {
             let unknown = || (row.assumed_lookups > 0).then(|| "unknown".to_owned());
             Cell::or_missing(row.hit_ratio.map(format::percent).or_else(unknown))
         })
-        .column("read", |row| bytes(row.read_bytes))
+        .column("read", |row| match (row.unsized_reads, row.read_bytes) {
+            (0, read) | (_, read @ 0) => bytes(read),
+            (_, read) => format!("over {}", format::bytes(read as f64)).into(),
+        })
         .column("written", |row| bytes(row.written_bytes))
 }
 

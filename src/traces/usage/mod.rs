@@ -461,4 +461,26 @@ mod tests {
             (1, 2, 1)
         );
     }
+
+    #[test]
+    fn refills_give_the_size_of_values_from_before_the_log() {
+        for (read, write, value, bytes) in [
+            ("GET", "SET", "value", 5),
+            ("HGETALL", "HSET", "a 123 b 456", 8),
+        ] {
+            let mut log = TestLog::default();
+            for id in 0..120 {
+                log.send(&format!("{read} page:{id}"));
+                if id % 4 == 0 {
+                    log.send(&format!("{write} page:{id} {value}"));
+                }
+            }
+            let row = first_row(&log);
+            assert_eq!(
+                (row.read_bytes, row.unsized_reads),
+                (90 * bytes, 0),
+                "{read}"
+            );
+        }
+    }
 }

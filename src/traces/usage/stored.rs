@@ -6,7 +6,7 @@ use crate::key_pattern::of_traces::Patterns;
 use crate::reactions::{Reactions, Recorded};
 use crate::trace::replayed::Replayed;
 use cachebench_model::command_table::{Flag, Miss};
-use cachebench_model::usage::Stored;
+use cachebench_model::usage::{Stored, histogram::Histogram};
 
 /// The time between sending a command and executing it can move a deadline by so much.
 const SAME_DEADLINE_MS: u64 = 2;
@@ -27,6 +27,8 @@ struct Life {
     is_read: bool,
     is_read_since_change: bool,
     rewrites: u64,
+    /// The bytes that were stored after the last miss, which are a whole value.
+    refill_bytes: Option<u64>,
     /// While it has had no TTL, the number of pops before its creation.
     waits_since: Option<u64>,
 }
@@ -65,6 +67,8 @@ pub(super) struct StoredCounter<'a> {
     pub(super) stored: Vec<Stored>,
     /// The memory of each pattern now.
     bytes: Vec<u64>,
+    /// The sizes of each pattern's refills.
+    refills: Vec<Histogram>,
     /// By the numbers that the execution has given them.
     keys: Vec<Key>,
     pops: u64,
@@ -85,6 +89,9 @@ impl<'a> StoredCounter<'a> {
                 .take(count)
                 .collect(),
             bytes: vec![0; count],
+            refills: std::iter::repeat_with(Histogram::default)
+                .take(count)
+                .collect(),
             keys: Vec::new(),
             pops: 0,
             has_flushed: false,
@@ -235,13 +242,24 @@ impl<'a> StoredCounter<'a> {
         note_size(stored, keys.name(number), state.bytes);
         (life.bytes, life.length) = (state.bytes, state.length);
         life.most_bytes = life.most_bytes.max(state.bytes);
+        let refilled = if misses > 0 {
+            Some(0)
+        } else {
+            life.refill_bytes
+        };
         if command.has(Flag::WholeValue) {
             stored.written_bytes.add(state.length);
+            life.refill_bytes = refilled.and(Some(state.length));
         } else if command.has(Flag::Elements) {
-            let words = replayed.words.iter().skip(2);
-            stored
-                .written_bytes
-                .add(words.map(|word| word.len() as u64).sum());
+            let added = replayed
+                .words
+                .iter()
+                .skip(2)
+                .map(|word| word.len() as u64)
+                .sum();
+            stored.written_bytes.add(added);
+            // Elements that replace others do not make the key larger.
+            life.refill_bytes = refilled.map(|bytes| state.bytes.min(bytes + added));
         }
         life.is_value |= stores_value(replayed);
         life.is_read |= command.name.contains("incr") || command.name.starts_with("decr");
@@ -280,6 +298,9 @@ impl<'a> StoredCounter<'a> {
         };
         self.bytes[key.pattern] -= life.bytes;
         let stored = &mut self.stored[key.pattern];
+        if let Some(bytes) = life.refill_bytes {
+            self.refills[key.pattern].add(bytes);
+        }
         stored.bytes_per_key.add(life.most_bytes);
         stored.rewrites_per_key.add(life.rewrites);
         stored.read_last += u64::from(life.is_read_since_change);
@@ -302,8 +323,9 @@ impl<'a> StoredCounter<'a> {
 
     pub(super) fn finish(&mut self) {
         (0..self.keys.len()).for_each(|number| self.end(number, false));
-        if self.reactions.is_some_and(Reactions::has_sample) {
-            self.stored.iter_mut().for_each(estimate_unsized_reads);
+        let has_sample = self.reactions.is_some_and(Reactions::has_sample);
+        for (stored, refills) in self.stored.iter_mut().zip(&self.refills) {
+            estimate_unsized_reads(stored, refills, has_sample);
         }
         let began_empty = self.reactions.is_none() || self.has_missed && !self.has_older_keys;
         for key in &self.keys {
@@ -353,13 +375,15 @@ fn add_older_read(stored: &mut Stored, sampled_bytes: Option<u64>) {
     }
 }
 
-/// Where the sample lacks a pattern, its other reads stand in for those without a size.
-fn estimate_unsized_reads(stored: &mut Stored) {
-    if let Some(mean) = stored
-        .read_bytes
-        .sum()
-        .checked_div(stored.read_bytes.count())
-    {
+/// Values from before the log are taken to be as large as the refills of their pattern. If a sample lacks the pattern and there are no
+/// refills, its other reads stand in.
+fn estimate_unsized_reads(stored: &mut Stored, refills: &Histogram, has_sample: bool) {
+    let known = if has_sample && refills.count() == 0 {
+        &stored.read_bytes
+    } else {
+        refills
+    };
+    if let Some(mean) = known.sum().checked_div(known.count()) {
         (0..std::mem::take(&mut stored.unsized_reads)).for_each(|_| stored.read_bytes.add(mean));
     }
 }
