@@ -101,13 +101,15 @@ impl Watch {
                 counters,
             });
         }
-        let watcher = Watcher {
+        let mut watcher = Watcher {
             nodes,
             process,
             origin,
             samples: Vec::new(),
             interval: first_interval(length_min),
         };
+        // The thread has the lowest priority, so on a busy machine it may not run before a short load has ended.
+        watcher.sample();
         let (stop, stopped) = mpsc::channel();
         let is_held = Arc::<AtomicBool>::default();
         let held = Arc::clone(&is_held);
@@ -152,14 +154,11 @@ impl Watcher {
     fn run(mut self, stopped: &mpsc::Receiver<()>, is_held: &AtomicBool) -> Watched {
         // The load generator has priority over the sampler.
         set_idle_priority();
-        loop {
+        while stopped.recv_timeout(self.interval) == Err(RecvTimeoutError::Timeout) {
+            self.thin_out();
             if !is_held.load(Ordering::Relaxed) {
                 self.sample();
             }
-            if stopped.recv_timeout(self.interval) != Err(RecvTimeoutError::Timeout) {
-                break;
-            }
-            self.thin_out();
         }
         self.sample();
         let is_incomplete = |node: &Node| node.counters.is_incomplete;
