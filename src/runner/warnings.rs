@@ -525,13 +525,30 @@ pub(super) fn missed_capacity(wanted: u64, found: Calibration) -> String {
 pub(super) fn unexpected_key_count(
     wanted: u64,
     tolerance: f64,
+    limit_bytes: u64,
     samples: &[Sample],
 ) -> Option<String> {
     // Evictions are counted from the start of the run. The server was full when their number reached its final value.
     let evicted_keys = samples.last()?.evicted_keys;
-    let mut samples = samples.iter();
-    let full = samples.find(|sample| sample.evicted_keys == evicted_keys)?;
-    let stayed = full.keys;
+    let (earlier, later) = samples.split_at(
+        samples
+            .iter()
+            .position(|sample| sample.evicted_keys == evicted_keys)?,
+    );
+    let full = later.first()?;
+    // Keys can expire between that eviction and the sample. The cache had room for as many of them as fit into the free memory.
+    let expired = full
+        .expired_keys
+        .saturating_sub(earlier.last().map_or(0, |sample| sample.expired_keys));
+    let empty_bytes = earlier
+        .first()
+        .filter(|sample| sample.keys == 0)
+        .map_or(0, |sample| sample.used_memory_bytes);
+    let free_share = limit_bytes.saturating_sub(full.used_memory_bytes) as f64
+        / limit_bytes.saturating_sub(empty_bytes).max(1) as f64;
+    let with_room =
+        (full.keys as f64 / (1.0 - free_share)).min(full.keys.saturating_add(expired) as f64);
+    let stayed = full.keys.max(wanted.min(with_room as u64));
     let off = stayed.abs_diff(wanted) as f64 / wanted.max(1) as f64;
     (evicted_keys > 0 && off > tolerance.max(OFF)).then(|| {
         format!(
@@ -639,7 +656,7 @@ mod tests {
         };
         let warned = |seen: &[(u64, u64)]| {
             let samples: Vec<_> = seen.iter().copied().map(sample).collect();
-            unexpected_key_count(2000, 0.05, &samples)
+            unexpected_key_count(2000, 0.05, 0, &samples)
         };
         let filled = [(447, 0), (1765, 2235), (1985, 7209)];
         assert_eq!(warned(&filled), None);
@@ -775,5 +792,28 @@ mod tests {
             directive("lfu-decay-time", "0"),
         ];
         assert!(clocked(&steady, 5_000, (58, 62)).warnings().is_empty());
+    }
+
+    #[test]
+    fn keys_that_expired_after_the_last_eviction_had_room() {
+        let warning = |used_memory_bytes, expired_keys| {
+            let sample = Sample {
+                at_s: 1.0,
+                used_memory_bytes,
+                rss_bytes: 0,
+                keys: 1600,
+                evicted_keys: 50,
+                expired_keys,
+                hits: 0,
+                misses: 0,
+                cpu_s: 0.0,
+            };
+            unexpected_key_count(2000, 0.05, 200_000, &[sample])
+        };
+        assert_eq!(warning(160_000, 900), None);
+        // Expiry explains nothing if the memory is full, or if no key has expired.
+        for text in [warning(200_000, 900), warning(160_000, 0)] {
+            assert!(text.unwrap().contains("kept 1,600 keys"));
+        }
     }
 }

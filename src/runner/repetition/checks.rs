@@ -22,8 +22,12 @@ impl Run<'_> {
         if let Capacity::Keys(wanted) = self.plan.capacity {
             let label = self.label(state.variant);
             let samples = &state.repetition.samples;
-            let told =
-                warnings::unexpected_key_count(wanted, self.plan.capacity_tolerance, samples);
+            let told = warnings::unexpected_key_count(
+                wanted,
+                self.plan.capacity_tolerance,
+                limit,
+                samples,
+            );
             self.warn(told.map(|text| Warning::new(Kind::KeyCount, text).at(&label, None)));
             return;
         }
