@@ -26,6 +26,7 @@ mod node_rate;
 mod one_line;
 mod open_files_limit;
 mod output_format;
+mod outside_files;
 mod parts;
 mod passed_signals;
 mod password;

@@ -156,7 +156,7 @@ impl SourceArgs {
             None => Ok(trace.refuse_for(&self.source).map(|()| None)?),
             Some(path) if is_workload(path) => {
                 trace.refuse_for(path)?;
-                workload_plan(path).map(Some)
+                workload_plan(path, &trace).map(Some)
             }
             Some(path) => Ok(Some((trace.plan(path)?, false))),
         }
@@ -164,13 +164,17 @@ impl SourceArgs {
 }
 
 /// Reads a workload file. The second value says whether its keys are always equally popular.
-fn workload_plan(path: &Path) -> anyhow::Result<(Plan, bool)> {
+fn workload_plan(path: &Path, trace: &TraceArgs) -> anyhow::Result<(Plan, bool)> {
     let overrides = Overrides {
         is_simulated: true,
         ..Overrides::default()
     };
     let mut plan = read_plan(path, &overrides)?;
     Mode::Plan.check(&plan).map_err(BadInput)?;
+    super::outside_files::check_traces(&plan, trace.traces())?;
+    for warning in cachebench_workload::warnings_without_server(&plan) {
+        super::terminal::warning(&warning);
+    }
     let is_steady = steady_workload::extend(&mut plan);
     Ok((plan, is_steady))
 }

@@ -372,6 +372,7 @@ impl Arguments {
                 (self.server.is_some(), "--memory-like", MEMORY_LIKE),
             ],
         );
+        super::outside_files::check_traces(&plan, self.trace.traces())?;
         workload::unused::warnings(&plan).for_each(terminal::warning);
         Ok(plan)
     }

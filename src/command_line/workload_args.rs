@@ -3,6 +3,7 @@
 use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 
+use super::outside_files::{self, OutsideFiles};
 use super::password::PasswordArgs;
 use super::terminal;
 use super::trace_workload::ReplayArgs;
@@ -35,7 +36,8 @@ pub(super) struct WorkloadArgs {
     /// does not know, `config` CONFIG SET, and `cluster` failovers and moving hash slots. Three
     /// permissions cost other applications' data: `evict` allows writes that could evict their
     /// keys, `overwrite` allows changing `existing` keys, and `flush` empties the database before
-    /// and after the run
+    /// and after the run. With any target, `files` lets the results quote files that the workload
+    /// names outside its folder and the working directory
     #[arg(long, value_name = "PERMISSION", value_delimiter = ',')]
     allow: Vec<String>,
     /// Prefix for all keys on an external server, such as team: for a user whose ACL allows only ~team:*
@@ -121,7 +123,7 @@ impl WorkloadArgs {
             (self.repeat.is_some(), "--repeat", "repeat"),
             (self.key_prefix.is_some(), "--key-prefix", "key_prefix"),
         ];
-        let (mut plan, is_trace) = match read_plan(file, overrides) {
+        let (mut plan, is_trace) = match self.read_plan(file, overrides) {
             Ok(plan) => {
                 self.replay.refuse_for(file)?;
                 (self.with_cache(plan, file, overrides)?, false)
@@ -133,6 +135,14 @@ impl WorkloadArgs {
         };
         warn_of_replaced(&mut plan, &self.set, &options);
         Ok((self.with_password(plan, overrides)?, is_trace))
+    }
+
+    fn read_plan(&self, file: &Path, overrides: &Overrides) -> anyhow::Result<Plan> {
+        let is_permitted = self
+            .allow
+            .iter()
+            .any(|name| name == outside_files::PERMISSION);
+        read_guarded(file, overrides, is_permitted)
     }
 
     /// Reads the workload of `plan` again if options such as --policy change it.
@@ -147,7 +157,7 @@ impl WorkloadArgs {
             .retain(|setting| replacement(setting, &options).is_none());
         let changes = match overrides.set == *given {
             true => self.replay.changes(&plan),
-            false => self.replay.changes(&read_plan(file, &overrides)?),
+            false => self.replay.changes(&self.read_plan(file, &overrides)?),
         };
         overrides.set.splice(
             ..0,
@@ -155,7 +165,7 @@ impl WorkloadArgs {
                 .iter()
                 .map(|(_, path, value)| format!("{path}={value}")),
         );
-        let mut plan = read_plan(file, &overrides).map_err(|mut error| {
+        let mut plan = self.read_plan(file, &overrides).map_err(|mut error| {
             if let Some(problems) = error.downcast_mut::<workload::Problems>() {
                 for (option, path, _) in &changes {
                     problems.rename_setting(path, option);
@@ -254,7 +264,12 @@ impl WorkloadArgs {
             });
         Overrides {
             target: self.target.clone(),
-            allow: self.allow.clone(),
+            allow: self
+                .allow
+                .iter()
+                .filter(|name| *name != outside_files::PERMISSION)
+                .cloned()
+                .collect(),
             clients: self.clients,
             seed: self.seed,
             set: self
@@ -307,21 +322,39 @@ fn replacement<'a>(
 ///
 /// As [`WorkloadArgs::load`].
 pub(super) fn read_plan(file: &Path, overrides: &Overrides) -> anyhow::Result<Plan> {
+    read_guarded(file, overrides, false)
+}
+
+fn read_guarded(
+    file: &Path,
+    overrides: &Overrides,
+    shows_outside_files: bool,
+) -> anyhow::Result<Plan> {
     let file = &match WorkloadSource::find(file)? {
         WorkloadSource::File(file) => file,
         WorkloadSource::Example(example) => return Ok(read_example(example, overrides)?.0),
     };
     let text = read(file)?;
-    let beside =
-        |name: &str| read(&relative_to_workload(file, name)).map_err(|error| error.to_string());
+    let outside = OutsideFiles::new(file, shows_outside_files);
+    let beside = |name: &str| {
+        let path = relative_to_workload(file, name);
+        let text = read(&path).map_err(|error| error.to_string())?;
+        outside.note(name, &path, &text);
+        Ok(text)
+    };
     let name = file.display().to_string();
-    Ok(load_with_support(
+    // The workload itself can be a link to any file.
+    if !file.starts_with("/dev") {
+        outside.note(&name, file, &text);
+    }
+    let loaded = load_with_support(
         &name,
         &text,
         overrides,
         &beside,
         &targets::directive_support,
-    )?)
+    );
+    Ok(outside.hide_in(loaded)?)
 }
 
 /// Returns the plan of an example, and the built-in files that it refers to. Other paths, as `--set` gives them, start at the

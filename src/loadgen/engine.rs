@@ -113,6 +113,8 @@ impl Engine {
                     break;
                 }
             }
+            let (pushed, _) = connection.scanner.skip_pushes(rest)?;
+            rest = rest.get(pushed..).unwrap_or_default();
             let step = if self.reads_contents {
                 self.look(connection, rest)?
             } else {

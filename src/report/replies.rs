@@ -22,7 +22,15 @@ pub(crate) fn of_phase(variant: &VariantRecord, phase: &str) -> Vec<Replies> {
 }
 
 /// The most frequent values, as in `“1” 60 times (75.0%) and “0” 20 times (25.0%)`.
+/// Of a check alone, only the counts are known.
 pub(crate) fn values(replies: &Replies) -> String {
+    if let (0, Some(passed)) = (replies.counted(), replies.passed) {
+        let failed = format::count(passed.all.saturating_sub(passed.some));
+        return format!(
+            "{} expected and {failed} other replies",
+            format::count(passed.some)
+        );
+    }
     let (all, mut values) = (replies.counted(), Vec::from_iter(&replies.values));
     values.sort_by_key(|(value, count)| (std::cmp::Reverse(*count), value));
     values.truncate(VALUES_SHOWN);
@@ -61,7 +69,7 @@ pub(super) fn section(recording: &Recording) -> Section {
                     .map(move |replies| (variant, phase, replies))
             })
     });
-    let table = TableOf::new(rows.filter(|row| row.2.counted() > 0))
+    let table = TableOf::new(rows.filter(|row| row.2.are_examined()))
         .by_variant(|row| &row.0.label)
         .column(Column::words("phase"), |row| row.1.to_owned())
         .column(Column::words("operation"), |row| row.2.operation.clone())

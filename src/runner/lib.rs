@@ -28,6 +28,7 @@ mod reconcile;
 mod recovery;
 mod repetition;
 mod scale;
+mod shown_errors;
 mod slot_load;
 mod stranded_pages;
 pub mod targets;
@@ -184,6 +185,7 @@ pub fn run_part(
         merged: Vec::new(),
     };
     recording.sum_up_warnings();
+    shown_errors::hide_in_timelines(&mut recording);
     Ok(recording.masked())
 }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use hdrhistogram::Histogram;
 
+use crate::shown_errors;
 use crate::targets::{CpuTimes, RunningTarget};
 use cachebench_loadgen::PhaseResult;
 use cachebench_loadgen::cluster::RedirectCounts;
@@ -11,7 +12,7 @@ use cachebench_loadgen::counters::MeasuredExt as _;
 use cachebench_loadgen::counters::Totals;
 use cachebench_loadgen::counters::{Measured, MeasuredKind};
 use cachebench_loadgen::timeline::Intervals;
-use cachebench_model::plan::{KeySpace, Load, Rate};
+use cachebench_model::plan::{Load, Plan, Rate};
 use cachebench_model::recording::counts::{Bytes, Transactions};
 use cachebench_model::recording::records::reads_by_space;
 use cachebench_model::recording::records::{
@@ -101,7 +102,7 @@ fn delayed_s(driven: &PhaseResult, seen: &Seen, elapsed_s: f64) -> f64 {
 pub(super) fn phase(
     name: &str,
     load: &Load,
-    keys: &KeySpace,
+    plan: &Plan,
     driven: &PhaseResult,
     seen: Seen,
 ) -> PhaseRecord {
@@ -114,14 +115,15 @@ pub(super) fn phase(
         operations: measured.counts.operations,
         operations_by_kind: by_kind(measured, |kind| kind.answered),
         latency_by_kind: latency_by_kind(measured),
-        errors: measured.errors(),
-        unspecific_error: (measured.unspecific_error().as_deref())
-            .map(cachebench_support::mask::ids_in),
+        errors: shown_errors::codes(measured.errors(), plan),
+        unspecific_error: measured
+            .unspecific_error()
+            .map(|text| shown_errors::text(&text, plan)),
         due: driven.due,
         in_flight: driven.in_flight,
         hits: measured.counts.hits,
         misses: measured.counts.misses,
-        reads_by_space: reads_by_space(keys, &measured.reads_by_space),
+        reads_by_space: reads_by_space(&plan.keys, &measured.reads_by_space),
         verified: measured.verified,
         fan_out: fan_out(driven),
         application: driven.application.clone(),

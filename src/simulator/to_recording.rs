@@ -27,7 +27,7 @@ use cachebench_traffic::survival::score;
 use cachebench_verdicts::assumed_rate;
 use cachebench_verdicts::gate::exact::{SAMPLE, SIMULATED};
 use cachebench_verdicts::gate::expectations;
-use cachebench_workload::directive;
+use cachebench_workload::{directive, unused, warnings_without_server};
 
 /// Creates the recording of a simulation. `phases` holds for each phase the counts of all caches at its end.
 pub(super) fn recording(
@@ -41,7 +41,7 @@ pub(super) fn recording(
 ) -> Recording {
     let (remarks, mut warnings) = (look.warnings(), Vec::new());
     let mut plan = look.add_to(plan.clone());
-    warnings.extend(Mode::Simulate.warnings(&plan));
+    warnings.extend(about_workload(&plan));
     warnings.extend(left_out(&plan, bytes_of(settings).1));
     warnings.extend(rejected(&plan, phases));
     plan.change_all(|own| own.expect.retain(|one| !is_about_speed(one)));
@@ -128,6 +128,14 @@ fn configuration(plan: &Plan, settings: &[CacheSetting], share: f64) -> BTreeMap
         all.insert("capacity".to_owned(), setting.size.to_string());
     }
     all
+}
+
+fn about_workload(plan: &Plan) -> Vec<String> {
+    let mut warnings = warnings_without_server(plan);
+    // Ignored options have been reported before the simulation.
+    warnings.retain(|text| !unused::warnings(plan).any(|told| told == text));
+    warnings.extend(Mode::Simulate.warnings(plan));
+    warnings
 }
 
 /// Returns a warning for each way in which the results depend on a rate that the workload does not give.

@@ -8,6 +8,7 @@ use serde_json::Value;
 use serde_json::error::Category;
 
 use crate::recording::StoredRecording;
+use cachebench_model::plan::elements;
 use cachebench_model::recording::provenance::Provenance;
 use cachebench_model::recording::records::{Recording, SCHEMA};
 use cachebench_support::input::{self, decode, is_stdin};
@@ -170,10 +171,17 @@ fn parse_all(text: &[u8], path: &Path) -> Result<(Recording, Provenance), ReadEr
         commit: serde_json::from_value(head.commit).ok(),
         branch: serde_json::from_value(head.branch).ok(),
     };
-    Ok((
-        Recording::from(recording?).without_passwords(),
-        provenance.checked(),
-    ))
+    let mut recording = Recording::from(recording?).without_passwords();
+    if provenance.behaviour_of(&recording) < elements::STORED_SINCE {
+        recording.plan.change_all(|own| {
+            let has_elements = own
+                .operations()
+                .flat_map(|operation| &operation.words)
+                .any(|word| elements::named_by(word).is_some());
+            own.has_early_elements = has_elements;
+        });
+    }
+    Ok((recording, provenance.checked()))
 }
 
 fn load(path: &Path) -> Result<Vec<u8>, ReadError> {

@@ -12,6 +12,7 @@ use crate::Traces;
 use crate::key_uses::KeyUse;
 use crate::trace;
 use cachebench_model::limits;
+use cachebench_model::plan::outside_files::{HOW_TO_SHOW, WHY_HIDDEN};
 use cachebench_model::plan::{Action, Load, Plan, RecordedTrace, Speed, TraceContent};
 use cachebench_model::recording::warning::{Kind, Warning};
 use cachebench_support::words;
@@ -53,11 +54,16 @@ pub fn look(plan: &Plan, traces: &Traces) -> Result<Look, String> {
         let Some(recorded) = load.recorded.as_deref() else {
             continue;
         };
-        let trace = traces.open(recorded)?;
+        let shown = |error| shown_error(error, plan, recorded);
+        let trace = traces.open(recorded).map_err(shown)?;
         look.lacks_replies |= !trace.is_recorded();
+        // The remark quotes the headings of a table.
+        if !plan.hides_trace(recorded) {
+            look.remarks.extend(trace.remark().map(str::to_owned));
+        }
         look.remarks
-            .extend(read(trace, recorded, load, &mut look.gaps)?);
-        let reactions = traces.reactions(load)?;
+            .extend(read(trace, recorded, load, &mut look.gaps).map_err(shown)?);
+        let reactions = traces.reactions(load).map_err(shown)?;
         look.remarks.extend(reactions.warnings(load));
         look.remarks
             .extend(default_sizes(plan).filter(|_| reactions.lacks_sizes(load)));
@@ -71,6 +77,17 @@ pub fn look(plan: &Plan, traces: &Traces) -> Result<Look, String> {
         })?);
     }
     Ok(look)
+}
+
+/// An error in a trace quotes its line.
+pub(crate) fn shown_error(error: String, plan: &Plan, trace: &RecordedTrace) -> String {
+    if !plan.hides_trace(trace) {
+        return error;
+    }
+    format!(
+        "{} cannot be replayed. The reason is not shown, because the file {WHY_HIDDEN}; {HOW_TO_SHOW}",
+        trace.name()
+    )
 }
 
 #[easy_ext::ext(LookExt)]
@@ -144,9 +161,9 @@ fn read(
         )
     });
     gaps.extend(trace.gaps());
-    let remarks = trace.remark().map(str::to_owned).into_iter();
-    Ok(remarks
-        .chain(trace.gaps())
+    Ok(trace
+        .gaps()
+        .into_iter()
         .chain(unrepeated)
         .chain(wait(recorded, longest_wait))
         .collect())

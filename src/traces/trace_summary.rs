@@ -53,7 +53,15 @@ pub struct TraceSummary {
 pub fn summaries(plan: &Plan, traces: &Traces) -> Result<Vec<TraceSummary>, String> {
     let replays = plan.loads().filter_map(|load| {
         let limit = load.until.count().unwrap_or(u64::MAX);
-        Some(TraceSummary::of(load.recorded.as_deref()?, traces, limit))
+        let recorded = load.recorded.as_deref()?;
+        let mut summary = TraceSummary::of(recorded, traces, limit);
+        if let Ok(summary) = &mut summary
+            && plan.hides_trace(recorded)
+        {
+            summary.reading = None;
+            summary.left_out_columns.fill("(hidden)".to_owned());
+        }
+        Some(summary.map_err(|error| crate::check_traces::shown_error(error, plan, recorded)))
     });
     replays.collect()
 }

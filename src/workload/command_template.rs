@@ -9,7 +9,9 @@ use super::from_yaml::FromText;
 use super::problem::TextProblem;
 use super::quantity::{Count, DIGITS, KeyRange, padding};
 use cachebench_model::ArgumentPartExt as _;
+use cachebench_model::command_table::Command;
 use cachebench_model::limits;
+use cachebench_model::plan::elements::{FIELD, FIELDS, MEMBER, MEMBERS};
 use cachebench_model::plan::{Argument, ArgumentPart, CommandOptions, text_bytes};
 use cachebench_support::words;
 
@@ -18,14 +20,8 @@ const PLACEHOLDERS: [&str; 16] = [
     "key", "key2", "cursor", "i", "draw", "keys", "pairs", "value", "field", "fields", "member",
     "score", "number", "ttl", "ttl_s", "script",
 ];
-/// The default number of different fields for `{field}`.
-const FIELDS: u64 = 10;
-/// The default number of different members for `{member}`.
-const MEMBERS: u64 = 100;
 /// The range of `{field}` and `{member}` until it is known how many elements their key has. See [`set_default_ranges`].
 pub(super) const ANY_ELEMENT: std::ops::Range<u64> = 0..u64::MAX;
-pub(super) const FIELD: &str = "field";
-pub(super) const MEMBER: &str = "member-";
 /// The default upper limit for the random number that `{score}` stands for.
 const SCORES: u64 = 1_000_000;
 
@@ -374,6 +370,15 @@ impl Parser<'_> {
         if let Some(name) = inside.strip_prefix("script:") {
             let script =
                 (self.read)(name.trim()).map_err(|message| problem(start, end + 1, message))?;
+            // The name of a command appears in messages and reports.
+            if !self.text[..start]
+                .trim_start()
+                .contains(char::is_whitespace)
+                && Command::named(&script).is_none()
+            {
+                let message = "the name of the command is missing; write it before the file, as in EVALSHA {script:limiter.lua} 1 {key}";
+                return Err(problem(start, end + 1, message));
+            }
             script.chars().for_each(|letter| push(parts, letter));
             self.has_script = true;
             return Ok(None);

@@ -64,8 +64,8 @@ pub use overrides::Overrides;
 pub use overrides::{EVERY_PHASE, MEASURED_PHASES};
 pub use problem::{Problem, Problems, Source, Span};
 pub use quantity::{bytes, capacity, duration, rate, share};
-pub use warnings::{default_sizes, warnings};
-pub use warnings::{directive, has_times};
+pub use warnings::{default_sizes, warnings, warnings_without_server};
+pub use warnings::{directive, has_times, snapshots};
 
 pub use directives::{POLICIES, POLICY, full_policy};
 pub use quantity::{count, factor, number};

@@ -256,6 +256,24 @@ impl Problems {
 
 #[easy_ext::ext(ProblemsExt)]
 pub impl Problems {
+    /// Replaces the problems within the file `name` by one that gives only the number of the first line, and `message`.
+    fn hide_file(&mut self, name: &str, message: &str) {
+        let mut is_told = false;
+        self.list.retain_mut(|problem| {
+            let Some(source) = self
+                .sources
+                .get(problem.span.source)
+                .filter(|source| source.name == name)
+            else {
+                return true;
+            };
+            let before = source.text.get(..problem.span.start).unwrap_or_default();
+            problem.message = format!("{name}:{}: {message}", before.matches('\n').count() + 1);
+            problem.span.source = usize::MAX;
+            !std::mem::replace(&mut is_told, true)
+        });
+    }
+
     /// Lets messages say that the last `count` values of `--set` came from `option`.
     fn rename_last_settings(&mut self, count: usize, option: &str) {
         let settings = self.sources.iter_mut().rev();

@@ -83,6 +83,44 @@ mod tests {
         assert!(missing.is_empty(), "{missing:?}");
     }
 
+    /// `tests/cli/promises/` gates these workloads against baselines of the releases.
+    #[test]
+    fn the_gated_workloads_use_every_released_key_of_the_embedded_server() {
+        const FOR_OTHER_SERVERS: &str = "allow ca certificate client_name cluster directives endpoint match password_env postgres \
+            program protocol query scale sentinels server_name spawn tls up_to url";
+        fn remove_used(value: &Value, unused: &mut BTreeSet<String>) {
+            for (key, inner) in value.as_object().into_iter().flatten() {
+                unused.remove(key);
+                remove_used(inner, unused);
+            }
+            for item in value.as_array().into_iter().flatten() {
+                remove_used(item, unused);
+            }
+        }
+        let fixtures = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/fixtures");
+        let mut unused = BTreeSet::new();
+        keys(&workload(), &mut unused);
+        for file in glob::glob(&format!(
+            "{}/behaviour/gated/*.yaml",
+            glob::Pattern::escape(fixtures)
+        ))
+        .unwrap()
+        {
+            let text = std::fs::read_to_string(file.unwrap()).unwrap();
+            remove_used(&json_of(&yaml::read(&text, 0).unwrap()), &mut unused);
+        }
+        let unreleased =
+            std::fs::read_to_string(format!("{fixtures}/unreleased/fields.txt")).unwrap();
+        for line in unreleased
+            .lines()
+            .filter(|line| line.starts_with("workload "))
+        {
+            unused.remove(line.rsplit('.').next().unwrap());
+        }
+        unused.retain(|key| !FOR_OTHER_SERVERS.split(' ').any(|other| other == key));
+        assert_eq!(unused, BTreeSet::new());
+    }
+
     /// Removing a line that is marked `(default…)` from `reference.yaml` does not change the plan of that workload.
     #[test]
     fn the_defaults_of_the_reference_are_the_defaults() {

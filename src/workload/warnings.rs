@@ -1,18 +1,19 @@
 //! Warnings about workloads that are valid but give misleading results. Each warning says what to change.
 
 use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use super::directives::NO_EVICTION;
 use super::{commands, ttl};
-use cachebench_model::GeneratedValuesExt as _;
-use cachebench_model::command_table::Command;
+use cachebench_model::command_table::{Command, Flag};
 use cachebench_model::plan::Expectation;
 use cachebench_model::plan::metric::{AnyMetric, Topic};
 use cachebench_model::plan::{
     Action, Capacity, ClockKind, Directive, GeneratedValues, Load, Operation, Phase, Plan,
     SizeDistribution, Target, TraceFormat, Values, Variant,
 };
+use cachebench_model::{GeneratedValuesExt as _, OperationExt as _};
 use cachebench_support::words;
 
 /// Slightly more than one tick of the LRU clock of Redis. A server cannot distinguish accesses within one tick.
@@ -22,22 +23,37 @@ const DEFAULT_BYTES: u64 = GeneratedValues::USUAL_BYTES;
 
 /// The warnings for `plan`, one sentence each.
 pub fn warnings(plan: &Plan) -> Vec<String> {
-    let mut seen = BTreeSet::new();
+    let of_runs = plan.own_plans().iter().flat_map(|own| {
+        [
+            nothing_is_evicted(own),
+            latency_of_a_closed_loop(own),
+            keys_blocks_others(own),
+            stores_others_values(own),
+        ]
+    });
+    distinct(
+        warnings_without_server(plan)
+            .into_iter()
+            .chain(of_runs.flatten()),
+    )
+}
+
+/// Those of the [`warnings`] that also hold for a simulation, which chooses its own caches and has no replies.
+pub fn warnings_without_server(plan: &Plan) -> Vec<String> {
     let all = plan.own_plans().iter().flat_map(of_one);
-    let all = all.chain(super::prerequisites::unmet(plan, &|_, _| None));
+    distinct(all.chain(super::prerequisites::unmet(plan, &|_, _| None)))
+}
+
+fn distinct(all: impl Iterator<Item = String>) -> Vec<String> {
+    let mut seen = BTreeSet::new();
     all.filter(|text| seen.insert(text.clone())).collect()
 }
 
 fn of_one(plan: &Plan) -> Vec<String> {
-    let advice = [
-        super::type_conflicts::warning(plan),
-        lru_without_ticks(plan),
-        nothing_is_evicted(plan),
-        latency_of_a_closed_loop(plan),
-        sizes_are_unknown(plan),
-        keys_blocks_others(plan),
-    ];
-    let advice = advice.into_iter().flatten();
+    let advice = super::type_conflicts::warning(plan)
+        .into_iter()
+        .chain(lru_without_ticks(plan))
+        .chain(sizes_are_unknown(plan));
     let advice = advice.chain(plan.phases.iter().filter_map(keys_without_ttl));
     let advice = advice.chain(unknown_commands(plan));
     let unknown = plan.unknown_settings.iter().map(|setting| {
@@ -45,6 +61,26 @@ fn of_one(plan: &Plan) -> Vec<String> {
     });
     let written = plan.ignored_settings.iter().chain(&plan.warnings).cloned();
     written.chain(unknown).chain(advice).collect()
+}
+
+fn stores_others_values(plan: &Plan) -> Option<String> {
+    let has_their_keys = plan.existing_keys.is_some() || snapshots(plan).next().is_some();
+    let reads_others = |operation: &Operation| {
+        // On an external server, only the keys that a command names get our prefix.
+        let is_script =
+            Command::named(operation.command()).is_some_and(|command| command.has(Flag::Scripting));
+        has_their_keys
+            || plan.target.is_external() && (is_script || operation.key_indices().is_none())
+    };
+    let (operation, _) = plan
+        .loads()
+        .flat_map(|load| load.operations.iter().zip(&load.options.commands))
+        .find(|(operation, options)| options.handling.counts_replies && reads_others(operation))?;
+    Some(format!(
+        "the results can contain values of other applications, because `{}` has `count_replies` and may read data that cachebench did not \
+         write; before you share or commit results, replace `count_replies` with a `check`, which stores only counts",
+        operation.name
+    ))
 }
 
 fn keys_blocks_others(plan: &Plan) -> Option<String> {
@@ -94,6 +130,15 @@ pub fn directive<'a>(plan: &'a Plan, variant: &'a Variant, name: &str) -> Option
         .chain(&plan.directives)
         .find(named)
         .map(|directive| directive.value.as_str())
+}
+
+/// The RDB files that the servers load at their start, if these exist.
+pub fn snapshots(plan: &Plan) -> impl Iterator<Item = PathBuf> {
+    plan.variants.iter().filter_map(|variant| {
+        let [folder, file] = ["dir", "dbfilename"].map(|name| directive(plan, variant, name));
+        folder.or(file)?;
+        Some(Path::new(folder.unwrap_or(".")).join(file.unwrap_or("dump.rdb")))
+    })
 }
 
 fn lru_without_ticks(plan: &Plan) -> Option<String> {
@@ -262,5 +307,20 @@ mod tests {
             "capacity: { bytes: 64mb }, values: { fixed: 10kb }"
         ));
         assert!(!warns("twitter", "capacity: { bytes: 64mb }"));
+    }
+
+    #[test]
+    fn counting_the_values_of_others_is_told() {
+        for (existing, setting, is_told) in [
+            (true, "count_replies: true", true),
+            (true, "check: 1", false),
+            (false, "count_replies: true", false),
+        ] {
+            let yaml = format!(
+                "keys: {{ count: 5, existing: {existing} }}\nphases: [ read: {{ operations: {{ get: {{ {setting} }} }} }} ]"
+            );
+            let warning = stores_others_values(&crate::parse(&yaml).unwrap());
+            assert_eq!(warning.is_some(), is_told, "{yaml}");
+        }
     }
 }

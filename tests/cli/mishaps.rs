@@ -337,3 +337,16 @@ fn holds_a_recording(folder: &Path) -> bool {
         }
     })
 }
+
+#[test]
+fn invalidations_between_replies_are_not_checked_as_replies() {
+    let server = Server::start(Kind::Cachebench, &[]).unwrap();
+    let place = Place::with("keys: 5
+phases:
+  - mix: { count: 300, clients: 2, operations: { get: { share: 45%, check: '!= invalidate' }, set: 45%, CLIENT TRACKING ON: 10% } }
+expect: [mix.checks == 100%, mix.errors == 0]");
+    place.must_end(
+        0,
+        &format!("run workload.yaml --target {}?protocol=3", server.url()),
+    );
+}

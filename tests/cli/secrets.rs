@@ -354,3 +354,61 @@ fn the_texts_of_files_are_only_text() {
     .unwrap();
     assert_harmless(&printed(&place, "check workload.yaml", 2));
 }
+
+/// All that a command prints, and writes into `out`.
+fn published(place: &Place, line: &str, code: i32) -> String {
+    let mut text = printed(place, line, code);
+    for file in fs::read_dir(place.out()).into_iter().flatten() {
+        text += &fs::read_to_string(file.unwrap().path()).unwrap_or_default();
+    }
+    text
+}
+
+#[test]
+fn a_check_stores_counts_and_no_values() {
+    let server = Server::start(Kind::Cachebench, &[]).unwrap();
+    server.ask::<()>("SET session:0 rosebud");
+    let place = Place::with(
+        "keys: { existing: true, name: 'session:{i}', count: 3 }\nphases: [read: { operations: { get: { check: '!= nil' } } }]",
+    );
+    let text = published(
+        &place,
+        &format!("run workload.yaml --out out --target {}", server.url()),
+        0,
+    );
+    assert!(text.contains("1 expected and 2 other replies") && !text.contains("rosebud"));
+}
+
+#[test]
+fn the_text_of_an_outside_file_is_shown_only_with_permission() {
+    let outside = Place::with("key=1,rosebud'");
+    for (workload, code) in [
+        (
+            "phases: [read: { operations: 'EVAL return{{err=ARGV[1]}} 0 {script:link}' }]",
+            0,
+        ),
+        ("phases: [read: { operations: 'EVAL {script:link} 0' }]", 0),
+        (
+            "values: { file: link }\nphases: [save, read: { operations: { get: { count_replies: true } } }]",
+            0,
+        ),
+        ("values: { histogram: { file: link } }\nphases: [save]", 2),
+        (
+            "phases: [replay: { file: link, format: csv, columns: { key: id } }]",
+            2,
+        ),
+    ] {
+        let place = Place::with(&format!("keys: 2\n{workload}"));
+        std::os::unix::fs::symlink(outside.workload(), place.folder().join("link")).unwrap();
+        let text = published(&place, "run workload.yaml --out out", code);
+        assert!(
+            !text.contains("rosebud") && text.contains("--allow files"),
+            "{workload}"
+        );
+        assert!(
+            published(&place, "run workload.yaml --out out --allow files", code)
+                .contains("rosebud"),
+            "{workload}"
+        );
+    }
+}

@@ -426,3 +426,19 @@ fn a_key_that_prevents_a_write_was_accessed() {
         );
     }
 }
+
+#[test]
+fn a_simulation_gives_the_warnings_of_check() {
+    let place = crate::tool::Place::with(
+        "keys: { pages: { count: 20, rate: 9/s, ttl: 1s } }\nphases: [save, traffic: { for: 9s }]",
+    );
+    let json = |line| -> serde_json::Value {
+        serde_json::from_str(&place.must_end(0, line).stdout).unwrap()
+    };
+    let advice = &json("check workload.yaml --output-format json")["files"][0]["advice"][0];
+    assert!(advice.as_str().unwrap().contains("without a time to live"));
+    assert_eq!(
+        json("simulate workload.yaml --output-format json")["warnings"][0],
+        *advice
+    );
+}

@@ -8,7 +8,7 @@ use cachebench_report::gate::Basis;
 use cachebench_runner::{self as runner, NoObserver, StopFlag};
 use cachebench_traces::Traces;
 use cachebench_verdicts::gate::exact::{self, ExactGate};
-use cachebench_verdicts::gate::{behaviour, changes, settings};
+use cachebench_verdicts::gate::{behaviour, changes, same_templates, settings};
 
 /// Number of repetitions that show the scatter between seeds if the baseline has only one.
 const SEEDS: u32 = 5;
@@ -103,6 +103,7 @@ impl Rerun {
 fn renewed(baseline: &Plan, candidate: &Plan) -> Plan {
     let mut plan = baseline.clone();
     plan.change_all(|own| {
+        same_templates::renew(own, candidate);
         own.capacity_tolerance = own.capacity_tolerance.max(candidate.capacity_tolerance);
         if !own.has_given_rate() && !candidate.has_given_rate() {
             own.nominal_rate = candidate.nominal_rate;

@@ -281,9 +281,15 @@ impl NodeConnection {
         loop {
             self.tidy();
             let rest = self.input.get(self.seen..).unwrap_or_default();
-            if rest.is_empty() {
+            // A push would hide a redirection, and end up within a reply that is joined from several servers.
+            let (pushed, has_reply) = self.scanner.skip_pushes(rest)?;
+            if pushed > 0 {
+                self.input.drain(self.seen..self.seen + pushed);
+            }
+            if !has_reply {
                 return Ok(None);
             }
+            let rest = self.input.get(self.seen..).unwrap_or_default();
             let reply = match self.scanner.next(rest)? {
                 Step::More(used) => {
                     self.seen += used;

@@ -425,7 +425,9 @@ impl Turn<'_> {
         let Some(replies) = self.engine.tally.replies(link.last) else {
             return;
         };
-        replies.count(&self.open.value, 1);
+        if link.handling.counts_replies {
+            replies.count(&self.open.value, 1);
+        }
         if let Some(check) = link
             .handling
             .check
@@ -437,7 +439,12 @@ impl Turn<'_> {
 
     /// Processes the replies in `bytes`.
     fn read(&mut self, mut bytes: &[u8]) -> Result<(), LoadError> {
-        while !bytes.is_empty() {
+        loop {
+            let (pushed, has_reply) = self.connection.scanner.skip_pushes(bytes)?;
+            bytes = bytes.get(pushed..).unwrap_or_default();
+            if !has_reply {
+                break;
+            }
             let sent = self.connection.pending.get(self.open.queued.unwrap_or(0));
             let link = self
                 .sequences
@@ -473,7 +480,7 @@ impl Turn<'_> {
     /// Looks at the start of a reply: takes the first line of the results of EXEC, and copies a cursor or a value. Returns the number of bytes
     /// that were taken, or `None` if more are needed.
     fn begin_reply(&mut self, link: Link, bytes: &[u8]) -> Result<Option<usize>, LoadError> {
-        if link.handling.counts_replies {
+        if link.handling.reads_values() {
             let Some(value) = reply_value::peek(bytes)? else {
                 return Ok(None);
             };
@@ -592,7 +599,7 @@ impl Turn<'_> {
             self.retry_script(sent);
             return Ok(());
         }
-        if link.handling.counts_replies {
+        if link.handling.reads_values() {
             self.count_value(link, reply);
         }
         self.engine.number = integer(line).unwrap_or(0);

@@ -127,6 +127,33 @@ impl Scanner {
         self.piecewise(bytes, see)
     }
 
+    /// Skips the push messages and attributes at the start of `bytes`, for callers that read the bytes of a reply themselves. Returns
+    /// their length, and whether a reply begins or continues behind them.
+    #[inline]
+    pub(crate) fn skip_pushes(&mut self, bytes: &[u8]) -> Result<(usize, bool), Malformed> {
+        if self.skip | self.aside == 0 && !matches!(bytes, [b'>' | b'|', ..]) {
+            return Ok((0, !bytes.is_empty()));
+        }
+        self.skip_pushes_piecewise(bytes)
+    }
+
+    #[cold]
+    fn skip_pushes_piecewise(&mut self, bytes: &[u8]) -> Result<(usize, bool), Malformed> {
+        let mut used = 0;
+        while self.said.is_none() {
+            used += self.pass_over(bytes.get(used..).unwrap_or_default(), &mut |_| ());
+            let rest = bytes.get(used..).unwrap_or_default();
+            if rest.is_empty() || self.aside == 0 && !matches!(rest, [b'>' | b'|', ..]) {
+                break;
+            }
+            match head(rest)? {
+                Some(head) if self.element(&head, rest)? => used += head.length,
+                _ => return Ok((used, false)),
+            }
+        }
+        Ok((used, used < bytes.len()))
+    }
+
     /// Returns the code of the last error reply, such as `ERR` or `OOM`.
     #[must_use]
     pub fn word(&self) -> &[u8] {
@@ -645,5 +672,26 @@ pub(super) mod tests {
         }
         let endless = [b"+".to_vec(), vec![b'a'; LINE_LIMIT]].concat();
         assert_eq!(Scanner::default().next(&endless), Err(Malformed));
+    }
+
+    #[test]
+    fn pushes_are_skipped_wherever_they_are_split() {
+        let bytes =
+            b">2\r\n$10\r\ninvalidate\r\n*1\r\n$2\r\n>k\r\n>2\r\n$10\r\ninvalidate\r\n_\r\n:7\r\n";
+        let start = bytes.len() - 4;
+        for split in 0..=start {
+            let mut scanner = Scanner::default();
+            let (used, has_reply) = scanner.skip_pushes(&bytes[..split]).unwrap();
+            assert!(!has_reply, "{split}");
+            assert_eq!(
+                scanner.skip_pushes(&bytes[used..]),
+                Ok((start - used, true)),
+                "{split}"
+            );
+            assert_eq!(
+                scanner.next(&bytes[start..]),
+                Ok(Step::Reply(4, Reply::Value))
+            );
+        }
     }
 }

@@ -1,7 +1,9 @@
-//! Finds the passwords in the parts of a plan, such as directives and commands.
+//! Finds the passwords in the parts of a plan, such as directives and commands, and the text of outside files.
 
+use super::outside_files::{OutsideFile, Role, placeholder};
 use super::{
-    Application, Argument, ArgumentPart, Database, Directive, Operation, Plan, Servers, Target,
+    Application, Argument, ArgumentPart, Database, Directive, Operation, Phase, Plan,
+    RecordedTrace, Servers, Target,
 };
 use cachebench_support::mask;
 
@@ -79,5 +81,40 @@ pub(super) fn mask_target(target: &mut Target) {
         && let Servers::Sentinel(sentinels) = &mut endpoint.deployment.servers
     {
         sentinels.password.clear();
+    }
+}
+
+impl Plan {
+    pub fn hides_trace(&self, trace: &RecordedTrace) -> bool {
+        self.outside_files
+            .iter()
+            .any(|file| trace.files.contains(&file.path))
+    }
+}
+
+/// The constant texts in all commands.
+pub fn texts_mut(phases: &mut [Phase]) -> impl Iterator<Item = &mut String> {
+    let loads = phases.iter_mut().filter_map(Phase::load_mut);
+    loads
+        .flat_map(|load| &mut load.operations)
+        .flat_map(|operation| &mut operation.words)
+        .flat_map(|word| match word {
+            Argument::One(parts) => parts.as_mut_slice(),
+            _ => &mut [],
+        })
+        .filter_map(|part| match part {
+            ArgumentPart::Text(text) => Some(text),
+            _ => None,
+        })
+}
+
+pub fn hide_scripts(files: &[OutsideFile], phases: &mut [Phase]) {
+    for text in texts_mut(phases) {
+        if files
+            .iter()
+            .any(|file| matches!(&file.role, Role::Script(script) if text.contains(script)))
+        {
+            *text = placeholder(text);
+        }
     }
 }

@@ -12,6 +12,7 @@ mod comparison;
 mod cycle;
 mod deployment;
 mod deployment_url;
+pub mod elements;
 mod existing_keys;
 mod key_traffic;
 pub(crate) mod keys;
@@ -22,6 +23,7 @@ mod memcached_request;
 pub mod metric;
 pub mod modes;
 pub(crate) mod operation;
+pub mod outside_files;
 mod phase_options;
 pub(crate) mod question;
 mod released;
@@ -71,6 +73,7 @@ pub use load::{
     FanOut, KeyDistribution, PhaseEnd, PopularityShare, Rate, RateStep, ReadFrom, Speed,
     Subscription, TraceContent, TraceOperation, Ttl,
 };
+pub use masked::{hide_scripts, texts_mut};
 pub use memcached_request::{Expiry, MemcachedRequest, Store, StoreMode};
 use metric::AnyMetric;
 pub use metric::{Better, Measure, Metric, Unit};

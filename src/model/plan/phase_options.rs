@@ -61,6 +61,12 @@ pub struct Handling {
     pub check: Option<u16>,
 }
 
+impl Handling {
+    pub fn reads_values(self) -> bool {
+        self.counts_replies || self.check.is_some()
+    }
+}
+
 /// A command that begins or ends a transaction, or a part of it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TransactionCommand {

@@ -8,8 +8,9 @@ use serde_json::{Map, Value, json};
 
 use super::clean_up::CleanUp;
 use super::compared::Compared;
-use super::masked::{mask_application, mask_directives, mask_target};
+use super::masked::{hide_scripts, mask_application, mask_directives, mask_target};
 use super::metric::AnyMetric;
+use super::outside_files::OutsideFile;
 use super::{
     Application, Capacity, Client, ClockKind, Directive, Event, ExistingKeys, Expectation,
     KeySpace, KeyTraffic, Phase, Scaling, Servers, Survival, SurvivalCsv, Target, Threads,
@@ -93,6 +94,10 @@ pub struct Plan {
     pub existing_keys: Option<ExistingKeys>,
     /// The names that SCAN has found for existing keys. They may tell something about the users of the server, so no file gets them.
     pub found_keys: Option<Arc<[Vec<u8>]>>,
+    /// The files whose text is neither stored nor shown.
+    pub outside_files: Vec<OutsideFile>,
+    /// Whether the plan has `{field}` or `{member}`, and is from a release in which they did not name the elements that `set` stores.
+    pub has_early_elements: bool,
     pub value_options: ValueOptions,
     /// Whether all traces have turned out to be from `cachebench record`, which have the sizes of all values.
     pub has_traces_with_replies: bool,
@@ -133,7 +138,7 @@ impl Plan {
             seed: _, client: _, target: _, servers: _, is_on_replica: _, directives: _, nominal_rate: _, rate_source: _,
             variants: _, compared: _,
             // Their effect is in the keys and the phases.
-            scaling: _, chosen_prefix: _, found_keys: _, has_traces_with_replies: _,
+            scaling: _, chosen_prefix: _, found_keys: _, has_traces_with_replies: _, outside_files: _, has_early_elements: _,
             // These change no request of a phase.
             name: _, question: _, answer: _, expect: _, stop_if: _, repeat: _, capacity_tolerance: _, allows_evict: _, allows_overwrite: _,
             allows_scripts: _, allows_modules: _,
@@ -195,18 +200,19 @@ impl Plan {
         let Self {
             target, threads, phases, value_options,
             // Each machine may reach another server first, or find other keys. Each variant is compared by its own plan.
-            is_on_replica, found_keys, compared,
+            is_on_replica, found_keys, compared, outside_files,
             name: _, question: _, seed: _, nominal_rate: _, rate_source: _, timeouts: _, client: _, application: _, directives: _,
             capacity: _, capacity_tolerance: _, keys: _, values: _, settle: _, events: _, read_back: _, survival: _, variants: _,
             repeat: _, expect: _, stop_if: _, servers: _, allows_evict: _, allows_overwrite: _, chosen_prefix: _, clean_up: _, scaling: _,
             allows_scripts: _, allows_modules: _,
             key_traffic: _, existing_keys: _, has_traces_with_replies: _, key_statistics: _, survival_csv: _, answer: _,
-            ignored_settings: _, warnings: _, unknown_settings: _,
+            ignored_settings: _, warnings: _, unknown_settings: _, has_early_elements: _,
         } = &mut self;
         *target = Target::Embedded {
             clock: ClockKind::Real,
         };
         (*threads, *is_on_replica, *found_keys, *compared) = (Threads::Auto, false, None, None);
+        outside_files.clear();
         phases.iter_mut().for_each(Phase::forget_machine);
         let hashed = value_options
             .files
@@ -221,14 +227,14 @@ impl Plan {
     pub fn masked(mut self) -> Self {
         #[rustfmt::skip]
         let Self {
-            target, application, directives, phases, variants, found_keys, compared,
+            target, application, directives, phases, variants, found_keys, compared, outside_files,
             // These hold no password, and no name of a user's key.
             name: _, question: _, seed: _, nominal_rate: _, rate_source: _, timeouts: _, threads: _, client: _, capacity: _,
             capacity_tolerance: _, keys: _, values: _, settle: _, events: _, read_back: _, survival: _, repeat: _, expect: _, stop_if: _,
             servers: _, allows_evict: _, allows_overwrite: _, is_on_replica: _, chosen_prefix: _, clean_up: _, scaling: _,
             allows_scripts: _, allows_modules: _,
             key_traffic: _, existing_keys: _, value_options: _, has_traces_with_replies: _, key_statistics: _, survival_csv: _,
-            answer: _, ignored_settings: _, warnings: _, unknown_settings: _,
+            answer: _, ignored_settings: _, warnings: _, unknown_settings: _, has_early_elements: _,
         } = &mut self;
         mask_target(target);
         mask_directives(directives);
@@ -246,6 +252,7 @@ impl Plan {
             mask_application(application);
         }
         phases.iter_mut().for_each(Phase::mask);
+        hide_scripts(&std::mem::take(outside_files), phases);
         *found_keys = None;
         for own in compared
             .iter_mut()

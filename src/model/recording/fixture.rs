@@ -511,6 +511,8 @@ fn flood_plan(variants: &[VariantRecord]) -> Plan {
         key_traffic: None,
         existing_keys: None,
         found_keys: None,
+        outside_files: Vec::new(),
+        has_early_elements: false,
         compared: None,
         answer: Vec::new(),
         ignored_settings: Vec::new(),

@@ -18,7 +18,7 @@ pub struct Replies {
     pub operation: String,
     /// The number of replies that were nil.
     pub nil: u64,
-    /// Up to 32 different values, each with its number of replies. Only with `check` or `count_replies`.
+    /// Up to 32 different values, each with its number of replies. Only with `count_replies`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub values: Vec<(String, u64)>,
     /// The number of counted replies that are not in `values`.
@@ -63,6 +63,11 @@ impl Replies {
             .fold(self.other_values, |sum, (_, count)| {
                 sum.saturating_add(*count)
             })
+    }
+
+    /// Whether the workload has asked for a check or for the values.
+    pub fn are_examined(&self) -> bool {
+        self.passed.is_some() || self.counted() > 0
     }
 
     /// Adds these replies to those of the same operation in `sums`.

@@ -32,7 +32,7 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
                 empty.extend(
                     hidden_nils(run, *variant, phase, &one).map(|share| (share, place.clone())),
                 );
-                counted.extend((one.counted() > 0).then_some((one, place, phase, *variant)));
+                counted.extend(one.are_examined().then_some((one, place, phase, *variant)));
             }
         }
     }
@@ -119,7 +119,7 @@ fn hidden_nils(
         .filter_map(|one| Some(*one.operations_by_kind.get(&operation.name)? as f64))
         .sum();
     let hit_ratio = variant.value(scope.metric(PhaseMeasure::HitRatio));
-    let is_known = replies.counted() > 0
+    let is_known = replies.are_examined()
         || operation.effect.may_miss()
             && (operation.follow.is_some()
                 || hit_ratio.is_some_and(|ratio| ratio <= 1.0 - NEARLY_ALL));

@@ -253,7 +253,7 @@ impl Run<'_> {
         let Action::Load(load) = &phase.action else {
             return Ok(());
         };
-        let mut record = to_recording::phase(&phase.name, load, &self.plan.keys, &driven, seen);
+        let mut record = to_recording::phase(&phase.name, load, self.plan, &driven, seen);
         record.left_out = state.left_out.pop_front().flatten().map(Portion::of);
         record.batched =
             self.takes_turns() && load.recorded.as_ref().is_some_and(|trace| trace.is_log());

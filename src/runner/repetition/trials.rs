@@ -52,8 +52,7 @@ impl Run<'_> {
             if driven.fault.is_some() || driven.interrupted {
                 break Some(sent);
             }
-            let record =
-                to_recording::phase(&search.phase, &own, &self.plan.keys, driven, seen.clone());
+            let record = to_recording::phase(&search.phase, &own, self.plan, driven, seen.clone());
             let timeline = to_recording::timeline(
                 index,
                 &driven.measured.intervals,

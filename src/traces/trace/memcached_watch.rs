@@ -78,6 +78,7 @@ pub struct Findings {
     has_sizes: bool,
     has_lookups: bool,
     has_stores: bool,
+    has_deletions: bool,
 }
 
 impl Findings {
@@ -106,6 +107,11 @@ impl Findings {
             (
                 self.has_stores,
                 "the log has no writes; if it was saved without `mutations`, each write counts as a read",
+            ),
+            (
+                self.has_deletions,
+                "the log shows no deletes; if the application sends any, they count as reads, because memcached marks them only from \
+                1.6.20 on, with `watch deletions`",
             ),
         ];
         lacks
@@ -276,6 +282,7 @@ impl<R: BufRead> AsTrace<R> {
                 self.lookups.insert(event.connection, place);
             }
         } else if field(line, "type") == Some("deleted") {
+            self.findings.has_deletions = true;
             // The line names no connection. But the key is locked from its lookup on, so that is the latest one.
             let mut earlier = self.waiting.range(..place).rev().take(LOOKUP_DISTANCE_MAX);
             if let Some((&own, lookup)) =
@@ -469,6 +476,7 @@ mod tests {
         assert!(
             remark.contains("no sizes")
                 && remark.contains("no writes")
+                && remark.contains("no deletes")
                 && !remark.contains("no reads")
         );
     }

@@ -1,11 +1,12 @@
 //! Which exact results differ between releases of cachebench by design. A gate cannot tell such a difference from a
 //! regression, so it excuses what the difference can explain.
 
-use super::changes;
 use super::comparable::matching_variants;
 use super::exact::SIMULATED;
 use super::figures::{self, Figure};
+use super::{changes, same_templates};
 use cachebench_model::OperationLookupExt as _;
+use cachebench_model::plan::elements;
 use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
 use cachebench_model::plan::{
     Better, Capacity, Database, Effect, Load, Operation, Plan, TraceFormat, Ttl, Unit,
@@ -273,6 +274,26 @@ static CHANGES: &[Change] = &[
         is_only_memory: false,
         reach: |_, _| 0.0,
         concerns: |old, new| had_rate_of_its_size(old) && time_matters(old, new),
+    },
+    Change {
+        since: elements::STORED_SINCE,
+        before: "its `{field}` and `{member}` did not name the stored elements",
+        is_only_memory: false,
+        reach: of_key_sizes,
+        concerns: |old, new| {
+            same_templates::have_other_elements(&old.recording.plan, &new.recording.plan)
+        },
+    },
+    Change {
+        since: 8,
+        before: "it read deletes, appends and missing sizes in a log of memcached in another way",
+        is_only_memory: false,
+        reach: of_requests,
+        // A recording does not tell such a log from a trace of `cachebench record`, whose results are unchanged.
+        concerns: |old, new| {
+            new.recording.plan.has_traces_with_replies
+                && of_requests(old, new) + of_key_sizes(old, new) > 0.0
+        },
     },
 ];
 

@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
 
-use super::in_words;
+use super::{in_words, same_templates};
 use cachebench_model::plan::compared::SEPARATOR;
 use cachebench_model::plan::{Action, Client, Phase, Plan, Target};
 use cachebench_model::recording::records::{Machine, Recording};
@@ -312,6 +312,8 @@ fn parts(of: &Plan, beside: &Plan) -> serde_json::Map<String, Value> {
     let loads = plan.phases.iter_mut().filter_map(Phase::load_mut);
     (loads.filter_map(|load| load.fan_out.as_mut()))
         .for_each(|one| one.channels.name.before.clear());
+    same_templates::renew_elements(&mut plan, beside);
+    same_templates::hide_as_in(&mut plan, beside);
     let mut parts = plan.workload();
     if let (true, Some(Value::Object(keys))) = (
         is_endpoint(of) || is_endpoint(beside),

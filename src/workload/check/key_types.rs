@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use super::keys::Keys;
-use crate::command_template::{self, ANY_ELEMENT, FIELD, MEMBER};
+use crate::command_template::{self, ANY_ELEMENT};
 use crate::context::Context;
 use crate::from_yaml::Spanned;
 use crate::quantity::Count;
@@ -13,6 +13,7 @@ use crate::{commands, traffic_commands};
 use cachebench_model::OperationExt as _;
 use cachebench_model::OperationLookupExt as _;
 use cachebench_model::limits;
+use cachebench_model::plan::elements::{FIELD, MEMBER};
 use cachebench_model::plan::{
     Argument, ArgumentPart, CommandOptions, Effect, FollowUp, FollowUpCondition, KeyChoice,
     KeyDistribution, KeyType, Load, Operation, Ttl, chain,

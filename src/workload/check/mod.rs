@@ -68,10 +68,7 @@ pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
     };
     let prefix = existing_keys::prefix(target::key_prefix(&target, &name, workload, cx), workload);
     let (capacity, capacity_tolerance) = target::capacity(&workload.capacity, cx);
-    let (own_servers, clean_up) = match target.is_external() {
-        true => (Servers::Plain, workload.clean_up.value()),
-        false => (servers.clone(), CleanUp::Always),
-    };
+    let (own_servers, clean_up) = ownership(&target, &servers, workload);
     let mut plan = Plan {
         question: workload.question.value(),
         seed: workload.seed.value().0,
@@ -109,6 +106,8 @@ pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
         key_traffic: None,
         existing_keys: None,
         found_keys: None,
+        outside_files: Vec::new(),
+        has_early_elements: false,
         value_options: ValueOptions::default(),
         has_traces_with_replies: false,
         key_statistics: workload.key_statistics.value(),
@@ -121,6 +120,15 @@ pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
     };
     complete(&mut plan, (&servers, &mut traffic), workload, cx);
     plan
+}
+
+/// The servers that cachebench starts itself, and when it deletes its keys.
+fn ownership(target: &plan::Target, servers: &Servers, workload: &Workload) -> (Servers, CleanUp) {
+    if target.is_external() {
+        (Servers::Plain, workload.clean_up.value())
+    } else {
+        (servers.clone(), CleanUp::Always)
+    }
 }
 
 /// Adds the settings whose checks need the rest of the plan.

@@ -301,7 +301,7 @@ impl Mix<'_> {
             handling.check = Some(self.options.checks.len() as u16);
             self.options.checks.push(text.check.clone());
         }
-        handling.counts_replies = handling.check.is_some() || settings.count_replies.value();
+        handling.counts_replies = settings.count_replies.value();
     }
 
     /// After NOSCRIPT, a script could not be repeated in its place among other commands.

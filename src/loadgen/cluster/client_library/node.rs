@@ -14,49 +14,77 @@ const READ_BYTES: usize = 16 * 1024;
 
 /// An open connection to a node.
 #[derive(Debug)]
-pub(super) struct NodeConnection(Stream);
+pub(super) struct NodeConnection {
+    stream: Stream,
+    scanner: Scanner,
+    /// What has arrived after the last reply, such as the start of a push message.
+    input: Vec<u8>,
+}
 
 impl NodeConnection {
     pub(super) fn new(stream: Stream) -> Self {
-        Self(stream)
+        Self {
+            stream,
+            scanner: Scanner::default(),
+            input: Vec::new(),
+        }
     }
 
-    /// Whether the node has kept the connection open while it had no request.
+    /// Whether the node has kept the connection open while it had no request, and has sent nothing but push messages.
     pub(super) fn is_open(&mut self) -> bool {
-        let mut byte = [0];
-        let mut buffer = ReadBuf::new(&mut byte);
         let mut cx = Context::from_waker(Waker::noop());
-        let read = Pin::new(&mut self.0).poll_read(&mut cx, &mut buffer);
-        read.is_pending()
+        let mut bytes = [0; 256];
+        while let Ok((pushed, false)) = self.scanner.skip_pushes(&self.input) {
+            self.input.drain(..pushed);
+            let mut buffer = ReadBuf::new(&mut bytes);
+            if Pin::new(&mut self.stream)
+                .poll_read(&mut cx, &mut buffer)
+                .is_pending()
+            {
+                return true;
+            }
+            if buffer.filled().is_empty() {
+                break;
+            }
+            self.input.extend_from_slice(buffer.filled());
+        }
+        false
     }
 
     /// Sends `request` and returns its reply. The replies to the first `skipped` commands in `request`, such as ASKING, are ignored.
     pub(super) async fn exchange(&mut self, request: &[u8], skipped: usize) -> io::Result<Vec<u8>> {
-        self.0.write_all(request).await?;
-        self.0.flush().await?;
-        let (mut bytes, mut scanner, mut left) = (Vec::new(), Scanner::default(), skipped);
-        let (mut begin, mut seen) = (0, 0);
+        self.stream.write_all(request).await?;
+        self.stream.flush().await?;
+        for _ in 0..skipped {
+            self.reply().await?;
+        }
+        self.reply().await
+    }
+
+    async fn reply(&mut self) -> io::Result<Vec<u8>> {
+        let mut seen = 0;
         loop {
-            bytes.reserve(READ_BYTES);
-            if self.0.read_buf(&mut bytes).await? == 0 {
-                return Err(io::ErrorKind::UnexpectedEof.into());
-            }
-            while let rest @ [_, ..] = bytes.get(seen..).unwrap_or_default() {
-                match scanner.next(rest).map_err(io::Error::other)? {
-                    Step::More(used) => {
-                        seen += used;
-                        break;
-                    }
-                    Step::Reply(used, _) if left > 0 => {
-                        (seen, left) = (seen + used, left - 1);
-                        begin = seen;
-                    }
+            let (pushed, has_reply) = self
+                .scanner
+                .skip_pushes(&self.input[seen..])
+                .map_err(io::Error::other)?;
+            self.input.drain(seen..seen + pushed);
+            if has_reply {
+                match self
+                    .scanner
+                    .next(&self.input[seen..])
+                    .map_err(io::Error::other)?
+                {
+                    Step::More(used) => seen += used,
                     Step::Reply(used, _) => {
-                        bytes.truncate(seen + used);
-                        bytes.drain(..begin);
-                        return Ok(bytes);
+                        let rest = self.input.split_off(seen + used);
+                        return Ok(std::mem::replace(&mut self.input, rest));
                     }
                 }
+            }
+            self.input.reserve(READ_BYTES);
+            if self.stream.read_buf(&mut self.input).await? == 0 {
+                return Err(io::ErrorKind::UnexpectedEof.into());
             }
         }
     }

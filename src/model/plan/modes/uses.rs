@@ -47,7 +47,7 @@ pub(super) fn of(plan: &Plan) -> Vec<Use> {
         found_keys, values, value_options, key_traffic, settle, phases, events, read_back, survival: Survival { probe, groups },
         survival_csv, key_statistics, variants, compared, repeat, expect, stop_if,
         // These are findings about the workload, and no settings.
-        has_traces_with_replies: _, ignored_settings: _, warnings: _, unknown_settings: _,
+        has_traces_with_replies: _, ignored_settings: _, warnings: _, unknown_settings: _, outside_files: _, has_early_elements: _,
     } = plan;
     let mut uses = Uses::default();
     uses.always(&row::TITLES, (name, question, answer));
@@ -224,7 +224,7 @@ impl Uses {
         #[rustfmt::skip]
         let crate::plan::Handling { elements, counts_replies, check, by_sha: _ } = handling;
         self.add(&row::LARGE_COLLECTIONS, elements.is_some());
-        self.with(&row::REPLY_VALUES, counts_replies, check);
+        self.add(&row::REPLY_VALUES, counts_replies || check.is_some());
         self.always(&row::DRAWS, (share, space));
         let is_transaction = TransactionCommand::of(operation).is_some();
         let plain = [
