@@ -82,15 +82,19 @@ def main() -> None:
             continue
         with tempfile.TemporaryDirectory() as folder:
             # Relative paths keep the folders of this machine out of the recording.
-            shutil.copy(workload, folder)
+            shutil.copytree(workload.parent, folder, dirs_exist_ok=True)
             command = ["cachebench", "run", workload.name, "--quiet", "--out", "out"]
-            subprocess.run(
+            result = subprocess.run(
                 command,
                 executable=program,
                 cwd=folder,
                 stdout=subprocess.DEVNULL,
-                check=True,
+                check=False,
             )
+            if result.returncode == EXIT_BAD_INPUT:
+                print(f"refused, so not pinned: {workload.name}")
+                continue
+            result.check_returncode()
             shutil.copy(f"{folder}/out/recording.json", baseline)
     earlier = [
         ending

@@ -1,6 +1,6 @@
 //! Command lines end as they did in the releases, and an upgrade alone fails no gate. `scripts/pin_release.py` wrote what is expected.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::Path;
 
@@ -11,7 +11,7 @@ use super::{of_release, text_of_release};
 use crate::tool::{Ending, cachebench};
 
 /// The releases that have `endings.json` and `baselines/`.
-const RELEASES: [&str; 3] = ["5480c5a", "be9712d", "297e3729"];
+const RELEASES: [&str; 4] = ["5480c5a", "be9712d", "297e3729", "909446b0"];
 
 #[derive(Deserialize)]
 struct Pinned {
@@ -156,4 +156,21 @@ fn another_optimum_passes_a_strict_gate_and_hides_no_regression() {
             .contains("The optimal hit ratio is not compared")
     );
     run(&format!("{line} --set capacity.keys=20"), folder.path()).must_be(3, &[]);
+}
+
+#[test]
+fn the_last_release_has_a_baseline_of_each_gated_workload() {
+    let names = |release, folder| -> BTreeSet<_> {
+        let files = fs::read_dir(of_release(release, folder))
+            .unwrap()
+            .map(|file| file.unwrap().path());
+        files
+            .filter(|file| file.is_file())
+            .map(|file| file.file_stem().unwrap().to_owned())
+            .collect()
+    };
+    assert_eq!(
+        names("behaviour", "gated"),
+        names(RELEASES.last().unwrap(), "baselines")
+    );
 }

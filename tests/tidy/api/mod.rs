@@ -16,7 +16,14 @@ use crate::tree::{inner_crates, read, root};
 use facts::{FORMAT, Interface};
 
 /// Each folder in `tests/fixtures/` lists what is new in that release.
-const RELEASES: [&str; 5] = ["22f2b95", "5480c5a", "be9712d", "297e3729", "unreleased"];
+const RELEASES: [&str; 6] = [
+    "22f2b95",
+    "5480c5a",
+    "be9712d",
+    "297e3729",
+    "909446b0",
+    "unreleased",
+];
 
 #[test]
 fn the_public_items_are_those_that_are_listed() {
