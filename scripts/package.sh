@@ -3,7 +3,7 @@
 #
 #   cachebench-VERSION-MACHINE-SYSTEM.tar.gz    for the system on which it runs: linux or macos
 #   cachebench_VERSION_ARCHITECTURE.deb         only on Linux; needs dpkg-deb
-#   cachebench-VERSION-py3-none-PLATFORM.whl    needs Python with pip, which installs maturin
+#   cachebench-VERSION-py3-none-PLATFORM.whl    needs Python with pip, which installs `wheel`
 #
 # On Linux, the program is linked statically, so it runs on every system with this processor architecture. The build needs glibc 2.36 or
 # later.
@@ -13,10 +13,13 @@ cd "$(dirname "$0")/.."
 machine=$(uname -m | sed 's/^arm64$/aarch64/')
 if [ "$(uname -s)" = Darwin ]; then
     system=macos target=$machine-apple-darwin
+    platforms=("macosx_11_0_$(uname -m)")
     owner=(--uid 0 --gid 0)
     linker=(-C "link-arg=-Wl,-dead_strip")
 else
     system=linux target=$machine-unknown-linux-gnu
+    # The program is static, so it also runs on Alpine Linux.
+    platforms=({manylinux_2_17,manylinux2014,musllinux_1_1}_"$machine")
     owner=(--owner 0 --group 0)
     export RUSTFLAGS="-C target-feature=+crt-static"
     # These options make the program smaller. Only on x86-64, Rust links with lld, which can merge equal functions.
@@ -69,33 +72,26 @@ CONTROL
 }
 
 python_wheel() {
+    local unpacked=$files/cachebench-$version-$machine-$system root=$files/wheel/cachebench-$version
+    mkdir -p "$root".data/{data,scripts} "$root.dist-info/licenses"
+    cp "$unpacked/bin/cachebench" "$root.data/scripts"
     # The files in `data` go to the folder of the Python environment, beside `bin`.
-    mkdir -p "$files/wheel/data"
-    cp -r "$files/cachebench-$version-$machine-$system/share" "$files/wheel/data"
-    cat >"$files/pyproject.toml" <<PROJECT
-[build-system]
-requires = ["maturin>=1.7,<2"]
-build-backend = "maturin"
-[project]
-name = "cachebench"
-dynamic = ["version"]
-[tool.maturin]
-bindings = "bin"
-manifest-path = "$PWD/Cargo.toml"
-data = "wheel"
-PROJECT
-    (cd "$files" && "$python" -m maturin build "${options[@]}" --strip --out "$out" -- "${linker[@]}")
-    # The program is static, so it also runs on Alpine Linux.
-    if [ $system = linux ]; then "$python" -m wheel tags --remove --platform-tag "+musllinux_1_1_$machine" "$out"/*.whl; fi
+    cp -R "$unpacked/share" "$root.data/data"
+    cp LICENSE-* "$root.dist-info/licenses"
+    printf '%s\n' "Metadata-Version: 2.1" "Name: cachebench" "Version: $version" \
+        "Summary: $(sed -n 's/^description = "\(.*\)"/\1/p' Cargo.toml)" \
+        "License: $(sed -n 's/^license = "\(.*\)"/\1/p' Cargo.toml)" >"$root.dist-info/METADATA"
+    printf '%s\n' "Wheel-Version: 1.0" "Generator: cachebench" "Root-Is-Purelib: false" \
+        "${platforms[@]/#/Tag: py3-none-}" >"$root.dist-info/WHEEL"
+    "$python" -m wheel pack --dest-dir "$out" "$files/wheel"
 }
 
 # Before the long build, because this needs the network.
-python3 -m venv target/maturin
-python=$PWD/target/maturin/bin/python
-"$python" -m pip install --quiet 'maturin>=1.7,<2' wheel
+python3 -m venv target/wheel
+python=$PWD/target/wheel/bin/python
+"$python" -m pip install --quiet wheel
 
-options=(--profile dist --locked --target "$target")
-cargo rustc "${options[@]}" --bin cachebench -- "${linker[@]}"
+cargo rustc --profile dist --locked --target "$target" --bin cachebench -- "${linker[@]}"
 version=$("$program" --version | cut -d ' ' -f 2)
 rm -rf "$out"
 mkdir -p "$out"
