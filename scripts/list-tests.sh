@@ -22,7 +22,7 @@ done <target/tests/programs.tsv | awk -v option="${1-}" '
         for (i = 1; i <= count; i++) {
             if (index($1 "::" $2, prefix[i]) != 1) continue
             is_used[i] = 1
-            if (group[i] == "[integrations]") suite = "integrations"
+            if (group[i] == "[integrations]" || group[i] == "[long]") suite = "integrations"
             if (group[i] == "[clock]") { stage = "clock"; order = i }
             if (group[i] == "[slow]") speed = "slow"
         }

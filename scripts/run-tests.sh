@@ -26,9 +26,21 @@ run_job() {
 }
 export -f run_job
 
+# Counts the results every 15 seconds, until its input ends.
+show_progress() {
+    local total shown
+    total=$(grep -c . "$jobs/list") || return 0
+    # Bash 3 has the same exit code for a timeout and for the end of the input.
+    while shown=$SECONDS && ! read -r -t 15 && ((SECONDS - shown >= 15)); do
+        awk -v total="$total" '/^test .* \.\.\. / { ended++; failed += / FAILED/ }
+            END { printf "%d of %d tests have ended, %d failed\n", ended, total, failed }' "$jobs"/*.log || true
+    done
+}
+
 processes=${1:?the number of processes is missing}
 jobs=$(mktemp -d target/tests/jobs.XXXXXX)
 trap 'cat "$jobs"/*.log 2>/dev/null || true; rm -r "$jobs"' EXIT
+cat >"$jobs/list"
 
 # shellcheck disable=SC2016 # the inner shell expands the argument
 awk -v jobs="$jobs" '
@@ -41,4 +53,4 @@ awk -v jobs="$jobs" '
             close(job)
             print job
         }
-    }' | xargs -r -n 1 -P "$processes" bash -c 'run_job "$1"' bash
+    }' "$jobs/list" | xargs -r -n 1 -P "$processes" bash -c 'run_job "$1"' bash | show_progress >&2

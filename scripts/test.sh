@@ -3,7 +3,7 @@
 # this machine, with the reason.
 #
 #   scripts/test.sh                  format, lints, and the tests that need at most Redis, Valkey and memcached
-#   scripts/test.sh --integrations   all other tests: with Docker, a browser, proxies, PostgreSQL, client libraries and frameworks
+#   scripts/test.sh --integrations   all other tests: long ones, and those with Docker, a browser, proxies, PostgreSQL and frameworks
 #   scripts/test.sh --quick          between edits: format, lints, and the short tests that need no server; installs nothing
 #
 # All three share one build. tests/groups.txt divides the tests among them.
@@ -76,7 +76,7 @@ lint() {
     fi
 
     if command -v shellcheck >/dev/null; then
-        shellcheck .ci/run scripts/*test*.sh scripts/peers.sh scripts/platforms.sh
+        shellcheck .ci/run scripts/*test*.sh scripts/package.sh scripts/peers.sh scripts/platforms.sh
     else
         skip "shellcheck: scripts/peers.sh installs it"
     fi
@@ -88,12 +88,25 @@ lint() {
     fi
 }
 
+# Reads Cargo's messages, and names the latest crate from time to time.
+show_built() {
+    local message count=0 shown=$SECONDS artifact='"compiler-artifact".*"name":"([^"]*)"'
+    while read -r message; do
+        [[ $message =~ $artifact ]] || continue
+        count=$((count + 1))
+        if ((SECONDS - shown >= 15)); then
+            echo "$count crates are built, the latest is ${BASH_REMATCH[1]}"
+            shown=$SECONDS
+        fi
+    done
+}
+
 # Builds the test programs, and notes the name, the package's folder and the file of each.
 build() {
     local targets=(--all-targets) tab=$'\t'
     if [ $suite = quick ]; then targets=(--lib --test pure --test tidy); fi
-    { "${cargo_test[@]}" --quiet "${targets[@]}" --no-run --message-format json-render-diagnostics >"$out/build.json"; } 2>&1 </dev/null |
-        tee "$out/build.log"
+    { "${cargo_test[@]}" --quiet "${targets[@]}" --no-run --message-format json-render-diagnostics |
+        tee "$out/build.json" | show_built >&3; } 2>&1 </dev/null | tee "$out/build.log"
     if [ -s "$out/build.log" ]; then
         echo "FAILED: the compiler has warnings"
         return 1
@@ -121,7 +134,7 @@ serial_checks() {
 
 step "peers, lints and build"
 # Both sides run at the same time. Nothing goes through the pipe; it only makes Ctrl-C end both.
-{ install_peers >&2; lint >&2; } | build
+{ install_peers >&2; lint >&2; } | build 3>&1
 if [ -x target/peers/bin/valkey-server ]; then export CACHEBENCH_VALKEY=$PWD/target/peers/bin/valkey-server; fi
 
 status=0
