@@ -67,5 +67,41 @@ pub(crate) fn measure(rounds: usize) {
                 false => cpu_us(ours.port, &cpu_of_children),
             },
         );
+        alternate(
+            &format!("workload, pipeline {pipeline}"),
+            rounds,
+            |is_ours| {
+                ours.ask::<()>("FLUSHALL");
+                if is_ours {
+                    workload_cpu_us(&ours, pipeline)
+                } else {
+                    cpu_us(ours.port, &cpu_of_children)
+                }
+            },
+        );
     }
+}
+
+/// The same load as an ordinary workload, which also counts its keys, deletes them and writes a report.
+fn workload_cpu_us(server: &Server, pipeline: u32) -> f64 {
+    const WORKLOAD: &str = "keys: 100k\nvalues: 32b\nphases: [mix: { operations: { get: 50%, set: 50% }, keys: uniform, for: 3s, clients: 50 }]";
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    std::fs::write(folder.path().join("mix.yaml"), WORKLOAD).expect("room for a workload");
+    let line = format!(
+        "run mix.yaml --out out --pipeline {pipeline} --target {}",
+        server.url()
+    );
+    let program = Kind::Cachebench
+        .program()
+        .expect("built for this benchmark");
+    let before = cpu_of_children();
+    succeed(
+        command(&on_core("1"), &program)
+            .current_dir(&folder)
+            .args(line.split(' ')),
+    );
+    let cpu_s = cpu_of_children() - before;
+    let recording =
+        cachebench::recording::read::read(&folder.path().join("out")).expect("a recording");
+    cpu_s * 1e6 / recording.variants[0].repetitions[0].phases[0].operations as f64
 }

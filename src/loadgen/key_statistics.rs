@@ -130,6 +130,9 @@ impl RequestAnalysis {
         }
         let mut counts = vec![0; traffic.keys.count as usize];
         let mut requests = RegeneratedRequests::of(traffic, taken);
+        if !self.optimum.needs_requests() {
+            requests.count_into(&mut counts);
+        }
         let has_effect = |one: &Operation| one.effect != Effect::Other;
         while let Some((key, used)) = requests.next() {
             if let Some(count) = counts.get_mut(key as usize) {
@@ -160,5 +163,23 @@ fn recorded_census(census: traffic::key_frequency::Census) -> Census {
         hottest_share: census.hottest_share,
         hottest_percent_share: census.hottest_percent_share,
         exponent: census.exponent,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn keys_are_counted_alike_with_and_without_their_order() {
+        let plan = cachebench_model::recording::fixture::zipf_read().plan;
+        let traffic = PhaseTraffic::of(&plan, plan.loads().last().unwrap(), 0, 0, 2);
+        let [in_order, in_batches] = [Some(10), None].map(|room| {
+            RequestAnalysis::new(room, plan.keys.count)
+                .regenerated(&traffic, &[700, 300])
+                .unwrap()
+        });
+        assert_eq!(in_order.iter().sum::<u64>(), 1000);
+        assert_eq!(in_order, in_batches);
     }
 }

@@ -88,6 +88,11 @@ impl Optimum {
         }
     }
 
+    /// Whether the order of the requests matters, because the server has evicted keys.
+    pub(crate) fn needs_requests(&self) -> bool {
+        self.room.is_some() && self.requests.is_ok()
+    }
+
     /// From now on, it is unknown which keys exist.
     pub fn lose_track(&mut self, why: &str) {
         if self.requests.is_ok() {

@@ -40,22 +40,35 @@ pub fn key_frequencies(draws: impl IntoIterator<Item = u64>) -> Option<Census> {
 /// Returns the maximum-likelihood exponent of a Zipf distribution over the most frequent ranks: the `s` for which the
 /// expected mean of `ln rank` equals the observed one (A. Clauset et al., Power-law distributions in empirical data,
 /// SIAM Review 51:4, 2009, equation 3.7 with an upper limit). The expected mean falls as `s` grows, so `s` is found by
-/// bisection.
+/// Newton's method, within bounds that keep it from overshooting.
 fn exponent(ranked: &[u64]) -> Option<f64> {
     let often = ranked.partition_point(|draws| *draws >= LEAST_DRAWS);
     let head = ranked.get(..often).filter(|head| head.len() >= 10)?;
     let logs: Vec<f64> = (1..=head.len()).map(|rank| (rank as f64).ln()).collect();
     let observed = mean(&logs, head.iter().map(|draws| *draws as f64));
-    let (mut low, mut high) = (0.0, 10.0);
+    let squares: Vec<f64> = logs.iter().map(|log| log * log).collect();
+    let mut bounds = 0.0..=10.0;
+    let mut exponent = 0.0_f64;
     for _ in 0..60 {
-        let middle = f64::midpoint(low, high);
-        if mean(&logs, logs.iter().map(|log| (-middle * log).exp())) > observed {
-            low = middle;
-        } else {
-            high = middle;
+        let weights: Vec<f64> = logs.iter().map(|log| (-exponent * log).exp()).collect();
+        let expected = mean(&logs, weights.iter().copied());
+        let variance = mean(&squares, weights.into_iter()) - expected * expected;
+        let next = exponent + (expected - observed) / variance;
+        if (next - exponent).abs() < 1e-9 {
+            break;
         }
+        bounds = if next > exponent {
+            exponent..=*bounds.end()
+        } else {
+            *bounds.start()..=exponent
+        };
+        exponent = if bounds.contains(&next) {
+            next
+        } else {
+            f64::midpoint(*bounds.start(), *bounds.end())
+        };
     }
-    Some(f64::midpoint(low, high))
+    Some(exponent)
 }
 
 fn mean(values: &[f64], weights: impl Iterator<Item = f64>) -> f64 {

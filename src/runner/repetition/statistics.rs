@@ -4,7 +4,7 @@ use crate::Run;
 use cachebench_loadgen::key_statistics::{RequestAnalysis, UNKNOWN_KEYS, has_other_keys};
 use cachebench_loadgen::optimum::{self, NoOptimum};
 use cachebench_model::plan::{Action, Capacity, KeySpace, Operation, Phase, Plan};
-use cachebench_model::recording::records::{PhaseRecord, Repetition, Sample};
+use cachebench_model::recording::records::{Census, PhaseRecord, Repetition, Sample};
 use cachebench_traffic::optimum::Budget;
 use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
 use cachebench_traffic::{KeyNames, slot};
@@ -74,8 +74,13 @@ pub fn complete_optimums(
     };
     let mut again = repetition.clone();
     analyse(plan, traces, &mut again, &sent, &|| false);
-    // Another version may draw other keys.
-    let census = |phase: &PhaseRecord| Some(phase.drawn.as_ref()?.census);
+    // Another version may draw other keys. The last digits of the exponent depend on how it is found.
+    let census = |phase: &PhaseRecord| {
+        Some(Census {
+            exponent: None,
+            ..phase.drawn.as_ref()?.census?
+        })
+    };
     if again
         .phases
         .iter()

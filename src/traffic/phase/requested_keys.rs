@@ -62,6 +62,38 @@ pub impl RegeneratedRequests {
         }
     }
 
+    /// Adds to `counts` how often each key is requested. Without their order and their uses, that is faster than the iterator.
+    fn count_into(&mut self, counts: &mut [u64]) {
+        let mut count = |key: u64| {
+            if let Some(count) = counts.get_mut(key as usize) {
+                *count += 1;
+            }
+        };
+        let is_plain = self
+            .rules
+            .iter()
+            .all(|rule| rule.keys == 1 && !rule.inserts);
+        if !is_plain
+            || self
+                .workers
+                .iter()
+                .any(|(source, _)| source.classes.is_some())
+        {
+            return self.for_each(|(key, _)| count(key));
+        }
+        // In a loop of their own, the cache misses of the counts overlap.
+        let mut batch = [0; 256];
+        for (mut source, mut left) in self.workers.drain(..) {
+            while left > 0 {
+                let length = left.min(batch.len() as u64);
+                let keys = &mut batch[..length as usize];
+                keys.fill_with(|| source.request(&self.rules).1);
+                keys.iter().copied().for_each(&mut count);
+                left -= length;
+            }
+        }
+    }
+
     /// Whether the next key is the first one of its request.
     fn begins_request(&self) -> bool {
         self.further == 0
