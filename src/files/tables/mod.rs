@@ -20,10 +20,14 @@ const LOST_WRITES_FILE: &str = "lost_writes.csv";
 /// Returns `text` as a field of a table, in quotes if it contains special characters. Where a spreadsheet would run the
 /// text as a formula, a `'` stands before it.
 pub(crate) fn field(text: &str) -> Cow<'_, str> {
-    let is_formula = text.trim_start().starts_with(['=', '+', '-', '@'])
-        && !text.parse().is_ok_and(f64::is_finite);
+    let is_formula = matches!(
+        text.trim_start().as_bytes(),
+        [b'=' | b'+' | b'-' | b'@', ..]
+    ) && !text.parse().is_ok_and(f64::is_finite);
     // Spreadsheets in many languages also end a field at a semicolon or a tab.
-    let needs_quotes = text.contains([',', '"', '\n', '\r', ';', '\t']);
+    let needs_quotes = text
+        .bytes()
+        .any(|byte| matches!(byte, b',' | b'"' | b'\n' | b'\r' | b';' | b'\t'));
     let mark = if is_formula { "'" } else { "" };
     if needs_quotes {
         Cow::Owned(format!("\"{mark}{}\"", text.replace('"', "\"\"")))

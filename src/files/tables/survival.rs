@@ -65,6 +65,7 @@ fn write_repetition(
     let touches = unpack_numbers(&survival.touches, count).map_err(io::Error::other)?;
     let name_of = KeyNames::new(&plan.keys);
     let mut name = Vec::new();
+    let mut groups = String::new();
     let rows = present.iter().zip(&written).zip(ranks.iter().zip(&touches));
     for (key, ((&present, &written), (&rank, touches))) in (0_u64..).zip(rows) {
         count_row();
@@ -76,12 +77,19 @@ fn write_repetition(
         } else {
             rank.to_string()
         };
-        let (name, groups) = (field(&name), groups_of(plan, key));
+        let name = field(&name);
+        if plan
+            .survival
+            .groups
+            .iter()
+            .any(|group| key == group.keys.start || key == group.keys.end)
+        {
+            groups = field(&groups_of(plan, key)).to_string();
+        }
         let (written, present) = (u8::from(written), u8::from(present));
         writeln!(
             out,
-            "{prefix},{key},{name},{},{written},{touches},{rank},{present}",
-            field(&groups)
+            "{prefix},{key},{name},{groups},{written},{touches},{rank},{present}"
         )?;
     }
     Ok(())
