@@ -66,29 +66,41 @@ pub(super) fn section(recording: &Recording, is_page: bool) -> Section {
 }
 
 /// What was special about the measurement of latencies.
-fn method(recording: &Recording) -> Option<&'static str> {
+fn method(recording: &Recording) -> Option<String> {
+    let transport = if recording.uses_socket() {
+        "a Unix socket"
+    } else {
+        "TCP"
+    };
     if recording.is_batched() {
-        return Some("of whole batches of the log's commands");
+        return Some("of whole batches of the log's commands".to_owned());
     }
     if recording.any_phase(|phase| phase.concurrent) {
-        return Some(match recording.shares_core() {
-            true => {
-                "over TCP and without a warm-up, with several repetitions running at once, each with its server and load generator on one core"
-            }
-            false => "over TCP and without a warm-up, with several repetitions running at once",
-        });
+        let cores = if recording.shares_core() {
+            ", each with its server and load generator on one core"
+        } else {
+            ""
+        };
+        return Some(format!(
+            "over {transport} and without a warm-up, with several repetitions running at once{cores}"
+        ));
     }
     if recording.shares_core() {
-        return Some("over TCP, with the server and the load generator on one core");
+        return Some(format!(
+            "over {transport}, with the server and the load generator on one core"
+        ));
+    }
+    if recording.uses_socket() {
+        return Some(format!("over {transport}"));
     }
     if recording.any_phase(|one| one.coalesced) {
         return Some(
-            "can include short waits in which the load generator collects memcached's replies to a pipeline",
+            "can include short waits in which the load generator collects memcached's replies to a pipeline".to_owned(),
         );
     }
     recording
         .any_phase(|one| one.staggered)
-        .then_some("of one load at a time, while the servers of other repetitions were idle; a slow load can lengthen their settle")
+        .then(|| "of one load at a time, while the servers of other repetitions were idle; a slow load can lengthen their settle".to_owned())
 }
 
 /// What the system did not tell. The recording has 0 or a placeholder for it.

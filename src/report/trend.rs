@@ -481,10 +481,8 @@ fn value(
     if newest.machine != one.machine && !is_exact {
         return Err("it ran on another machine than the newest recording".to_owned());
     }
-    if question.metric.definition().kind == FigureKind::Speed
-        && newest.shares_core() != one.shares_core()
-    {
-        return Err("only one of it and the newest recording had the server on the core of the load generator".to_owned());
+    if question.metric.definition().kind == FigureKind::Speed && !newest.has_path_like(one) {
+        return Err("only one of it and the newest recording had the server on the core of the load generator, or behind a Unix socket".to_owned());
     }
     if one.outcome != Outcome::Complete {
         return Err("its run was interrupted or failed".to_owned());

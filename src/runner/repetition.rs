@@ -29,14 +29,14 @@ use super::slot_load::SlotLoad;
 use super::threads::threads;
 use super::{Event, Run, RunEnd, RunError, tell_failure, warnings};
 use crate::targets::calibrate_maxmemory::directives;
-use crate::targets::{Info, Removals, RunningTarget, Watch};
+use crate::targets::{Info, LocalSocket, Removals, RunningTarget, Watch};
 use cachebench_loadgen::AckedWritesExt as _;
 use cachebench_loadgen::acked_writes::AckedWrites;
 use cachebench_loadgen::applied_writes::AppliedWrites;
 use cachebench_loadgen::written_keys::written_keys;
 use cachebench_loadgen::{KeyHistory, LoadError};
 use cachebench_model::OperationExt as _;
-use cachebench_model::plan::{Directive, Load, Plan};
+use cachebench_model::plan::{Directive, Load, Plan, Target};
 use cachebench_model::recording::records::{PhaseRecord, Repetition};
 use cachebench_model::recording::warning::Kind;
 use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
@@ -155,9 +155,7 @@ impl Run<'_> {
         // All variants get the same seed in the same repetition, so that they differ only in their directives.
         let seed = derive(self.plan.seed, &[SERVER_DRAWS, u64::from(number)]);
         let target = self.plan.target_of(self.plan.variants.get(variant));
-        let mut server =
-            RunningTarget::launch(self.plan, &target, &directives, seed, self.interrupt)
-                .map_err(|error| self.stop(error))?;
+        let mut server = self.launch(&target, directives.clone(), seed)?;
         (server.list_keys(key_names::of(self.plan, self.traces), self.interrupt))
             .and_then(|()| self.guard(&mut server))
             .map_err(|error| self.stop(error))?;
@@ -197,6 +195,23 @@ impl Run<'_> {
             repetition,
             ..self.state(variant, number, server, origin)
         })
+    }
+
+    fn launch(
+        &mut self,
+        target: &Target,
+        mut directives: Vec<Directive>,
+        seed: u64,
+    ) -> Result<RunningTarget, RunEnd> {
+        let may_use_socket = !self.judges_speed && self.takes_turns() && self.parts.is_none();
+        let socket = may_use_socket.then(|| LocalSocket::add_to(&mut directives));
+        let mut server =
+            RunningTarget::launch(self.plan, target, &directives, seed, self.interrupt)
+                .map_err(|error| self.stop(error))?;
+        if let Some(socket) = socket.flatten() {
+            server.use_socket(socket);
+        }
+        Ok(server)
     }
 
     fn announce(&mut self, variant: usize, repetition: u32) {

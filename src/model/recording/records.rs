@@ -257,7 +257,16 @@ impl Recording {
 
     /// Whether both runs have measured single requests in the same way.
     pub fn has_speed_like(&self, other: &Self) -> bool {
-        self.shares_core() == other.shares_core() && !self.is_batched() && !other.is_batched()
+        self.has_path_like(other) && !self.is_batched() && !other.is_batched()
+    }
+
+    /// Whether the requests of both runs took the same way to the server.
+    pub fn has_path_like(&self, other: &Self) -> bool {
+        self.shares_core() == other.shares_core() && self.uses_socket() == other.uses_socket()
+    }
+
+    pub fn uses_socket(&self) -> bool {
+        self.any_phase(|phase| phase.unix_socket)
     }
 
     pub fn is_batched(&self) -> bool {
@@ -542,6 +551,9 @@ pub struct PhaseRecord {
     /// Whether the load generator and the server took turns on one core, so that no latency includes the time for waking another.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub shared_core: bool,
+    /// Whether the embedded server got the load through a Unix socket instead of TCP, which lowers every latency.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unix_socket: bool,
     /// Whether the phase ran while the servers of other repetitions were idle in their `settle`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub staggered: bool,

@@ -16,7 +16,7 @@ use cachebench_verdicts::gate::comparable::matching_variants;
 
 /// Equal servers that are measured one after the other differ by about 15% in speed, however often each run repeats.
 pub(super) const SPEED_FACTOR: f64 = 1.3;
-const OTHER_CORES: &str = "Speed is not comparable, because only some servers shared a core with the load generator; `clock: real` prevents that.";
+const OTHER_CORES: &str = "Speed is not comparable, because only some servers shared a core with the load generator, or used a Unix socket; `clock: real` prevents that.";
 
 /// A metric that differs by more than chance between two variants.
 struct Finding {
@@ -218,7 +218,7 @@ impl Findings {
             self.is_batched = true;
             return None;
         }
-        if subject.is_speed() && sides[0].0.shares_core() != sides[1].0.shares_core() {
+        if subject.is_speed() && !sides[0].0.has_path_like(sides[1].0) {
             self.has_other_cores = true;
             return None;
         }

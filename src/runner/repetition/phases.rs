@@ -231,7 +231,7 @@ impl Run<'_> {
     }
 
     /// See [`needs_one_core`]. All variants are measured alike, so the plan of each must allow it.
-    fn takes_turns(&self) -> bool {
+    pub(super) fn takes_turns(&self) -> bool {
         let mut plans = self.all_plans().into_iter();
         plans.all(|plan| needs_one_core(plan, !self.judges_speed))
     }
@@ -255,6 +255,7 @@ impl Run<'_> {
         };
         let mut record = to_recording::phase(&phase.name, load, self.plan, &driven, seen);
         record.left_out = state.left_out.pop_front().flatten().map(Portion::of);
+        record.unix_socket = state.server.uses_socket();
         record.batched =
             self.takes_turns() && load.recorded.as_ref().is_some_and(|trace| trace.is_log());
         let reactions = self

@@ -47,6 +47,7 @@ impl RunningTarget {
             guard: None,
             is_refused: false,
             pages: None,
+            socket: None,
         })
     }
 }

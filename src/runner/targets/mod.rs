@@ -36,6 +36,7 @@ mod killed_run;
 mod lease;
 mod local_cluster;
 mod local_servers;
+mod local_socket;
 pub mod login;
 mod meeting_server;
 pub mod memcached;
@@ -80,6 +81,7 @@ pub use info_sampler::{Watch, Watched};
 pub(crate) use key_list::KeyList;
 pub use lease::Reservation;
 pub use lease::reserve;
+pub(crate) use local_socket::LocalSocket;
 pub use meeting_server::LocalMeetingServer;
 pub use missing_policies::missing_policies;
 pub(crate) use removals::Removals;
@@ -166,6 +168,7 @@ pub struct RunningTarget {
     is_refused: bool,
     /// The pages of a running memcached at the start.
     pages: Option<memcached::pages::Pages>,
+    socket: Option<LocalSocket>,
 }
 
 #[derive(Debug)]
@@ -318,6 +321,7 @@ impl RunningTarget {
             guard: None,
             is_refused: false,
             pages: None,
+            socket: None,
         };
         if !running.has_left {
             running.prepare(plan, target, directives, interrupt)?;

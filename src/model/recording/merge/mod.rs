@@ -98,7 +98,7 @@ fn add_phase(mine: &mut PhaseRecord, theirs: &PhaseRecord) -> Result<(), Damaged
         verified, fan_out, applied, latency, service_time, lateness, queued, client_threads, client_cpu_s, client_spin_s,
         client_delayed_s, client_stall_ns, reconnects, cluster, warm_start,
         // See `add_methods`.
-        shared_core: _, staggered: _, concurrent: _, batched: _, requests_by_worker: _, coalesced: _,
+        shared_core: _, unix_socket: _, staggered: _, concurrent: _, batched: _, requests_by_worker: _, coalesced: _,
         peak_misses: _, peak_errors: _, peak_queries: _, lengths: _, replies: _, // See `add_details`.
         // These follow from the sums.
         throughput: _, offered_rate: _,
@@ -184,6 +184,7 @@ fn add_details(mine: &mut PhaseRecord, theirs: &PhaseRecord) {
 /// What was special about the measurement of one part holds for the sum.
 fn add_methods(mine: &mut PhaseRecord, theirs: &PhaseRecord) {
     mine.shared_core |= theirs.shared_core;
+    mine.unix_socket |= theirs.unix_socket;
     mine.staggered |= theirs.staggered;
     mine.concurrent |= theirs.concurrent;
     mine.batched |= theirs.batched;
