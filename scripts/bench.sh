@@ -14,6 +14,7 @@
 #   client     CPU time and memory of the load generators
 #   memcached  CPU time per request on memcached, beside memtier_benchmark
 #   lateness   CPU time and lateness of paced load, beside valkey-benchmark, a minimal client and the last release
+#   few-cores  paced load with more threads than cores, and under a CPU quota beside valkey-benchmark
 #   cluster    how fast clusters start, fail over and move hash slots
 #   simulate   how fast traces are simulated, beside libCacheSim
 #   proxy      CPU time per request of `cachebench record`, beside HAProxy

@@ -2,8 +2,8 @@
 #
 # What do clients see when a master fails?
 #
-# A cluster of three masters with one replica each runs in this process under a constant load. One master is killed. Its clients
-# lose their connections and wait until the other masters have detected the failure and promoted the replica. Later the node is
+# A cluster of three masters with one replica each runs in this process under a constant load. One master is killed. Requests for
+# its keys fail until the other masters have detected the failure and promoted the replica. Later the node is
 # restarted without data and copies it from the new master. At the end every key is read, to find acknowledged writes that were
 # lost.
 #
@@ -23,7 +23,7 @@ phases:
       operations: { get: 80%, set: 20% }
       keys: { zipfian: { exponent: 0.99 } }
       clients: 30
-      pipeline: 256           # requests for the failed master do not hold up the others
+      pipeline: 256
       rate: 3k/s
       for: 12s
 

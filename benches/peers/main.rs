@@ -21,6 +21,7 @@
 mod client;
 mod cluster;
 mod cpu;
+mod few_cores;
 mod flood;
 mod floor;
 mod lateness;
@@ -41,7 +42,7 @@ use std::process::Command;
 
 use common::{program, program_or_skip};
 
-const PARTS: &str = "job floor names cpu server flood memory client lateness cluster simulate proxy logs memcached sale build regressions long-log";
+const PARTS: &str = "job floor names cpu server flood memory client lateness few-cores cluster simulate proxy logs memcached sale build regressions long-log";
 
 /// The command line options of this benchmark.
 struct Options {
@@ -148,6 +149,9 @@ fn main() {
     }
     if options.wants("lateness") {
         lateness::measure(options.rounds);
+    }
+    if options.wants("few-cores") {
+        few_cores::measure(options.rounds);
     }
     if options.wants("cluster") {
         cluster::measure(options.rounds);

@@ -343,6 +343,7 @@ mod tests {
             let application = Application::start(&settings, &keys, &access, &origin).unwrap();
             let traffic = PhaseTraffic {
                 key_traffic: None,
+                births: None,
                 load: &load,
                 keys: &keys,
                 values: &values,

@@ -520,6 +520,7 @@ mod tests {
         };
         let traffic = PhaseTraffic {
             key_traffic: None,
+            births: None,
             load: &load,
             keys: &keys,
             values: &Values::Template(Template::numbered("")),

@@ -1,15 +1,15 @@
 //! A connection of a worker to the server, with its pending requests and buffered data.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::io;
 use std::pin::Pin;
 use std::task::{Context, Poll, Waker, ready};
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-use super::cluster::ClusterConnection;
+use super::cluster::{Client, ClusterConnection};
 use super::connect::open_connection;
-use super::engine::{OpenRequests, Purpose};
+use super::engine::{AsideRequest, OpenRequests, Purpose};
 use super::error::LoadError;
 use super::journal::Request;
 use super::pubsub::Publication;
@@ -49,6 +49,8 @@ pub(super) struct Connection {
     pub(super) purposes: VecDeque<Purpose>,
     /// The pending writes, if the run keeps a journal.
     pub(super) writes: VecDeque<Request>,
+    /// Requests that wait for a failing node outside these queues, by their numbers in the connection to the cluster.
+    pub(super) aside: BTreeMap<u64, AsideRequest>,
     /// The state of transactions and other sequences of commands; `None` if the phase has none.
     pub(super) open: Option<Box<OpenRequests>>,
     /// Tells the connections of a worker apart once they have sent a command of a log; 0 before.
@@ -82,6 +84,7 @@ impl Connection {
             asked: VecDeque::new(),
             purposes: VecDeque::new(),
             writes: VecDeque::new(),
+            aside: BTreeMap::new(),
             open: None,
             number: 0,
             database: 0,
@@ -100,6 +103,32 @@ impl Connection {
             Stream::Cluster(cluster) => Some(cluster),
             _ => None,
         }
+    }
+
+    /// Tells a connection to a cluster which load it has.
+    pub(super) fn serve(&mut self, client: Client) {
+        if let Some(cluster) = self.cluster() {
+            cluster.serve(client);
+        }
+    }
+
+    /// Fails the requests that were set aside and are overdue by the time of their send.
+    pub(super) fn time_out_aside(&mut self, is_overdue: impl Fn(u64) -> bool) {
+        let Stream::Cluster(cluster) = &mut self.stream else {
+            return;
+        };
+        let overdue = self
+            .aside
+            .iter()
+            .take_while(|(_, request)| is_overdue(request.sent_ns()));
+        if overdue.map(|(number, _)| cluster.time_out(*number)).count() > 0 {
+            self.wake();
+        }
+    }
+
+    /// Whether all requests are answered.
+    pub(super) fn is_idle(&self) -> bool {
+        self.pending.is_empty() && self.aside.is_empty()
     }
 
     /// Returns how many of `wanted` further requests the connection may get.

@@ -4,7 +4,10 @@ use std::collections::BTreeMap;
 
 use hdrhistogram::Histogram;
 
+use super::by_due_time::ByDueTime;
 use super::connection::Sent;
+pub use super::counts::Counts;
+use super::outages::{self, Gap};
 use super::progress::PhaseProgress;
 use super::pubsub::Published;
 use super::resp::scan::Scanner;
@@ -29,43 +32,6 @@ const UNSPECIFIC: &[u8] = b"ERR";
 /// The name under which errors without an error code are counted. New kinds of errors are also counted under it when
 /// there are already too many kinds.
 const OTHER: &str = "other";
-
-/// The counters that are also recorded for each time interval of a phase.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct Counts {
-    /// Number of replies, including error replies and the replies to writes that follow a miss.
-    pub operations: u64,
-    /// Number of reads that found their key.
-    pub hits: u64,
-    /// Number of reads that did not find their key.
-    pub misses: u64,
-    /// Number of error replies, and of requests that failed because of a timeout or a lost connection.
-    pub errors: u64,
-}
-
-impl Counts {
-    /// Returns by how much the counters have grown since their earlier state `before`.
-    #[must_use]
-    pub fn since(&self, before: &Self) -> Self {
-        Self {
-            operations: self.operations - before.operations,
-            hits: self.hits - before.hits,
-            misses: self.misses - before.misses,
-            errors: self.errors - before.errors,
-        }
-    }
-
-    /// Returns the sums of these counters and those in `other`.
-    #[must_use]
-    pub fn plus(&self, other: &Self) -> Self {
-        Self {
-            operations: self.operations + other.operations,
-            hits: self.hits + other.hits,
-            misses: self.misses + other.misses,
-            errors: self.errors + other.errors,
-        }
-    }
-}
 
 /// What replies have shown about the fields and members of collections.
 #[derive(Debug, Clone, Default)]
@@ -113,6 +79,11 @@ pub struct Totals {
     pub coalesced: bool,
     /// `None` if the requests were not sent by the load generator's connections.
     pub sockets: Option<SocketCounts>,
+    pub by_due_time: ByDueTime,
+    /// `None` if outages were not looked for, or a worker had no requests.
+    pub outages: Option<Vec<Gap>>,
+    /// Number of commands such as BLPOP that were still waiting for data at the end.
+    pub blocked: u64,
 }
 
 impl Totals {
@@ -131,6 +102,12 @@ impl Totals {
             .zip(other.open_lookups, u64::saturating_add);
         self.stall_ns = self.stall_ns.max(other.stall_ns);
         self.coalesced |= other.coalesced;
+        self.by_due_time.merge(other.by_due_time);
+        self.outages = match (self.outages.take(), other.outages) {
+            (Some(mine), Some(theirs)) => Some(outages::common(&mine, &theirs)),
+            (mine, theirs) => mine.or(theirs),
+        };
+        self.blocked += other.blocked;
         self.misses.merge(other.misses);
         self.errors.merge(other.errors);
         self.queries.merge(other.queries);
@@ -220,6 +197,9 @@ pub struct WorkerCounters {
     /// Service times of requests, and delays between their scheduled time and their send; only in an open loop.
     open: Option<OpenLoop>,
     timeline: Timeline,
+    by_due_time: ByDueTime,
+    /// Whether the last error has said that the server cannot serve requests.
+    pub(super) is_unavailable: bool,
     pub(super) seconds: Seconds,
 }
 
@@ -279,6 +259,8 @@ impl WorkerCounters {
             unsent: Latencies::new()?,
             open: open_loop.then(open).transpose()?,
             timeline: Timeline::new(now_ns),
+            by_due_time: ByDueTime::new(now_ns),
+            is_unavailable: false,
             seconds: Seconds::new(now_ns),
         })
     }
@@ -311,6 +293,11 @@ impl WorkerCounters {
             latencies: self.timeline.seen(),
             ..PhaseProgress::default()
         }
+    }
+
+    #[inline]
+    pub(super) fn counts(&self) -> Counts {
+        self.counts
     }
 
     /// Returns the number of errors of one kind so far.
@@ -386,6 +373,7 @@ impl WorkerCounters {
             };
             let Some(reply) = reply_to(sent) else { break };
             count += 1;
+            self.by_due_time.count(sent.due_ns, now_ns);
             kind.answered += 1;
             kind.replies.nil += u64::from(reply == Reply::Nil);
             kind.latency
@@ -462,6 +450,12 @@ impl WorkerCounters {
         }
     }
 
+    /// Like [`Self::unanswered`], for a request that fails because the phase ends.
+    pub(super) fn abandoned(&mut self, sent: Sent, now_ns: u64) {
+        self.unanswered(sent, now_ns);
+        self.by_due_time.fail_last();
+    }
+
     /// Starts to count values whose checksums are verified.
     pub fn verify(&mut self) {
         self.verified = Some(Verified::default());
@@ -482,6 +476,8 @@ impl WorkerCounters {
         self.counts.errors += 1;
         count_error(&mut self.errors, kind, 1);
         self.timeline.error(kind);
+        self.by_due_time.fail_last();
+        self.is_unavailable = outages::means_unavailable(kind);
     }
 
     /// Counts an error of the given kind, and keeps the text of the first such error.
@@ -505,6 +501,7 @@ impl WorkerCounters {
     /// Records the latency of a request that was scheduled at `due_ns`, sent at `sent_ns` and finished at `now_ns`.
     #[inline(always)]
     pub fn record_latency(&mut self, operation: u16, due_ns: u64, sent_ns: u64, now_ns: u64) {
+        self.by_due_time.count(due_ns, now_ns);
         let timeline = &mut self.timeline;
         if let Some(kind) = self.by_operation.get_mut(usize::from(operation)) {
             let ended = |ns, times| timeline.record(ns, times);
@@ -520,6 +517,8 @@ impl WorkerCounters {
         let timeline = &mut self.timeline;
         let ended = |ns, times| timeline.record(ns, times);
         self.unsent.push(now_ns.saturating_sub(due_ns), ended);
+        self.by_due_time.count(due_ns, now_ns);
+        self.by_due_time.fail_last();
     }
 
     /// Records how much later than scheduled a request was sent. If no connection was free since `full_since_ns`, the
@@ -542,6 +541,7 @@ impl WorkerCounters {
             .flush(|ns, times| self.timeline.record(ns, times));
         let totals = self.misses_and_errors();
         [self.totals.misses, self.totals.errors] = self.seconds.finish(totals);
+        self.totals.by_due_time = self.by_due_time.finish();
         let queued = self.open.as_ref().map_or(0, |open| open.queued);
         let (service, lateness) = match self.open {
             Some(open) => (Some(open.service.histogram), Some(open.lateness.histogram)),

@@ -8,9 +8,11 @@ mod log;
 mod reply_value;
 mod sequence_rules;
 mod sequences;
+mod set_aside;
 
 pub(super) use log::{LogInFlight, Purpose};
 pub(super) use sequences::{OpenRequests, Sequences};
+pub(super) use set_aside::{AsideRequest, put_all_back};
 
 use super::acked_writes;
 use super::connection::{Connection, Sent};

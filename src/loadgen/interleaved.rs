@@ -22,8 +22,9 @@ use super::counters::{Counts, Measured};
 use super::error::LoadError;
 use super::job::Job;
 use super::key_history::KeyHistory;
+use super::polling::Polling;
 use super::replay::TraceReplay;
-use super::schedule::{has_a_core, nanoseconds};
+use super::schedule::nanoseconds;
 use super::stop_flag::StopFlag;
 use super::worker::connect_all;
 use super::worker_state::State;
@@ -238,7 +239,7 @@ where
             beside: sides.iter().map(|_| Vec::new()).collect(),
             sides,
             draws,
-            busy_polls: has_a_core(),
+            busy_polls: Polling::beside(1, 1).has_a_core(),
             cores: Vec::new(),
         })
     }

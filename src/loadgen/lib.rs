@@ -9,11 +9,13 @@ pub mod applied_writes;
 mod backoff;
 pub mod blocking;
 mod bulk;
+pub mod by_due_time;
 pub mod cluster;
 mod coalescing;
 mod connect;
 mod connection;
 pub mod counters;
+mod counts;
 mod cpu_time;
 pub mod durability;
 mod engine;
@@ -31,7 +33,9 @@ pub mod memcached;
 pub mod moved_keys;
 pub mod name_lookup;
 pub mod optimum;
+pub mod outages;
 mod outdated;
+mod polling;
 mod progress;
 mod pubsub;
 pub mod released;
@@ -92,6 +96,7 @@ pub use virtual_clock::VirtualTime;
 
 use cachebench_model::recording::application::ApplicationRecord;
 use counters::{Measured, WorkerCounters};
+use polling::Polling;
 use pubsub::subscribers::Subscribers;
 use schedule::nanoseconds;
 use worker::{Line, Message, WorkerResult};
@@ -172,8 +177,9 @@ pub fn run_share(
     };
     let counts = jobs.iter().map(|job| job.traffic.keys.count);
     let (count, nothing) = (counts.fold(0, u64::max), known.empty_like(0));
-    let listeners: Result<Vec<_>, _> = jobs.iter().map(Subscribers::open).collect();
-    let mut listeners = listeners?;
+    let mut listeners = Result::<Vec<_>, _>::from_iter(jobs.iter().map(Subscribers::open))?;
+    let threads = workers(jobs, share).count() + listeners.iter().flatten().count();
+    let polling = Polling::on_this_machine(threads, first.access);
     let (advance, driven) = thread::scope(|scope| {
         let (messages, inbox) = mpsc::channel();
         let (mut starts, mut threads) = (Vec::new(), Vec::new());
@@ -185,6 +191,7 @@ pub fn run_share(
                 messages: messages.clone(),
                 start: started,
                 interrupt,
+                polling,
             };
             // The first worker gets the accesses and writes of earlier phases and adds its own to them.
             let own = match starts.is_empty() {

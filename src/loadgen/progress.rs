@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::counters::Counts;
+use super::counts::Counts;
 use super::latency_buckets::LatencyBuckets;
 
 /// The progress of one or more workers in a phase, or in several phases.

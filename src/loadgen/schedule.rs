@@ -4,9 +4,9 @@
 //! waiting to be sent need no queue, because their scheduled times can be generated again.
 
 use std::io;
-use std::thread::available_parallelism;
 use std::time::Duration;
 
+use super::polling::Polling;
 use super::replay::Replay;
 use cachebench_model::plan::Load;
 use cachebench_support::system::Timer;
@@ -14,31 +14,6 @@ use cachebench_traffic::{Arrivals, Stream, worker_share};
 
 /// Maximum time between two checks for new requests of a trace.
 const READING_NS: u64 = 1_000_000;
-
-/// The limits that decide whether the load generator waits for a scheduled time with a timer or by polling the clock. A
-/// timer wakes the thread too late by the time that the core needs to leave its sleep state, so short waits poll the
-/// clock instead. That occupies a core, which must not be the server's.
-#[derive(Debug, Clone, Copy)]
-struct Watch {
-    /// The timer is set to this many nanoseconds before the scheduled time. The rest of the wait is spent polling the
-    /// clock.
-    early_ns: u64,
-    /// Waits of up to this many nanoseconds use no timer.
-    gap_ns: u64,
-}
-
-/// The limits for using a timer if there is a spare core: the timer is early enough for nearly every core to wake up.
-/// Sleeping through shorter gaps would save CPU time, but the server or another program can take the core meanwhile. That
-/// adds milliseconds to the measured latency.
-const WITH_A_CORE: Watch = Watch {
-    early_ns: 200_000,
-    gap_ns: 1_000_000,
-};
-/// The limits for using a timer if there is no spare core, so that polling the clock takes little time from the server.
-const WITHOUT: Watch = Watch {
-    early_ns: 40_000,
-    gap_ns: 60_000,
-};
 
 /// The schedule of the requests that one worker sends in a phase.
 #[derive(Debug)]
@@ -313,16 +288,11 @@ fn end_ns(load: &Load, began_ns: u64) -> u64 {
     })
 }
 
-/// Whether there is a spare CPU core for a thread that polls the clock.
-pub(super) fn has_a_core() -> bool {
-    available_parallelism().is_ok_and(|cores| cores.get() > 1)
-}
-
 /// Waits for the scheduled times of requests, with a timer or by polling the clock.
 #[derive(Debug)]
 pub struct PreciseSleep {
     timer: Timer,
-    watch: Watch,
+    polling: Polling,
 }
 
 impl PreciseSleep {
@@ -332,9 +302,13 @@ impl PreciseSleep {
     ///
     /// When the system cannot create a timer.
     pub fn new() -> io::Result<Self> {
+        Self::with(Polling::beside(1, 1))
+    }
+
+    pub(super) fn with(polling: Polling) -> io::Result<Self> {
         Ok(Self {
             timer: Timer::new()?,
-            watch: if has_a_core() { WITH_A_CORE } else { WITHOUT },
+            polling,
         })
     }
 
@@ -345,14 +319,7 @@ impl PreciseSleep {
     ///
     /// When the system cannot create a timer.
     pub fn without_polling() -> io::Result<Self> {
-        let watch = Watch {
-            early_ns: 0,
-            gap_ns: 0,
-        };
-        Ok(Self {
-            timer: Timer::new()?,
-            watch,
-        })
+        Self::with(Polling::NEVER)
     }
 
     /// Waits for a little less than `gap_ns` nanoseconds, so that the caller can poll the clock for the rest. If this
@@ -362,12 +329,12 @@ impl PreciseSleep {
     ///
     /// When the timer fails.
     pub async fn wait(&mut self, gap_ns: u64) -> io::Result<bool> {
-        if gap_ns <= self.watch.gap_ns {
+        if gap_ns <= self.polling.gap_ns {
             tokio::task::yield_now().await;
             return Ok(true);
         }
         self.timer
-            .sleep(Duration::from_nanos(gap_ns - self.watch.early_ns))
+            .sleep(Duration::from_nanos(gap_ns - self.polling.early_ns))
             .await?;
         Ok(false)
     }

@@ -67,6 +67,17 @@ impl Peer {
 
 #[easy_ext::ext(PeerExt)]
 pub impl Peer {
+    /// Whether the server is on this machine. For a host name, that is known after the first connection.
+    fn is_local(&self) -> bool {
+        match self {
+            Self::Unix(_) => true,
+            Self::Tcp(address) => address.ip().is_loopback(),
+            Self::Named { .. } => self
+                .last_address()
+                .is_some_and(|address| address.ip().is_loopback()),
+        }
+    }
+
     /// Returns the address at which the last connection was opened, if this is a host name.
     fn last_address(&self) -> Option<SocketAddr> {
         match self {

@@ -14,6 +14,7 @@ use tokio::sync::Notify;
 use tokio::time::{MissedTickBehavior, interval, sleep, sleep_until};
 
 use super::backoff::backoff;
+use super::connect::open_unguarded;
 use super::connection::Connection;
 use super::counters::Measured;
 use super::cpu_time::ThreadUsage;
@@ -21,9 +22,10 @@ use super::error::LoadError;
 use super::job::Job;
 use super::key_history::KeyHistory;
 use super::outdated::Outdated;
+use super::polling::Polling;
 use super::progress::PhaseProgress;
 use super::schedule::PreciseSleep;
-use super::server_address::Access;
+use super::server_address::{Access, LoginCommand};
 use super::socket_counters;
 use super::stop_flag::StopFlag;
 use super::tls::Connector;
@@ -43,6 +45,8 @@ const LOOKS_PER_LIMIT: u32 = 10;
 const LOOK_MIN: Duration = Duration::from_millis(1);
 /// Part of the seed for random delays before reconnecting, which makes them independent of other random numbers.
 const BACKOFF: u64 = 0x0bac_0ff0;
+/// The longest delay before the first connection of a worker tries again. It is the most that cachebench adds to a measured outage.
+const PROBE: Duration = Duration::from_millis(50);
 /// Minimum time that the pacer waits while all pipelines are full. For a shorter time, [`PreciseSleep`] would poll the clock.
 const FULL_WAIT_NS: u64 = 2_000_000;
 
@@ -89,6 +93,7 @@ pub(super) struct Line<'a> {
     /// Receives the start time of the phase in nanoseconds since the job's origin. Closed if the phase is cancelled.
     pub(super) start: Receiver<u64>,
     pub(super) interrupt: &'a StopFlag,
+    pub(super) polling: Polling,
 }
 
 impl Line<'_> {
@@ -110,6 +115,8 @@ struct Shared {
     done: Notify,
     /// Notifies the pacer, the task that sends scheduled requests, that a connection is free again.
     room: Notify,
+    /// Notifies the lost connections that one of them is open again.
+    reachable: Notify,
 }
 
 /// Runs one worker of the job, and returns its results.
@@ -147,8 +154,9 @@ pub(super) fn work(
             )?),
             done: Notify::new(),
             room: Notify::new(),
+            reachable: Notify::new(),
         });
-        begin(&shared, job, line.number, reconnects)?;
+        begin(&shared, job, line, reconnects)?;
         run_until_done(&shared, job, line).await;
         line.tell(Message::Progress(Box::new(
             shared.state.borrow_mut().advance(),
@@ -204,7 +212,7 @@ pub(super) async fn connect_all(
 fn begin(
     shared: &Rc<Shared>,
     job: &Job<'_>,
-    worker: usize,
+    line: &Line<'_>,
     reconnects: bool,
 ) -> Result<(), LoadError> {
     let mut access = job.way();
@@ -222,7 +230,7 @@ fn begin(
             pipeline: job.traffic.load.pipeline as usize,
             seed: derive(
                 job.traffic.seed,
-                &[BACKOFF, job.traffic.phase, worker as u64, index as u64],
+                &[BACKOFF, job.traffic.phase, line.number as u64, index as u64],
             ),
         };
         tokio::task::spawn_local(async move { serve_connection(&shared, index, &redial).await });
@@ -237,7 +245,7 @@ fn begin(
         ));
     }
     if needs_pacing {
-        let (shared, mut waiter) = (Rc::clone(shared), PreciseSleep::new()?);
+        let (shared, mut waiter) = (Rc::clone(shared), PreciseSleep::with(line.polling)?);
         let yielding = Yielding::to(&access.peer);
         tokio::task::spawn_local(async move {
             if let Err(fault) = pace(&shared, &mut waiter, yielding).await {
@@ -262,12 +270,20 @@ async fn serve_connection(shared: &Shared, index: usize, redial: &Redial) {
         let closed = poll_fn(|cx| shared.with(|state| state.poll(index, cx))).await;
         for attempt in 0.. {
             if closed == Closed::Lost || attempt > 0 {
-                sleep(backoff(redial.seed, attempt)).await;
+                let longest = if index == 0 { PROBE } else { Duration::MAX };
+                let delay = backoff(redial.seed, attempt).min(longest);
+                tokio::select! {
+                    () = sleep(delay) => {}
+                    () = shared.reachable.notified(), if attempt > 0 => {}
+                }
             }
             match Connection::open(&redial.access, redial.pipeline).await {
                 Ok(connection) => {
                     let is_heard = !redial.access.login_commands.is_empty();
                     shared.with(|state| state.restore(index, connection, closed, is_heard));
+                    if index == 0 && attempt > 0 {
+                        shared.reachable.notify_waiters();
+                    }
                     break;
                 }
                 Err(fault) => shared.with(|state| state.record_connection_error(fault)),
@@ -320,9 +336,11 @@ async fn run_until_done(shared: &Shared, job: &Job<'_>, line: &Line<'_>) {
                 running = false;
                 shared.end();
             }
-            _ = look.tick() => shared.with(State::drop_stalled),
+            _ = look.tick() => shared.with(|state| state.drop_stalled(look.period())),
             _ = tick.tick() => {
-                if !running {
+                if !running && has_only_blocked(shared, job).await {
+                    return;
+                } else if !running {
                     patience = match patience.checked_sub(TICK) {
                         Some(rest) => rest,
                         // The replies to the last requests need time as well. Otherwise, these would count as failed
@@ -341,6 +359,24 @@ async fn run_until_done(shared: &Shared, job: &Job<'_>, line: &Line<'_>) {
             }
         }
     }
+}
+
+/// Whether the phase can end, because its last requests are commands such as BLPOP that wait for data. A server that hangs looks the
+/// same, so it must answer on a new connection.
+async fn has_only_blocked(shared: &Shared, job: &Job<'_>) -> bool {
+    if !shared.state.borrow().only_blocks() {
+        return false;
+    }
+    let mut access = job.access.clone();
+    access.timeout = job.limits.drain;
+    access
+        .login_commands
+        .push(LoginCommand::optional(&["PING"]));
+    let is_alive = matches!(
+        open_unguarded(&access).await,
+        Ok(_) | Err(LoadError::Refused { .. })
+    );
+    shared.with(|state| state.end_blocked(is_alive))
 }
 
 /// The pacer: sends requests at their scheduled times until the end of the schedule.

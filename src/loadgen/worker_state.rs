@@ -5,15 +5,17 @@ use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
 use super::backoff::LONGEST;
+use super::cluster::Client;
 use super::coalescing;
 use super::connection::Connection;
 use super::counters::WorkerCounters;
 use super::cpu_time::ThreadUsage;
-use super::engine::{Engine, LogInFlight, Sequences};
+use super::engine::{Engine, LogInFlight, Sequences, put_all_back};
 use super::error::LoadError;
 use super::job::{Job, Limits};
 use super::journal::Recorder;
 use super::key_history::KeyHistory;
+use super::outages::Outages;
 use super::progress::PhaseProgress;
 use super::pubsub::publisher::Publisher;
 use super::schedule::nanoseconds;
@@ -30,6 +32,10 @@ use cachebench_traffic::phase::phase_traffic::Source;
 
 /// Size in bytes of the buffer for received data, which all connections of a worker share.
 const INPUT_BYTES: usize = 256 * 1024;
+/// The most memory for the requests that the clients of a worker set aside for failing nodes. Beyond it, a client waits.
+const ASIDE_BYTES_MAX: usize = 256 << 20;
+/// After this time without any reply, commands such as BLPOP are taken to wait for data.
+const BLOCKED_NS: u64 = 100_000_000;
 
 /// The connections, the engine and the last errors of one worker.
 pub(super) struct State {
@@ -57,6 +63,17 @@ pub(super) struct State {
     value_bytes: ValueBytes,
     /// See [`coalescing`].
     coalesces: bool,
+    /// What connections to a cluster have to know of the load.
+    client: Client,
+    /// Number of elements of `connections` that are open.
+    open: usize,
+    outages: Outages,
+    /// For each operation, whether it waits for data. Empty if none does, or if the phase has no time limit that would end the wait.
+    blocking: Vec<bool>,
+    /// The time of the last reply.
+    replied_ns: u64,
+    /// Whether the server has answered another client while the last requests were blocked; `None` before that is checked.
+    are_blocked: Option<bool>,
 }
 
 /// Why a connection was closed.
@@ -78,18 +95,9 @@ impl State {
     ) -> Result<Self, LoadError> {
         known.begin_phase(job.traffic.phase);
         let schedule = job.schedule(began_ns, number);
-        let operations = &job.traffic.load.operations;
-        let mut tally = WorkerCounters::new(operations, schedule.is_open_loop(), began_ns)
-            .map_err(|error| LoadError::System(std::io::Error::other(error.to_string())))?;
-        tally.count_by_key_space(job.traffic.keys);
         // The values that a replayed trace writes have no checksum.
         let verifies = job.traffic.values.are_verified() && job.traffic.load.recorded.is_none();
-        if verifies {
-            tally.verify();
-        }
-        if let Some(fan_out) = &job.traffic.load.fan_out {
-            tally.publish(fan_out);
-        }
+        let tally = counters(job, schedule.is_open_loop(), began_ns, verifies)?;
         let engine = Engine {
             reads_contents: verifies || job.traffic.load.fan_out.is_some(),
             publisher: Publisher::new(job, number),
@@ -118,6 +126,8 @@ impl State {
             batches: 0,
         };
         Ok(Self {
+            client: client(job, connections.len(), engine.schedule.is_open_loop()),
+            open: connections.len(),
             origin: job.origin,
             began_ns,
             turned_ns: began_ns,
@@ -135,6 +145,10 @@ impl State {
             spin_ns: 0,
             value_bytes: ValueBytes::Unknown,
             coalesces: false,
+            outages: Outages::default(),
+            blocking: Vec::new(),
+            replied_ns: began_ns,
+            are_blocked: None,
         }
         .with_options(job))
     }
@@ -143,11 +157,17 @@ impl State {
     fn with_options(mut self, job: &Job<'_>) -> Self {
         let (traffic, data) = (&job.traffic, &job.data);
         let (operations, options) = (&traffic.load.operations, &traffic.load.options);
-        let is_cluster = self
-            .connections
-            .iter_mut()
-            .flatten()
-            .any(|one| one.cluster().is_some());
+        let mut is_cluster = false;
+        for connection in self.connections.iter_mut().flatten() {
+            connection.serve(self.client);
+            is_cluster |= connection.cluster().is_some();
+        }
+        if self.client.blocks && traffic.load.until.elapsed().is_some() {
+            self.blocking = operations
+                .iter()
+                .map(|operation| operation.blocks())
+                .collect();
+        }
         let engine = &mut self.engine;
         if traffic.load.recorded.is_none() && traffic.load.fan_out.is_none() {
             engine.source.encoder.use_options(operations, options, data);
@@ -221,7 +241,7 @@ impl State {
             self.fail_pending(index, fault);
         }
         if let Some(Some(connection)) = self.connections.get_mut(index)
-            && connection.pending.is_empty()
+            && connection.is_idle()
             && let Some(successor) = connection.successor.take()
         {
             *connection = *successor;
@@ -234,7 +254,10 @@ impl State {
             return Poll::Ready(Closed::Lost);
         };
         match place.take_if(|connection| self.engine.is_used_up(connection)) {
-            Some(_) => Poll::Ready(Closed::UsedUp),
+            Some(_) => {
+                self.open -= 1;
+                Poll::Ready(Closed::UsedUp)
+            }
             None => Poll::Pending,
         }
     }
@@ -256,20 +279,38 @@ impl State {
             );
             send(connection, &mut self.output)?;
         }
-        while let Poll::Ready(come) = connection.poll_receive(cx, &mut self.input) {
-            let come = come.and_then(closed).map_err(LoadError::Disconnected)?;
-            let now_ns = nanoseconds(self.origin.elapsed());
-            let bytes = self.input.get(..come).unwrap_or_default();
-            self.engine
-                .handle_replies(connection, bytes, now_ns, &mut self.output)?;
-            self.engine.tally.totals.coalesced = self.coalesces;
+        loop {
+            let before = self.engine.tally.counts();
+            let now = || nanoseconds(self.origin.elapsed());
+            let now_ns = match connection.poll_receive(cx, &mut self.input) {
+                Poll::Ready(come) => {
+                    let come = come.and_then(closed).map_err(LoadError::Disconnected)?;
+                    let now_ns = now();
+                    let bytes = self.input.get(..come).unwrap_or_default();
+                    self.engine
+                        .handle_replies(connection, bytes, now_ns, &mut self.output)?;
+                    self.lost_since_ns = None;
+                    self.replied_ns = now_ns;
+                    now_ns
+                }
+                Poll::Pending
+                    if self
+                        .engine
+                        .pass_failing_nodes(connection, now, &mut self.output)? =>
+                {
+                    now()
+                }
+                Poll::Pending => return Ok(()),
+            };
+            let tally = &mut self.engine.tally;
+            (self.outages).note_replies(now_ns, &before, &tally.counts(), tally.is_unavailable);
+            tally.totals.coalesced = self.coalesces;
             if self.coalesces
                 && let Some(next) = connection.pending.front()
             {
                 let latency = Duration::from_nanos(now_ns.saturating_sub(next.sent_ns));
                 coalescing::note(self.origin + Duration::from_nanos(now_ns), latency);
             }
-            self.lost_since_ns = None;
             self.engine.fill_pipeline(
                 connection,
                 connection.accepted(usize::MAX),
@@ -278,7 +319,6 @@ impl State {
             );
             send(connection, &mut self.output)?;
         }
-        Ok(())
     }
 
     /// Distributes scheduled requests evenly over the connections, with one write for each. Returns false if some could
@@ -315,27 +355,58 @@ impl State {
         left == 0
     }
 
-    /// Closes connections on which a reply has taken longer than the time limit.
-    pub(super) fn drop_stalled(&mut self) {
-        let (now_ns, limit_ns) = (self.now(), nanoseconds(self.limits.reply));
+    /// Fails the requests whose replies have taken longer than the time limit. Call this every `period`.
+    pub(super) fn drop_stalled(&mut self, period: Duration) {
+        let now_ns = self.now();
+        let is_overdue = {
+            let limit_ns = nanoseconds(self.limits.reply);
+            move |sent_ns: u64| now_ns.saturating_sub(sent_ns) >= limit_ns
+        };
+        let mut oldest_ns = None;
         for index in 0..self.connections.len() {
-            let waits = self
-                .connections
-                .get(index)
-                .and_then(Option::as_ref)
-                .and_then(|connection| connection.pending.front())
-                .is_some_and(|sent| now_ns.saturating_sub(sent.sent_ns) >= limit_ns);
-            if waits {
+            let Some(Some(connection)) = self.connections.get_mut(index) else {
+                continue;
+            };
+            connection.time_out_aside(is_overdue);
+            let sent_ns = connection.pending.front().map(|sent| sent.sent_ns);
+            let Some(sent_ns) = sent_ns.filter(|_| !is_blocked(&self.blocking, connection)) else {
+                continue;
+            };
+            oldest_ns = Some(sent_ns.min(oldest_ns.unwrap_or(u64::MAX)));
+            if is_overdue(sent_ns) {
                 self.fail_pending(index, LoadError::Timeout(self.limits.reply));
             }
         }
+        let oldest_ns = oldest_ns.filter(|_| !self.client.blocks);
+        self.outages
+            .look(oldest_ns, self.now(), nanoseconds(period));
+    }
+
+    /// Whether all requests that are left wait for data, and it is still unknown whether the server works.
+    pub(super) fn only_blocks(&self) -> bool {
+        let mut connections = self.connections.iter().flatten();
+        !self.blocking.is_empty()
+            && self.are_blocked.is_none()
+            && self.now() >= self.replied_ns + BLOCKED_NS
+            && connections
+                .all(|connection| connection.is_idle() || is_blocked(&self.blocking, connection))
+    }
+
+    /// Returns whether the phase is over. Otherwise its last requests fail after the usual time.
+    pub(super) fn end_blocked(&mut self, is_server_alive: bool) -> bool {
+        if self.only_blocks() {
+            self.are_blocked = Some(is_server_alive);
+        }
+        self.are_blocked == Some(true)
     }
 
     /// Closes a connection and counts its pending requests as failed.
     fn fail_pending(&mut self, index: usize, fault: LoadError) {
-        let Some(connection) = self.connections.get_mut(index).and_then(Option::take) else {
+        let Some(mut connection) = self.connections.get_mut(index).and_then(Option::take) else {
             return;
         };
+        self.open -= 1;
+        put_all_back(&mut connection);
         connection.wake();
         // The requests in `output` are not sent any more. They are already counted as pending on this connection.
         self.output.clear();
@@ -345,6 +416,14 @@ impl State {
             _ => u64::MAX,
         };
         self.engine.fail_pending(&connection, timed_out_ns, now_ns);
+        if let Some(oldest) = connection.pending.front() {
+            let since_ns = if self.client.blocks {
+                now_ns
+            } else {
+                oldest.sent_ns
+            };
+            self.outages.note_failure(since_ns, now_ns);
+        }
         // A server may close an idle connection; this is not an error.
         if !connection.pending.is_empty() || !fault.is_transient() {
             self.record_connection_error(fault);
@@ -354,6 +433,9 @@ impl State {
     /// Records a connection error. The error ends the phase if reconnecting cannot help or has failed for too long.
     pub(super) fn record_connection_error(&mut self, fault: LoadError) {
         let now_ns = self.now();
+        if self.open == 0 {
+            self.outages.note_failure(now_ns, now_ns);
+        }
         let since_ns = *self.lost_since_ns.get_or_insert(now_ns);
         if !fault.is_transient() {
             self.fail(fault);
@@ -384,12 +466,14 @@ impl State {
     pub(super) fn restore(
         &mut self,
         index: usize,
-        connection: Connection,
+        mut connection: Connection,
         closed: Closed,
         is_heard: bool,
     ) {
         if let Some(place) = self.connections.get_mut(index) {
+            connection.serve(self.client);
             *place = Some(connection);
+            self.open += 1;
             self.reconnects += u64::from(closed == Closed::Lost);
         }
         if is_heard {
@@ -403,7 +487,8 @@ impl State {
     }
 
     /// Lets `successor` take the place of a connection as soon as that loses no request.
-    pub(super) fn replace(&mut self, index: usize, successor: Connection) {
+    pub(super) fn replace(&mut self, index: usize, mut successor: Connection) {
+        successor.serve(self.client);
         if let Some(Some(connection)) = self.connections.get_mut(index) {
             connection.successor = Some(Box::new(successor));
             connection.wake();
@@ -417,29 +502,40 @@ impl State {
         }
     }
 
+    /// Records the requests that have no reply at `now_ns`. Returns the number of those that fail, and of those that wait for data.
+    fn abandon_pending(&mut self, now_ns: u64) -> (u64, u64) {
+        let mut counts = (0, 0);
+        self.engine.tally.begin_batch(now_ns);
+        for connection in self.connections.iter_mut().flatten() {
+            put_all_back(connection);
+            self.engine.mark_uncertain(connection);
+            for sent in connection.pending_requests() {
+                if self.are_blocked == Some(true) {
+                    counts.1 += 1;
+                } else {
+                    self.engine.tally.abandoned(*sent, now_ns);
+                    counts.0 += 1;
+                }
+            }
+        }
+        counts
+    }
+
     /// Records the latencies of requests that got no reply or were never sent, and returns the results of the phase.
     pub(super) fn finish(&mut self) -> Result<WorkerResult, LoadError> {
-        let now_ns = self.note_turn();
-        for connection in self.connections.iter().flatten() {
-            self.engine.mark_uncertain(connection);
+        let mut now_ns = self.note_turn();
+        let end_ns = now_ns.min(self.engine.schedule.end_ns());
+        if self.are_blocked == Some(true) {
+            now_ns = end_ns.max(self.replied_ns);
         }
+        let (mut in_flight, blocked) = self.abandon_pending(now_ns);
         let engine = &mut self.engine;
-        let end_ns = now_ns.min(engine.schedule.end_ns());
-        let (mut in_flight, taken) = (0, engine.schedule.taken() + engine.log.passed_in_batches);
+        let taken = engine.schedule.taken() + engine.log.passed_in_batches;
         let mut tally = std::mem::replace(
             &mut engine.tally,
             WorkerCounters::new(&[], false, now_ns).map_err(|_| LoadError::Panicked)?,
         );
-        tally.begin_batch(now_ns);
-        for sent in self
-            .connections
-            .iter()
-            .flatten()
-            .flat_map(Connection::pending_requests)
-        {
-            tally.unanswered(*sent, now_ns);
-            in_flight += 1;
-        }
+        tally.totals.blocked = blocked;
         if let Some(replay) = engine.schedule.replay() {
             tally.totals.refills = replay.outcomes.refills;
             tally.totals.open_lookups = replay.outcomes.open;
@@ -450,7 +546,8 @@ impl State {
             tally.never_sent(due_ns, now_ns);
             in_flight += 1;
         }
-        let due = engine.schedule.taken() + engine.follow_ups;
+        let due = engine.schedule.taken() + engine.follow_ups - blocked;
+        tally.totals.outages = (due > 0).then(|| self.outages.finish(now_ns));
         let damage = engine.schedule.trace_error().map(LoadError::Trace);
         let gone = self.still_gone(now_ns);
         let engine = &mut self.engine;
@@ -479,6 +576,29 @@ impl State {
     }
 }
 
+fn client(job: &Job<'_>, connections: usize, is_open_loop: bool) -> Client {
+    let load = job.traffic.load;
+    // The commands of a log depend on each other, and subscribers check the order of a publisher's messages.
+    let keeps_order =
+        load.fan_out.is_some() || load.recorded.as_ref().is_some_and(|trace| trace.is_log());
+    let blocks = load.operations.iter().any(|operation| operation.blocks());
+    Client {
+        is_open_loop,
+        blocks,
+        aside_bytes_max: if keeps_order || blocks {
+            0
+        } else {
+            ASIDE_BYTES_MAX / connections.max(1)
+        },
+    }
+}
+
+/// Whether the oldest request of `connection` is one of the `blocking` operations.
+fn is_blocked(blocking: &[bool], connection: &Connection) -> bool {
+    let oldest = connection.pending.front();
+    oldest.is_some_and(|sent| blocking.get(usize::from(sent.operation)) == Some(&true))
+}
+
 /// Sends the requests in `output` and clears it.
 #[inline]
 fn send(connection: &mut Connection, output: &mut Vec<u8>) -> Result<(), LoadError> {
@@ -498,4 +618,22 @@ fn closed(come: usize) -> std::io::Result<usize> {
     } else {
         Ok(come)
     }
+}
+
+fn counters(
+    job: &Job<'_>,
+    is_open_loop: bool,
+    began_ns: u64,
+    verifies: bool,
+) -> Result<WorkerCounters, LoadError> {
+    let mut tally = WorkerCounters::new(&job.traffic.load.operations, is_open_loop, began_ns)
+        .map_err(|error| LoadError::System(std::io::Error::other(error.to_string())))?;
+    tally.count_by_key_space(job.traffic.keys);
+    if verifies {
+        tally.verify();
+    }
+    if let Some(fan_out) = &job.traffic.load.fan_out {
+        tally.publish(fan_out);
+    }
+    Ok(tally)
 }

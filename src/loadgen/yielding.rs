@@ -18,15 +18,8 @@ pub(super) struct Yielding {
 
 impl Yielding {
     pub(super) fn to(server: &Peer) -> Self {
-        let is_local = match server {
-            Peer::Unix(_) => true,
-            Peer::Tcp(address) => address.ip().is_loopback(),
-            Peer::Named { .. } => server
-                .last_address()
-                .is_some_and(|address| address.ip().is_loopback()),
-        };
         Self {
-            is_local,
+            is_local: server.is_local(),
             waiting: None,
         }
     }

@@ -297,6 +297,13 @@ impl Command {
         self.flags & 1 << flag as u16 != 0
     }
 
+    /// Whether the command waits for data with these `arguments`. Those for streams do so only if they are told to.
+    pub fn blocks(&self, arguments: &[KnownArgument<'_>]) -> bool {
+        let is_block = |argument: &KnownArgument<'_>| matches!(argument, KnownArgument::Text(text) if text.eq_ignore_ascii_case("block"));
+        self.has(Flag::Blocking)
+            && (!self.name.starts_with("xread") || arguments.iter().any(is_block))
+    }
+
     /// The place of the string that the command stores under its key at the place `key`, if it replaces whole values.
     pub fn value_after(&self, key: usize) -> Option<usize> {
         // SETEX has its TTL between the key and the value.

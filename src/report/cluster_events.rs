@@ -8,6 +8,7 @@ use super::document::{Cell, Column, Section, TableOf};
 use super::figures::Estimate;
 use cachebench_model::plan::metric::PhaseMeasure;
 use cachebench_model::recording::metric::Scope;
+use cachebench_model::recording::outages::DueRequests;
 use cachebench_model::recording::records::{EventRecord, Recording, RecoveryRecord, VariantRecord};
 use cachebench_model::stats::format;
 
@@ -30,7 +31,10 @@ impl RecoveryFigures {
         let phases = plan.phases.iter().enumerate();
         let mut phases = phases.filter(|(index, _)| plan.may_have_events_in(*index));
         // A phase that runs in parallel with one with events would only repeat its recovery.
-        phases.find(|(_, phase)| phase.name == name)?;
+        let has_outage = |(phase, _): &(&str, _)| *phase == name;
+        (phases.any(|(_, phase)| phase.name == name)
+            || recording.unplanned_outages(variant).iter().any(has_outage))
+        .then_some(())?;
         let metric = |measure| Scope::phase(name).metric(measure);
         metric(PhaseMeasure::Recovery).value(variant)?;
         Some(Self {
@@ -54,6 +58,40 @@ fn events(recording: &Recording) -> impl Iterator<Item = (String, &EventRecord)>
             events.map(move |event| (place.clone(), event))
         })
     })
+}
+
+/// Returns what became of the requests that were due during the outages after the events, for each variant that has had one.
+fn due_requests(recording: &Recording) -> impl Iterator<Item = (&str, DueRequests)> {
+    recording
+        .variants
+        .iter()
+        .filter_map(|variant| Some((variant.label.as_str(), variant.due_after_events()?)))
+}
+
+/// Accounts for the requests that were due during outages. `is_told` says whether the answer has done that already.
+pub(super) fn requests_section(recording: &Recording, is_told: bool) -> Section {
+    let is_compared = recording.variants.len() > 1;
+    let count = |number: u64| format::count(number);
+    let table = TableOf::new(due_requests(recording))
+        .by_variant(|(label, _)| label)
+        .column("in time", |(_, due)| count(due.in_time))
+        .column("within", |(_, due)| format::seconds(due.limit_s))
+        .column("late", |(_, due)| count(due.late))
+        .column("latest", |(_, due)| {
+            Cell::or_missing((due.late > 0).then(|| format::seconds(due.latest_s)))
+        })
+        .column("failed", |(_, due)| count(due.failed))
+        .sentences(|(label, due)| {
+            let sentence = due.told("between the events and the recovery");
+            Some(if is_compared {
+                format!("{label}: {sentence}.")
+            } else {
+                format!("{sentence}.")
+            })
+        });
+    Section::new("Requests during outages")
+        .with(table)
+        .detail_if(is_told)
 }
 
 pub(super) fn section(recording: &Recording) -> Section {

@@ -19,6 +19,7 @@ mod maxmemory;
 pub mod needs;
 mod node_figures;
 mod observer;
+mod outages;
 mod own_count;
 pub mod own_data;
 mod own_plans;

@@ -10,7 +10,7 @@ use cachebench_loadgen::server_address::Peer;
 use cachebench_model::recording::records::{EventRecord, RecoveryRecord};
 
 /// Time in seconds between two samples of the request counts.
-const STEP_S: f64 = 0.1;
+pub(super) const STEP_S: f64 = 0.1;
 /// Maximum number of samples. When it is reached, every second sample is removed, and later ones are taken half as often.
 const SAMPLES_MAX: usize = 4_096;
 /// Length in seconds of the periods whose request rates are compared with the rate before the event.
@@ -126,33 +126,41 @@ impl Recovery {
             records.push(RecoveryRecord {
                 node: name.clone(),
                 first_success_s,
-                old_rate_s: first_success_s.and_then(|from_s| self.old_rate(master, at_s, from_s)),
+                old_rate_s: first_success_s
+                    .and_then(|from_s| old_rate(&self.successes_of(master), at_s, from_s)),
             });
         }
         records
     }
 
-    /// Returns after how many seconds a master reached its earlier request rate again, but not less than `from_s`.
-    fn old_rate(&self, master: usize, at_s: f64, from_s: f64) -> Option<f64> {
-        let count = |(_, counts): &(f64, Vec<u64>)| counts.get(master).copied().unwrap_or_default();
-        let rate = |from: &(f64, Vec<u64>), to: &(f64, Vec<u64>)| {
-            (count(to) - count(from)) as f64 / (to.0 - from.0).max(f64::EPSILON)
-        };
-        let before = self.samples.iter();
-        let before = before.filter(|(time_s, _)| (at_s - BEFORE_S..=at_s).contains(time_s));
-        let pairs = before.clone().zip(before.skip(1));
-        let mut rates: Vec<f64> = pairs.map(|(from, to)| rate(from, to)).collect();
-        rates.sort_by(f64::total_cmp);
-        // The median is not influenced by requests that were late because of an earlier event.
-        let wanted = rates.get(rates.len() / 2).copied().unwrap_or_default() * OLD_RATE;
-        let later = self.samples.iter().enumerate();
-        let mut later = later.filter(|(_, (time_s, _))| *time_s - at_s >= from_s);
-        later.find_map(|(place, from)| {
-            let mut rest = self.samples.iter().skip(place);
-            let to = rest.find(|(time_s, _)| time_s - from.0 >= PERIOD_S)?;
-            (rate(from, to) >= wanted).then_some(from.0 - at_s)
-        })
+    fn successes_of(&self, master: usize) -> Vec<(f64, u64)> {
+        let samples = self.samples.iter();
+        samples
+            .map(|(time_s, counts)| (*time_s, counts.get(master).copied().unwrap_or_default()))
+            .collect()
     }
+}
+
+/// Returns after how many seconds from `at_s` requests succeeded at their earlier rate again, but not less than `from_s`. `samples` has
+/// times, each with the number of successes up to then.
+pub(super) fn old_rate(samples: &[(f64, u64)], at_s: f64, from_s: f64) -> Option<f64> {
+    let rate = |from: &(f64, u64), to: &(f64, u64)| {
+        (to.1 - from.1) as f64 / (to.0 - from.0).max(f64::EPSILON)
+    };
+    let before = samples.iter();
+    let before = before.filter(|(time_s, _)| (at_s - BEFORE_S..=at_s).contains(time_s));
+    let pairs = before.clone().zip(before.skip(1));
+    let mut rates: Vec<f64> = pairs.map(|(from, to)| rate(from, to)).collect();
+    rates.sort_by(f64::total_cmp);
+    // The median is not influenced by requests that were late because of an earlier event.
+    let wanted = rates.get(rates.len() / 2).copied().unwrap_or_default() * OLD_RATE;
+    let later = samples.iter().enumerate();
+    let mut later = later.filter(|(_, (time_s, _))| *time_s - at_s >= from_s);
+    later.find_map(|(place, from)| {
+        let mut rest = samples.iter().skip(place);
+        let to = rest.find(|(time_s, _)| time_s - from.0 >= PERIOD_S)?;
+        (rate(from, to) >= wanted).then_some(from.0 - at_s)
+    })
 }
 
 /// Whether an event at `at_s` can be the cause of an interruption after the last success at `from_s`. `next_s` is the time of the next event.

@@ -39,6 +39,7 @@ use cachebench_model::OperationExt as _;
 use cachebench_model::plan::{Directive, Load, Plan, Target};
 use cachebench_model::recording::records::{PhaseRecord, Repetition};
 use cachebench_model::recording::warning::Kind;
+use cachebench_traffic::Births;
 use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
 use cachebench_traffic::rng::derive;
 use cachebench_traffic::survival::last_access::AccessTimes;
@@ -265,6 +266,7 @@ impl Run<'_> {
             application: None,
             origin,
             known,
+            births: Births::default(),
             databases: Arc::default(),
             left_out: VecDeque::new(),
             may_evict: true,
@@ -297,7 +299,11 @@ impl Run<'_> {
             .watch(state.origin, self.plan.min_duration())
             .map_err(|error| self.stop(error))?;
         if let Some(slot_load) = &mut state.slot_load {
-            let failovers = state.server.watch_failovers();
+            let variant = self.plan.variants.get(state.variant);
+            let has_library =
+                variant.is_some_and(|variant| !self.plan.client_of(variant).is_plain());
+            let failovers =
+                (state.server).watch_failovers(has_library && !self.plan.events.is_empty());
             slot_load.record_failovers(failovers.map_err(|error| self.stop(error))?);
         }
         Ok(Sampling {

@@ -85,6 +85,11 @@ impl SlotLoad {
         self.unplanned = UnplannedFailovers::of(&self.map, watch);
     }
 
+    /// Returns when the target has named a new master, as far as that is observed.
+    pub(super) fn new_masters_s(&self) -> &[f64] {
+        (self.unplanned.as_ref()).map_or(&[], |failovers| &failovers.new_masters_s)
+    }
+
     /// Starts counting the requests of a new phase.
     pub(super) fn begin(&mut self, has_events: bool) {
         let recovery = || Recovery::begin(Arc::clone(&self.map), self.origin);

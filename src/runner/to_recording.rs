@@ -1,6 +1,7 @@
 //! Converts the measurements of the load generator to the records of a recording.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use hdrhistogram::Histogram;
 
@@ -13,11 +14,12 @@ use cachebench_loadgen::counters::Totals;
 use cachebench_loadgen::counters::{Measured, MeasuredKind};
 use cachebench_loadgen::timeline::Intervals;
 use cachebench_model::plan::{Load, Plan, Rate};
-use cachebench_model::recording::counts::{Bytes, Transactions};
+use cachebench_model::recording::counts::{Bytes, Quota, Transactions};
 use cachebench_model::recording::records::reads_by_space;
 use cachebench_model::recording::records::{
     ClusterRecord, FanOutRecord, Interval, Latency, PhaseRecord,
 };
+use cachebench_support::system::CpuQuota;
 
 const SECONDS_PER_NS: f64 = 1e-9;
 
@@ -27,6 +29,7 @@ const SECONDS_PER_NS: f64 = 1e-9;
 pub(super) struct Seen {
     /// The server's time in the run queue, if it shared a core with the load generator.
     pub(super) shared_delay_s: Option<f64>,
+    pub(super) cpu_quota: Option<Quota>,
     server_cpu_s: Option<f64>,
     cluster: Option<ClusterRecord>,
 }
@@ -37,6 +40,8 @@ pub(super) struct Counters {
     cpu: CpuTimes,
     node_cpu_s: BTreeMap<String, f64>,
     redirects: Option<RedirectCounts>,
+    /// The CPU quota of cachebench, and for how long it has stopped the process so far.
+    quota: Option<(CpuQuota, Duration)>,
 }
 
 impl Counters {
@@ -45,7 +50,19 @@ impl Counters {
             cpu: server.cpu_times(),
             node_cpu_s: server.node_cpu_s(),
             redirects: server.redirect_counts(),
+            quota: CpuQuota::of_process()
+                .and_then(|quota| quota.throttled().map(|time| (quota, time))),
         }
+    }
+
+    /// Returns what the CPU quota has done since these counters were read.
+    pub(super) fn cpu_quota(&self) -> Option<Quota> {
+        let (quota, before) = self.quota.as_ref()?;
+        let throttled = quota.throttled()?.saturating_sub(*before);
+        Some(Quota {
+            cores: quota.cores,
+            throttled_s: throttled.as_secs_f64(),
+        })
     }
 
     /// Returns the differences between the current counters of `server` and these earlier ones.
@@ -54,6 +71,7 @@ impl Counters {
         let redirects = now.redirects.zip(self.redirects.as_ref());
         Seen {
             shared_delay_s: None,
+            cpu_quota: None,
             server_cpu_s: now.cpu.since_s(&self.cpu),
             cluster: redirects.map(|(after, before)| {
                 cluster(&after.since(before), &now.node_cpu_s, &self.node_cpu_s)
@@ -150,6 +168,7 @@ pub(super) fn phase(
         client_spin_s: driven.spin_s,
         client_delayed_s: delayed_s(driven, &seen, elapsed_s),
         shared_core: seen.shared_delay_s.is_some(),
+        cpu_quota: seen.cpu_quota,
         reconnects: driven.reconnects,
         cluster: seen.cluster,
         server_cpu_s: seen.server_cpu_s,
@@ -163,6 +182,7 @@ pub(super) fn phase(
 fn add_totals(record: &mut PhaseRecord, totals: &Totals, load: &Load) {
     record.client_stall_ns = totals.stall_ns;
     record.coalesced = totals.coalesced;
+    record.blocked = totals.blocked;
     record.replies.clone_from(&totals.replies);
     let has_reads = load.reads() || record.hits + record.misses > 0;
     record.peak_misses = has_reads.then(|| totals.misses.peak());

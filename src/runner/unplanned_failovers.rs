@@ -19,6 +19,8 @@ pub(super) struct UnplannedFailovers {
     watch: Option<FailoverWatch>,
     /// The events of the workload whose failovers have not been seen yet, with their times. That can take until the next phase.
     awaited: Vec<(String, f64)>,
+    /// When the target has named a new master, whatever the cause, in seconds since the start of the repetition.
+    pub(super) new_masters_s: Vec<f64>,
 }
 
 /// What was observed during a phase.
@@ -38,6 +40,7 @@ impl UnplannedFailovers {
         (watch.is_some() || map.sentinels().is_some()).then(|| Self {
             watch,
             awaited: Vec::new(),
+            new_masters_s: Vec::new(),
         })
     }
 
@@ -49,6 +52,8 @@ impl UnplannedFailovers {
         name: impl Fn(&Peer) -> String,
     ) {
         let Some(watch) = &self.watch else {
+            let failovers = phase.map.failovers().into_iter();
+            self.new_masters_s = failovers.map(|at| phase.seconds(at)).collect();
             // Sentinels also fail over after a kill or a pause, and do not say why.
             if events.is_empty() {
                 let failovers = phase.map.failovers().into_iter();
@@ -69,6 +74,10 @@ impl UnplannedFailovers {
             seen,
         } in watch.take()
         {
+            self.new_masters_s.push(phase.seconds(seen));
+            if watch.is_local {
+                continue;
+            }
             let (old, new) = (name(&old), name(&new));
             // An external cluster has no other event that leads to a failover.
             let times = phase.seconds(after) - MANUAL_FAILOVER_S..=phase.seconds(seen);

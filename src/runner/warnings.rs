@@ -10,6 +10,7 @@ use crate::targets::memory_overhead::MemoryOverhead;
 use cachebench_model::plan::memcached_options::{PAGE_BYTES, PAGES_MIN};
 use cachebench_model::plan::{Directive, Load, Plan, Target};
 use cachebench_model::recording::records::{FigureKind, PhaseRecord, Sample, SurvivalRecord};
+use cachebench_model::recording::starved::Competitor;
 use cachebench_model::recording::warning::{EVERYTHING, Kind, Warning};
 use cachebench_model::stats::format;
 use cachebench_support::words::counted;
@@ -229,7 +230,19 @@ fn late(record: &PhaseRecord) -> Option<String> {
 /// Returns advice on how to avoid late requests, depending on the cause.
 fn lateness_advice(record: &PhaseRecord) -> String {
     let share = record.client_delayed_s / (record.elapsed_s * record.client_threads.max(1) as f64);
-    if share > CROWDED {
+    let cores = cachebench_model::host::machine().cores;
+    let competitor = Competitor::of(record, cores, record.server_cpu_s.is_some());
+    if let Some((cause, cure)) = competitor.told() {
+        format!("The reason is that {cause}. {cure}")
+    } else if let Some(quota) = record
+        .cpu_quota
+        .filter(|quota| quota.cores < (record.client_threads + 1) as f64)
+    {
+        format!(
+            "Under its CPU quota of {} cores, cachebench sleeps between requests and wakes up late; raise the CPU limit of its container",
+            quota.cores
+        )
+    } else if share > CROWDED {
         format!(
             "Other programs, or the server itself, used cachebench's CPU core for {:.1}% of the time; stop other programs on this \
              machine, or use one with more cores",

@@ -25,7 +25,7 @@ use cachebench_traffic::RegeneratedRequestsExt as _;
 use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
 use cachebench_traffic::phase::requested_keys::RegeneratedRequests;
 use cachebench_traffic::rng::mix;
-use cachebench_traffic::{KeyNames, Stream, TtlDistribution, ValueGenerator};
+use cachebench_traffic::{Births, KeyNames, Stream, TtlDistribution, ValueGenerator};
 
 /// Number of requests that are read at once. With fewer requests, starting the threads for each chunk would take longer.
 const CHUNK: usize = 1 << 16;
@@ -50,6 +50,7 @@ pub(super) struct PlanRequests<'a> {
     classes: Option<Classify<'a>>,
     name: Vec<u8>,
     turns: Turns<'a, Source<'a>>,
+    births: Births,
 }
 
 enum Source<'a> {
@@ -107,6 +108,7 @@ impl<'a> PlanRequests<'a> {
             classes: None,
             name: Vec::new(),
             turns: Turns::new(plan),
+            births: Births::default(),
         };
         if requests.is_mixed {
             for key in 0..requests.forms.keys {
@@ -205,7 +207,7 @@ impl<'a> PlanRequests<'a> {
             .plan
             .key_fill(index)
             .map_or(rate, |fill| fill.nominal_rate);
-        let traffic = PhaseTraffic::of(self.plan, load, index, 0, 1);
+        let traffic = PhaseTraffic::of(self.plan, load, index, 0, 1).after(&self.births);
         let clock = GeneratedClock::new(load, rate, traffic.arrivals(), began_ms);
         Source::Generated(Box::new(GeneratedSource {
             requests: RegeneratedRequests::of(&traffic, &[clock.progress.left]),

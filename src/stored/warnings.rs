@@ -36,7 +36,7 @@ const KNOWN: [(Kind, &str); 3] = [
 ];
 
 /// Further kinds that void a run. Their first words still tell them apart.
-const VOIDING: [(Kind, &str); 14] = [
+const VOIDING: [(Kind, &str); 15] = [
     (Kind::MissedEvent, Plan::NO_EVENTS[0]),
     (Kind::MissedEvent, Plan::NO_EVENTS[1]),
     (Kind::MissedEvent, "did not happen, because it was due"),
@@ -49,6 +49,7 @@ const VOIDING: [(Kind, &str); 14] = [
     (Kind::KeyCount, "but `capacity` asks for"),
     (Kind::LateStart, "later in this part than agreed"),
     (Kind::LostKeys, "it has lost keys in another way"),
+    (Kind::Outage, "so judge outages with an objective"),
     (Kind::UnreadKeys, "could not be looked up at the end"),
     (Kind::UnscaledTtls, "but keys expired in real time"),
 ];

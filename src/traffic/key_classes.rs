@@ -1,6 +1,10 @@
 //! Draws the requests of a `traffic` phase: a class of keys and an operation by their rates, and then a key of the class.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use super::rng::below;
 use super::{Alias, Keys, Stream};
@@ -9,6 +13,33 @@ use cachebench_model::plan::{KeyClass, KeyFill, KeyTraffic, Members};
 /// The most lifetimes that stand for the exponential distribution, and the fewest living keys for each of them.
 const LIFETIMES_MAX: u64 = 64;
 const KEYS_PER_LIFETIME: u64 = 8;
+
+/// How many keys the `traffic` phases of a repetition have created. That number is random, and a phase must go on from it. Otherwise
+/// it would read keys that were never written, or create some a second time.
+#[derive(Debug, Default)]
+pub struct Births(Mutex<BTreeMap<Cohort, Arc<AtomicU64>>>);
+
+/// The keys that one worker has in one class, at the end of a phase.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Cohort {
+    class: usize,
+    workers: u64,
+    worker: u64,
+    phase: usize,
+}
+
+impl Births {
+    /// Returns the counter for `cohort`. It starts where the phase `previous` has ended, or at `expected` if that had other workers.
+    fn counter(&self, cohort: Cohort, previous: Option<usize>, expected: u64) -> Arc<AtomicU64> {
+        let mut counters = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let earlier = previous.and_then(|phase| counters.get(&Cohort { phase, ..cohort }));
+        let counter = Arc::new(AtomicU64::new(
+            earlier.map_or(expected, |born| born.load(Relaxed)),
+        ));
+        counters.insert(cohort, Arc::clone(&counter));
+        counter
+    }
+}
 
 /// Draws the operations and keys of one worker.
 #[derive(Debug, Clone)]
@@ -33,15 +64,21 @@ enum Class {
 }
 
 impl KeyClasses {
-    /// Creates the generator of worker `worker` of `workers`, for a phase after `before` requests of the traffic.
+    /// Creates the generator of worker `worker` of `workers`; `None` if the phase with the index `phase` does not send the traffic.
     pub(crate) fn new(
         traffic: &KeyTraffic,
-        before: u64,
+        phase: usize,
+        births: &Births,
         seed: u64,
         worker: u64,
         workers: u64,
-    ) -> Self {
-        let elapsed_s = before as f64 / traffic.rate();
+    ) -> Option<Self> {
+        let elapsed_s = traffic.requests_before(phase)? as f64 / traffic.rate();
+        let previous = traffic
+            .phases
+            .iter()
+            .map(|(index, _)| *index)
+            .rfind(|index| *index < phase);
         let (mut requests, mut rates) = (Vec::new(), Vec::new());
         for (class, own) in traffic.classes().enumerate() {
             for (is_first, list) in [(false, &own.later), (true, &own.first)] {
@@ -53,7 +90,7 @@ impl KeyClasses {
                 }));
             }
         }
-        let class = |class: &KeyClass| match &class.members {
+        let class = |(index, class): (usize, &KeyClass)| match &class.members {
             Members::Lasting { order, scattered } => {
                 let keys = Keys::new(order, &class.keys, class.keys.end, worker, workers);
                 Class::Lasting(match scattered {
@@ -62,15 +99,22 @@ impl KeyClasses {
                 })
             }
             Members::Passing { alive } => {
-                let born = KeyClass::born_before(*alive) + (class.births() * elapsed_s) as u64;
+                let expected = KeyClass::born_before(*alive) + (class.births() * elapsed_s) as u64;
+                let cohort = Cohort {
+                    class: index,
+                    workers,
+                    worker,
+                    phase,
+                };
+                let born = births.counter(cohort, previous, expected.div_ceil(workers));
                 Class::Passing(Passing::new(&class.keys, *alive, born, worker, workers))
             }
         };
-        Self {
+        Some(Self {
             picks: Alias::new(&rates),
             requests,
-            classes: traffic.classes().map(class).collect(),
-        }
+            classes: traffic.classes().enumerate().map(class).collect(),
+        })
     }
 
     pub(crate) fn only_write(&mut self, fill: &KeyFill) {
@@ -113,8 +157,8 @@ struct Passing {
     keys: Range<u64>,
     worker: u64,
     workers: u64,
-    /// The number of keys of this worker so far.
-    born: u64,
+    /// The number of keys of this worker so far. No other thread uses it during the phase.
+    born: Arc<AtomicU64>,
     /// Chooses a lifetime by its share of the living keys.
     picks: Alias,
     /// For each lifetime, how many births ago its oldest living key was born.
@@ -122,8 +166,8 @@ struct Passing {
 }
 
 impl Passing {
-    /// `alive` and `born` count the keys of all workers.
-    fn new(keys: &Range<u64>, alive: f64, born: u64, worker: u64, workers: u64) -> Self {
+    /// `alive` counts the keys of all workers.
+    fn new(keys: &Range<u64>, alive: f64, born: Arc<AtomicU64>, worker: u64, workers: u64) -> Self {
         let alive = alive / workers as f64;
         let count = (alive as u64 / KEYS_PER_LIFETIME).clamp(1, LIFETIMES_MAX);
         // The integral of the lifetime over the longest-lived `share` of the keys, if the mean is 1.
@@ -139,7 +183,7 @@ impl Passing {
             keys: keys.clone(),
             worker,
             workers,
-            born: born.div_ceil(workers),
+            born,
             picks: Alias::new(&lifetimes),
             ages: lifetimes.iter().map(age).collect(),
         }
@@ -147,15 +191,19 @@ impl Passing {
 
     /// Returns the number of a new key.
     fn add(&mut self) -> u64 {
-        self.born += 1;
-        self.key(self.born - 1)
+        let born = self.born.load(Relaxed);
+        self.born.store(born + 1, Relaxed);
+        self.key(born)
     }
 
     /// Draws one of the living keys.
     fn draw(&self, stream: &mut Stream) -> u64 {
         let (lifetime, count) = (self.picks.draw(stream), self.ages.len() as u64);
         let oldest = self.ages.get(lifetime).copied().unwrap_or(1);
-        let near = self.born.saturating_sub(1 + below(stream.word(), oldest).0);
+        let near = self
+            .born
+            .load(Relaxed)
+            .saturating_sub(1 + below(stream.word(), oldest).0);
         let further = (near + count - lifetime as u64) % count;
         self.key(near.saturating_sub(further))
     }

@@ -48,6 +48,7 @@ pub use distribution::uniform::Uniform;
 pub use distribution::weighted_spaces::Spaces;
 pub use distribution::ycsb_zipfian::YcsbZipfian;
 pub use distribution::zipfian::Zipfian;
+pub use key_classes::Births;
 pub(crate) use key_classes::KeyClasses;
 pub use key_names::KeyNames;
 pub use number_text::NumberedText;

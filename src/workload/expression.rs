@@ -461,7 +461,7 @@ fn metric_of_phase(
             "the requests of `{name}` go to the cache itself, so it has no such metric; write `application` to put application \
              servers and a database behind the cache"
         )
-    } else if topic == Topic::Recovery && !names.plan.may_have_events_in(index) {
+    } else if topic == Topic::Recovery && !names.plan.can_judge_recovery_in(index) {
         format!(
             "`{name}` has no events from which a cluster must recover; add one, as in events: [ {{ phase: {name}, at: 3s, kill: master 1 }} ]"
         )

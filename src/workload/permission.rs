@@ -288,10 +288,7 @@ pub fn keys_to_replay(words: &[Vec<u8>]) -> Option<Vec<usize>> {
         |word| std::str::from_utf8(word).map_or(KnownArgument::Other, KnownArgument::Text);
     let arguments: Vec<_> = words.iter().map(|word| argument(word)).collect();
     let command = command_with_keys(&arguments).ok()?;
-    // The commands for streams wait only if they are told to.
-    let waits = command.has(Flag::Blocking)
-        && (!command.name.starts_with("xread")
-            || arguments.iter().any(|one| is_word(one, "block")));
+    let waits = command.blocks(&arguments);
     let is_about_keys = command.has(Flag::Write) || command.has(Flag::Readonly);
     let keys = command.keys(&arguments).ok()?;
     (is_about_keys && !waits && !keys.is_empty()).then_some(keys)

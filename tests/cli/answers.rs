@@ -534,7 +534,12 @@ fn the_outage_of_a_master() {
         seconds(outage_s(failover.only())),
         count(failed(failover.only())),
     );
-    failover.has(["kill master 1", &outage, &format!("{failed} request")]);
+    failover.has([
+        "kill master 1",
+        &outage,
+        "requests that were due meanwhile",
+        &format!(" {failed}"),
+    ]);
 }
 
 #[test]
@@ -550,6 +555,7 @@ fn the_outage_by_client() {
         &format!("{} with ioredis-6", seconds(outage_s(ioredis))),
         "never",
         "redis-rs-1-blocking",
+        "The cluster itself had a new master after",
     ]);
 }
 

@@ -174,3 +174,59 @@ fn each_mistake_gets_one_message() {
         assert_eq!(problems.count(), 1, "{problems}");
     }
 }
+
+/// Runs a workload whose traffic of 40 s is divided at these `seconds`. Returns the hits and misses of `sessions` and of `once` from
+/// the twentieth second on.
+fn reads_when_divided(command: &str, seed: u64, seconds: &[u64]) -> [(u64, u64); 2] {
+    let lengths = std::iter::once(&0)
+        .chain(seconds)
+        .zip(seconds.iter().chain([&40]));
+    let phases = lengths.map(|(from, to)| {
+        format!(
+            "  - traffic: {{ name: from{from}, for: {}s, rate: closed }}\n",
+            to - from
+        )
+    });
+    let place = Place::with(&format!(
+        "seed: {seed}
+keys:
+  sessions: {{ new: {}/s, lifetime: 2s, rate: 60/s, values: 10b, ttl: 30d, operations: lookup }}
+  once: {{ classes: [ {{ new: 20/s, first: read }} ], values: 10b }}
+phases:
+{}",
+        5 + seed % 20,
+        phases.collect::<String>()
+    ));
+    place.must_end(0, &format!("{command} workload.yaml --out out"));
+    let recording = place.recording();
+    let phases = &recording.variants[0].repetitions[0].phases;
+    ["sessions", "once"].map(|space| {
+        let later = phases.iter().skip_while(|phase| phase.name != "from20");
+        let reads = later.map(|phase| phase.reads_by_space[space]);
+        reads.fold((0, 0), |sum, reads| {
+            (sum.0 + reads.hits, sum.1 + reads.misses)
+        })
+    })
+}
+
+/// After ten lifetimes, every living session has been written.
+#[test]
+fn dividing_the_traffic_into_phases_causes_no_miss_and_no_hit() {
+    for seed in 1..=4 {
+        for command in ["run", "simulate --capacity 100000 --policy lru"] {
+            let whole = reads_when_divided(command, seed, &[20]);
+            let divided =
+                reads_when_divided(command, seed, &[3 * seed, 20, 21 + seed, 30 + 2 * seed]);
+            for [sessions, once] in [whole, divided] {
+                assert_eq!((sessions.1, once.0), (0, 0), "{command}, seed {seed}");
+            }
+            for (whole, divided) in [(whole[0].0, divided[0].0), (whole[1].1, divided[1].1)] {
+                let deviation = ((whole + divided) as f64).sqrt();
+                assert!(
+                    whole > 200 && (whole.abs_diff(divided) as f64) < 4.0 * deviation,
+                    "{command}, seed {seed}: {whole} and {divided}"
+                );
+            }
+        }
+    }
+}

@@ -41,6 +41,7 @@ mod one_answer;
 mod one_line;
 mod one_name;
 mod one_screen;
+mod outages;
 mod own_files;
 mod page;
 mod peers;

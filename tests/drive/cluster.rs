@@ -864,12 +864,14 @@ phases:
         "{:?}",
         mix.errors
     );
-    // They learn of it in the last phase if the failover takes longer than the one before.
-    let moved = phases(&recording)[1..].iter().map(|phase| {
-        let met = phase.cluster.as_ref().expect("what was met");
-        met.moved
-    });
-    assert!(moved.sum::<u64>() > 0, "clients learn of the new master");
+    let read = &phases(&recording)[2];
+    let met = read.cluster.as_ref().expect("what was met");
+    let used = met.requests_by_node.iter().filter(|(_, count)| **count > 0);
+    let new_master = cluster.addresses()[4].to_string();
+    assert!(
+        used.map(|(node, _)| node).any(|node| *node == new_master),
+        "clients learn of the new master: {met:?}"
+    );
 }
 
 /// If a node does not answer, the run still deletes its keys on the other nodes, and the warning names the node.

@@ -24,6 +24,7 @@ mod cluster;
 mod courtesy;
 mod cpu_per_request;
 mod drawn;
+mod failing_nodes;
 mod fan_out;
 mod hidden_limit;
 mod lost_writes;

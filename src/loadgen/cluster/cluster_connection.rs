@@ -1,4 +1,10 @@
-//! A client's connection to a cluster. It sends each request to the node of its key and returns the replies in order.
+//! A client's connection to a cluster. It sends each request to the node of its key and returns the replies in order,
+//! except for requests that were [set aside](set_aside).
+
+mod failing_nodes;
+mod set_aside;
+
+pub(crate) use failing_nodes::Client;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
@@ -6,6 +12,7 @@ use std::io;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
+use std::time::Instant;
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
@@ -13,8 +20,7 @@ use super::key_of_request;
 use super::key_of_request::First;
 use super::master_outage::NextFailover;
 use super::node_connection::{
-    Before, Event, Id, LOST, NodeConnection, TOPOLOGY, Taken, UNREACHABLE, access_to_nodes,
-    connecting, slots_of_seed,
+    Before, Event, Id, LOST, NodeConnection, TOPOLOGY, Taken, access_to_nodes, slots_of_seed,
 };
 use super::redirect::{REDIRECTIONS_MAX, Redirection};
 use super::route::Route;
@@ -22,6 +28,7 @@ use super::router::Router;
 use super::slot_map::Map;
 use super::split_by_server::{KeysByServer, ValueOrder};
 use super::split_by_slot::{Joined, Merge, Parts};
+use super::successes::Need;
 use super::topology;
 use super::unread_replies::UnreadReplies;
 use crate::MapExt as _;
@@ -29,15 +36,14 @@ use crate::error::LoadError;
 use crate::resp::value::Value;
 use crate::server_address::{Access, Peer};
 use cachebench_model::plan::{ReadFrom, SLOTS};
+use failing_nodes::Watch;
+use set_aside::Aside;
 
 /// Size of the buffer for received data in bytes.
 const READ_BYTES: usize = 16 * 1024;
 /// Answered requests are removed from the buffer only when they have more than this many bytes, because their removal
 /// moves all other requests in memory.
 const ANSWERED_BYTES_MAX: u64 = 64 * 1024;
-/// Maximum number of attempts to reach the node of a request. Between two attempts, the client asks another node for
-/// the current topology.
-const TRIES_MAX: u8 = 3;
 
 /// A request that was sent to a node, and whose reply has not been returned to the client yet.
 #[derive(Debug, Clone, Copy)]
@@ -48,13 +54,24 @@ struct ForwardedRequest {
     /// Index of the cluster node to which the request was sent last.
     node: usize,
     slot: Option<u16>,
+    may_use_replica: bool,
     redirections: u8,
-    tries: u8,
+    /// Whether no other node can answer it, as for the next call of a SCAN.
+    is_bound: bool,
     /// Number of commands, which is above 1 for a transaction.
     commands: u8,
     /// For a part of a split request, such as an MGET with keys in several slots: how to combine the replies, and
     /// whether this is the last part.
     part: Option<(Merge, bool)>,
+}
+
+impl ForwardedRequest {
+    fn need(&self) -> Option<Need> {
+        Some(Need {
+            slot: self.slot?,
+            may_use_replica: self.may_use_replica,
+        })
+    }
 }
 
 /// A client's connection to a cluster. It consists of one connection to each node that the client needs.
@@ -84,6 +101,8 @@ pub struct ClusterConnection {
     /// Combines the replies to the parts of a split request, such as an MGET with keys in several slots.
     joined: (Joined, ValueOrder),
     keys_by_server: KeysByServer,
+    aside: Aside,
+    watch: Watch,
     unread: UnreadReplies,
     /// Whether there are new requests to send to a node, so that the connections to the nodes must be polled again.
     has_unpolled_data: bool,
@@ -123,33 +142,21 @@ impl ClusterConnection {
             early_replies: BTreeMap::new(),
             joined: Default::default(),
             keys_by_server: KeysByServer::default(),
+            aside: Aside::default(),
+            watch: Watch::default(),
             unread: UnreadReplies::default(),
             has_unpolled_data: false,
             scratch: vec![0; READ_BYTES].into(),
             answered_by: None,
         };
-        let mut failure = None;
         for (node, peer) in map.peers().into_iter().enumerate() {
-            if !cluster.needs(node) {
-                cluster.connections.push(NodeConnection::default());
-                continue;
+            let mut connection = NodeConnection::default();
+            if cluster.needs(node) {
+                connection.connect(|| cluster.access_to(peer));
             }
-            // A master that hangs accepts the connection, but does not answer the login.
-            let mut opening = connecting(cluster.access_to(peer));
-            let opened = std::future::poll_fn(|cx| match cluster.has_failed_over(cx) {
-                true => Poll::Ready(None),
-                false => opening.as_mut().poll(cx).map(Some),
-            });
-            let opened = opened.await;
-            match opened {
-                None => cluster.connections.push(NodeConnection::default()),
-                Some(Ok(stream)) => cluster.connections.push(NodeConnection::of(stream)),
-                Some(Err(fault)) => {
-                    failure.get_or_insert(fault);
-                    cluster.connections.push(NodeConnection::default());
-                }
-            }
+            cluster.connections.push(connection);
         }
+        let failure = cluster.wait_for_connections().await;
         match failure {
             Some(fault) if !cluster.is_up() && !map.outage().may_end() => {
                 // The next attempt then knows the new nodes.
@@ -192,15 +199,9 @@ impl ClusterConnection {
     fn leave_old_master(&mut self) {
         self.update_readers();
         for node in 0..self.connections.len() {
-            if self.needs(node) {
-                continue;
-            }
-            let lost = self
-                .connections
-                .get_mut(node)
-                .map(NodeConnection::take_lost);
-            for id in lost.unwrap_or_default() {
-                self.fail(id, LOST);
+            if !self.needs(node) {
+                self.close(node, LOST);
+                self.reroute(node);
             }
         }
     }
@@ -216,15 +217,12 @@ impl ClusterConnection {
         self.connections.iter().any(NodeConnection::is_up)
     }
 
-    /// Returns the index of a node with an open connection. If possible, this is not the node with the index `node`.
+    /// Returns the index of a node that is ready. If possible, this is not the node with the index `node`.
     fn other_node(&self, node: usize) -> usize {
-        let mut up = self
-            .connections
-            .iter()
-            .enumerate()
-            .filter(|(_, connection)| connection.is_up());
-        let other = up.find(|(other, _)| *other != node);
-        other.map_or(node, |(other, _)| other)
+        let mut nodes = self.connections.iter().enumerate();
+        let other = nodes.find(|(other, connection)| *other != node && connection.is_ready());
+        let master = || self.map.owner(0);
+        other.map_or_else(master, |(other, _)| other)
     }
 
     /// Returns the index of the node for a request without a key. If possible, this is not the node with the index `avoided`.
@@ -239,6 +237,7 @@ impl ClusterConnection {
     /// `waker` is woken when the buffered bytes can be sent.
     pub(crate) fn write_now(&mut self, bytes: &[u8], waker: &Waker) -> io::Result<usize> {
         self.update_readers();
+        self.watch.now = Instant::now();
         let mut rest = bytes;
         while !rest.is_empty() {
             if !rest.starts_with(b"*") {
@@ -267,7 +266,7 @@ impl ClusterConnection {
             // An error while sending is ignored here. It appears again when replies are read from the same node.
             is_wanted |= connection.flush(&mut cx).is_err() || connection.has_waiting_requests();
         }
-        if is_wanted {
+        if is_wanted || self.watch_replies(&mut cx) {
             waker.wake_by_ref();
         }
         Ok(bytes.len())
@@ -301,8 +300,7 @@ impl ClusterConnection {
         };
         let node = wanted.unwrap_or_else(|| self.node_for(&first));
         let forwarded = ForwardedRequest {
-            // No other node can answer a request that belongs to one node.
-            tries: wanted.map_or(0, |_| TRIES_MAX),
+            is_bound: wanted.is_some(),
             commands,
             ..self.forwarded(start, node, slot)
         };
@@ -332,7 +330,7 @@ impl ClusterConnection {
         self.answered_by.as_mut()?.pop_front()
     }
 
-    /// Updates the router and the nodes that get read commands, if they have changed.
+    /// Updates the router, the nodes that get read commands, and the nodes of the requests that are held back, if they have changed.
     #[inline]
     fn update_readers(&mut self) {
         let changes = self.map.changes();
@@ -340,6 +338,7 @@ impl ClusterConnection {
             self.changes = changes;
             self.router = self.map.router();
             self.readers = readers(&self.map, self.access.read_from);
+            (0..self.connections.len()).for_each(|node| self.reroute(node));
         }
     }
 
@@ -349,6 +348,7 @@ impl ClusterConnection {
         let node = self.node_for(request);
         self.forward(ForwardedRequest {
             part,
+            may_use_replica: request.reads && self.access.read_from != ReadFrom::Masters,
             ..self.forwarded(start, node, request.slot)
         });
     }
@@ -361,8 +361,9 @@ impl ClusterConnection {
             length: self.requests.len() - start,
             node,
             slot,
+            may_use_replica: false,
             redirections: 0,
-            tries: 0,
+            is_bound: false,
             commands: 1,
             part: None,
         }
@@ -370,8 +371,8 @@ impl ClusterConnection {
 
     #[inline]
     fn forward(&mut self, request: ForwardedRequest) {
-        if let Some(slot) = request.slot {
-            self.map.count_wanted(slot);
+        if let Some(need) = request.need() {
+            self.map.count_wanted(need);
         }
         let id = self.first + self.pending.len() as Id;
         self.pending.push_back(request);
@@ -383,8 +384,15 @@ impl ClusterConnection {
         let commands = self
             .pending_request(id)
             .map_or(1, |request| request.commands);
-        self.early_replies
-            .insert(id, error.repeat(usize::from(commands)));
+        self.keep_reply(id, error.repeat(usize::from(commands)));
+    }
+
+    /// Keeps a reply that cannot be returned yet.
+    fn keep_reply(&mut self, id: Id, reply: Vec<u8>) {
+        self.early_replies.insert(id, reply);
+        if id < self.first {
+            self.aside.note_reply(id);
+        }
     }
 
     /// Splits a request with keys in several hash slots into one request per slot.
@@ -443,38 +451,43 @@ impl ClusterConnection {
             !self
                 .connections
                 .get(**node)
-                .is_some_and(NodeConnection::is_backing_off)
+                .is_some_and(NodeConnection::is_failing)
         };
         in_turn.find(can_be_reached).copied().unwrap_or(master)
     }
 
     /// Sends the pending request number `id` to the node with the index `node`, preceded by the command `before`, such
-    /// as ASKING.
+    /// as ASKING. If the node is not ready, the request is held back.
     fn dispatch(&mut self, id: Id, node: usize, before: Before) {
-        let index = usize::try_from(id.saturating_sub(self.first)).unwrap_or(usize::MAX);
-        let (Some(pending_request), Some(peer)) =
-            (self.pending.get_mut(index), self.map.peer(node))
-        else {
-            return;
+        let found = match id.checked_sub(self.first) {
+            Some(index) => self.pending.get_mut(index as usize).map(|request| {
+                let begin = (request.start - self.cleared) as usize;
+                let bytes = self.requests.get(begin..begin + request.length);
+                (request, bytes.unwrap_or_default())
+            }),
+            None => self.aside.request(id),
         };
-        pending_request.node = node;
-        let commands = pending_request.commands;
-        let begin = usize::try_from(pending_request.start - self.cleared).unwrap_or(usize::MAX);
-        let request = self.requests.get(begin..begin + pending_request.length);
         if self.connections.len() <= node {
             self.connections
                 .resize_with(node + 1, NodeConnection::default);
         }
-        let access = &self.access;
-        let to = || Access {
-            peer: peer.clone(),
-            ..access.clone()
+        let (Some((request, bytes)), Some(peer), Some(connection)) =
+            (found, self.map.peer(node), self.connections.get_mut(node))
+        else {
+            return;
         };
-        if let Some(connection) = self.connections.get_mut(node) {
-            connection.send(id, (request.unwrap_or_default(), commands), before, to);
-        }
+        request.node = node;
         self.has_unpolled_data = true;
-        (0..commands).for_each(|_| self.map.count_request(node));
+        if connection.is_ready() {
+            connection.send(id, (bytes, request.commands), before, self.watch.now);
+            (0..request.commands).for_each(|_| self.map.count_request(node));
+            return;
+        }
+        connection.hold(id, before);
+        connection.connect(|| Access {
+            peer: peer.clone(),
+            ..self.access.clone()
+        });
     }
 
     /// Sends requests, receives replies and returns replies to the client, on the connections to all nodes, until
@@ -486,30 +499,14 @@ impl ClusterConnection {
             self.deliver()?;
             if self.has_failed_over(cx) {
                 self.leave_old_master();
+            } else if self.watch_replies(cx) {
+                self.look_at_nodes()?;
             } else if !self.has_unpolled_data {
-                if matches!(self.router, Router::Sharded(_)) && self.unread.buffer().is_empty() {
+                if self.unread.buffer().is_empty() {
                     self.fail_unreachable(cx);
                 }
                 return Ok(());
             }
-        }
-    }
-
-    /// Fails the requests for sharded servers that cannot be reached. No other server takes over their keys, so more
-    /// attempts would only delay the requests for the others. Call this only in a poll that has no replies to return: the
-    /// errors follow at the next one, so that other clients and timers run in between.
-    fn fail_unreachable(&mut self, cx: &mut Context<'_>) {
-        let is_stuck = |one: &NodeConnection| one.has_waiting_requests() && one.is_unreachable();
-        // If no server is left, `retry_on_other_nodes` decides whether the run goes on.
-        while let Some(node) = self.connections.iter().position(is_stuck)
-            && self.is_up()
-        {
-            let connection = self.connections.get_mut(node);
-            let waiting = connection.map(NodeConnection::take_waiting);
-            for (id, _) in waiting.unwrap_or_default() {
-                self.fail(id, UNREACHABLE);
-            }
-            cx.waker().wake_by_ref();
         }
     }
 
@@ -518,63 +515,28 @@ impl ClusterConnection {
         while let Some(connection) = self.connections.get_mut(node) {
             match connection.poll(cx, &mut self.scratch) {
                 Event::Quiet => node += 1,
-                Event::Opened => {
-                    self.map.outage().end();
-                    for (id, before) in connection.take_waiting() {
-                        self.dispatch(id, node, before);
-                    }
-                }
-                Event::Lost => {
-                    for id in connection.take_lost() {
-                        self.fail(id, LOST);
-                    }
-                }
-                Event::BackoffEnded => {
-                    let waiting = connection.take_waiting();
-                    self.retry_on_other_nodes(node, waiting)?;
-                }
-            }
-        }
-        Ok(())
-    }
-
-    /// Handles the requests in `waiting`, whose node (with the index `node`) cannot be reached. Requests whose slot
-    /// has moved to another node are sent to that node. Of the remaining requests, the first is sent to any other node
-    /// together with a query for the topology, and the others are sent to the same node again.
-    fn retry_on_other_nodes(&mut self, node: usize, waiting: Vec<(Id, Before)>) -> io::Result<()> {
-        if !waiting.is_empty() && !self.is_up() && !self.map.outage().may_end() {
-            return Err(io::ErrorKind::NotConnected.into());
-        }
-        let other = self.any_node(node);
-        for (id, _) in waiting {
-            let Some(pending_request) = self.pending_request(id) else {
-                continue;
-            };
-            pending_request.tries += 1;
-            let (tries, slot) = (pending_request.tries, pending_request.slot);
-            let owner = slot.map_or(other, |slot| self.map.owner(slot));
-            if tries > TRIES_MAX {
-                self.fail(id, UNREACHABLE);
-            } else if owner == node && self.map.claim_topology_query() {
-                self.dispatch(id, other, Before::Slots);
-            } else {
-                self.dispatch(id, owner, Before::Nothing);
+                event => self.handle(node, &event)?,
             }
         }
         Ok(())
     }
 
     fn pending_request(&mut self, id: Id) -> Option<&mut ForwardedRequest> {
-        let index = usize::try_from(id.checked_sub(self.first)?).ok()?;
-        self.pending.get_mut(index)
+        match id.checked_sub(self.first) {
+            Some(index) => self.pending.get_mut(index as usize),
+            None => self.aside.request(id).map(|(request, _)| request),
+        }
     }
 
     /// Returns replies to the client in the order of its requests, until the reply to the oldest pending request is
     /// missing.
     fn deliver(&mut self) -> io::Result<()> {
+        if !self.aside.is_empty() || self.connections.iter().any(NodeConnection::awaits_topology) {
+            self.read_replies()?;
+        }
         while let Some(front) = self.pending.front() {
             let (node, part) = (front.node, front.part);
-            let was_sent_on = front.redirections > 0 || front.tries > 0;
+            let was_sent_on = front.redirections > 0;
             if let Some(reply) = self.early_replies.remove(&self.first) {
                 return_reply(&reply, part, &mut self.joined, self.unread.buffer());
                 self.remove_oldest(is_error(&reply));
@@ -619,10 +581,17 @@ impl ClusterConnection {
         else {
             return Ok(false);
         };
+        let error = error_at.and_then(|at| reply.get(at..));
+        let is_cluster_down = error.is_some_and(|error| error.starts_with(b"-CLUSTERDOWN"));
+        if id != TOPOLOGY && !is_cluster_down {
+            self.map.set_failing(node, false);
+            self.watch.passed_over = 0;
+        }
         if id == TOPOLOGY {
             if let Some(peer) = self.map.peer(node) {
                 update_topology(&self.map, peer, reply);
             }
+            self.update_readers();
         } else if let Some(at) =
             error_at.filter(|at| reply.get(*at..).and_then(Redirection::parse).is_some())
             && self.router == Router::HashSlots
@@ -634,7 +603,12 @@ impl ClusterConnection {
             return_reply(reply, part, &mut self.joined, self.unread.buffer());
             self.remove_oldest(error_at.is_some());
         } else {
-            self.early_replies.insert(id, reply.to_vec());
+            let reply = reply.to_vec();
+            self.keep_reply(id, reply);
+        }
+        if is_cluster_down {
+            // A master that is cut off from the others says so for as long as that lasts, and never redirects.
+            self.suspect(node);
         }
         Ok(true)
     }
@@ -642,15 +616,27 @@ impl ClusterConnection {
     /// Removes the oldest pending request, which has been answered, possibly with an error.
     #[inline]
     fn remove_oldest(&mut self, is_error: bool) {
-        let answered = self.pending.pop_front();
-        if let Some(slot) = answered.and_then(|request| request.slot) {
-            self.map.count_reply(slot, !is_error);
+        if let Some(answered) = self.pop_oldest() {
+            self.count_reply(&answered, is_error);
         }
-        if let (Some(nodes), Some(answered)) = (&mut self.answered_by, answered)
+    }
+
+    #[inline]
+    fn count_reply(&mut self, answered: &ForwardedRequest, is_error: bool) {
+        if let Some(need) = answered.need() {
+            self.map.count_reply(need, !is_error);
+        }
+        if let Some(nodes) = &mut self.answered_by
             && answered.part.is_none_or(|(_, is_last)| is_last)
         {
             nodes.extend((0..answered.commands).map(|_| answered.node));
         }
+    }
+
+    /// Removes the oldest pending request and its bytes.
+    #[inline]
+    fn pop_oldest(&mut self) -> Option<ForwardedRequest> {
+        let oldest = self.pending.pop_front()?;
         self.first += 1;
         let start = self.pending.front().map_or(u64::MAX, |front| front.start);
         if start == u64::MAX {
@@ -661,6 +647,7 @@ impl ClusterConnection {
             self.requests.drain(..answered.min(self.requests.len()));
             self.cleared = start;
         }
+        Some(oldest)
     }
 
     /// Sends a request to the node named in a redirection. If that is impossible, the client gets the redirection as
@@ -680,9 +667,9 @@ impl ClusterConnection {
             pending_request.redirections <= REDIRECTIONS_MAX
         });
         let Some(node) = node.filter(|_| may_go_on) else {
-            self.early_replies.insert(id, reply);
-            return;
+            return self.keep_reply(id, reply);
         };
+        self.watch.now = Instant::now();
         let before = if !to.is_for_good {
             self.map.count_asked();
             Before::Asking
@@ -705,9 +692,7 @@ fn update_topology(map: &Map, peer: &Peer, reply: &[u8]) {
     let Ok(reply) = Value::parse(reply) else {
         return;
     };
-    for shard in topology::shards(&reply, peer) {
-        map.set_master(shard.slots, &shard.master);
-    }
+    map.learn(&topology::shards(&reply, peer));
 }
 
 /// Appends a reply to `replies`, from where the client reads it. For a split request, the combined reply is appended with

@@ -7,7 +7,7 @@
 //! as MGET with keys in several slots are split.
 //!
 //! Because replies keep their order, a client with a pipeline waits for slow nodes before it gets later replies from
-//! fast ones.
+//! fast ones. Only requests for a node that is silent or down are set aside, so that they delay no others.
 //!
 //! Servers that the client shards, and a master with replicas, use the same connection. Only their [`Router`] differs.
 
@@ -28,6 +28,7 @@ pub mod topology;
 pub(super) mod unread_replies;
 
 pub use client_library::{Library, LibraryConnection};
+pub(crate) use cluster_connection::Client;
 pub use cluster_connection::ClusterConnection;
 pub use redirect::{REDIRECTIONS_MAX, Redirection};
 pub use ring::Ring;

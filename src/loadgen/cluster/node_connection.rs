@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use std::io;
 use std::pin::Pin;
 use std::task::{Context, Poll};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _, ReadBuf};
 use tokio::time::{Sleep, sleep};
@@ -27,6 +27,8 @@ const TAKEN_BYTES_MAX: usize = 64 * 1024;
 pub(super) const LOST: &[u8] = b"-node_lost\r\n";
 /// The error that the client gets instead of a reply if the node of a request cannot be reached.
 pub(super) const UNREACHABLE: &[u8] = b"-node_unreachable\r\n";
+/// The error that the client gets instead of a reply that has taken longer than its time limit.
+pub(super) const TIMEOUT: &[u8] = b"-request_timeout\r\n";
 pub(super) const ASKING: &[u8] = b"*1\r\n$6\r\nASKING\r\n";
 pub(super) const SLOTS: &[u8] = b"*2\r\n$7\r\nCLUSTER\r\n$5\r\nSLOTS\r\n";
 
@@ -61,12 +63,14 @@ enum State {
 }
 
 /// The result of polling a node connection.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug)]
 pub(super) enum Event {
     /// Nothing has happened that the caller must handle.
     Quiet,
-    /// The connection to the node was established.
-    Opened,
+    /// The node takes requests, because the connection was established or its silence has ended.
+    Ready,
+    /// An attempt to connect has failed.
+    Refused(Box<LoadError>),
     /// The connection to the node was lost. The requests that were sent on it will not be answered.
     Lost,
     /// The delay after a lost connection or a failed attempt is over, so the client may connect to the node again.
@@ -95,11 +99,19 @@ pub(super) struct NodeConnection {
     /// The position of the first error in the replies since `begin`, and the length of those that are complete.
     error_at: Option<usize>,
     joined_bytes: usize,
-    /// The numbers of the requests that were sent and not answered yet, in order.
-    expected: VecDeque<Id>,
-    /// Requests that will be sent when the connection to the node is open.
-    waiting: Vec<(Id, Before)>,
+    /// The numbers of the requests that were sent and not answered yet, in order, each with the time of its send.
+    expected: VecDeque<(Id, Instant)>,
+    /// Requests that will be sent when the node is ready. Until then, they can still go to another node.
+    waiting: VecDeque<(Id, Before)>,
+    /// When the last bytes have arrived, or the last attempt to connect has begun or succeeded.
+    heard_at: Instant,
+    /// The shortest time that the node has needed for a reply or a new connection.
+    quickest: Option<Duration>,
+    is_silent: bool,
+    /// Number of lost connections and failed attempts to connect since the last reply.
+    failures: u8,
     has_failed_to_connect: bool,
+    awaits_topology: bool,
 }
 
 impl Default for NodeConnection {
@@ -114,8 +126,13 @@ impl Default for NodeConnection {
             error_at: None,
             joined_bytes: 0,
             expected: VecDeque::new(),
-            waiting: Vec::new(),
+            waiting: VecDeque::new(),
+            heard_at: Instant::now(),
+            quickest: None,
+            is_silent: false,
+            failures: 0,
             has_failed_to_connect: false,
+            awaits_topology: false,
         }
     }
 }
@@ -139,11 +156,11 @@ pub(super) fn connecting(access: Access) -> Connecting {
 }
 
 impl NodeConnection {
-    /// Creates a node connection from `stream`, which is already open.
-    pub(super) fn of(stream: Stream) -> Self {
-        Self {
-            state: State::Up(Box::new(stream)),
-            ..Self::default()
+    /// Begins to connect, unless the connection is open or must wait after a failure.
+    pub(super) fn connect(&mut self, access: impl FnOnce() -> Access) {
+        if matches!(self.state, State::Idle) {
+            self.state = State::Connecting(connecting(access()));
+            self.heard_at = Instant::now();
         }
     }
 
@@ -151,92 +168,179 @@ impl NodeConnection {
         matches!(self.state, State::Up(_))
     }
 
-    /// Whether the client must not connect to the node yet, because the delay after a failure is not over.
-    pub(super) fn is_backing_off(&self) -> bool {
-        matches!(self.state, State::BackingOff(_))
+    pub(super) fn is_connecting(&self) -> bool {
+        matches!(self.state, State::Connecting(_))
     }
 
-    /// Whether an attempt to connect has just failed. A lost connection alone does not show that the node is down.
-    pub(super) fn is_unreachable(&self) -> bool {
-        self.has_failed_to_connect && self.is_backing_off()
+    /// Whether a request would be sent at once.
+    #[inline]
+    pub(super) fn is_ready(&self) -> bool {
+        self.is_up() && !self.is_silent
     }
 
-    /// Whether there are requests that will be sent when the connection to the node is open.
+    /// Whether a request would have to wait, because the node is silent or its last connection has failed.
+    #[inline]
+    pub(super) fn is_failing(&self) -> bool {
+        match self.state {
+            State::Idle => false,
+            State::Connecting(_) => self.is_silent || self.failures > 0,
+            State::Up(_) => self.is_silent,
+            State::BackingOff(_) => true,
+        }
+    }
+
+    /// Whether the last attempt to connect has failed. A lost connection alone does not show that the node is down.
+    pub(super) fn has_failed_to_connect(&self) -> bool {
+        self.has_failed_to_connect
+    }
+
+    /// Whether an attempt to connect has just failed, and was at least the failure number `failures` in a row.
+    pub(super) fn is_unreachable(&self, failures: u8) -> bool {
+        self.has_failed_to_connect
+            && self.failures >= failures
+            && matches!(self.state, State::BackingOff(_))
+    }
+
     pub(super) fn has_waiting_requests(&self) -> bool {
         !self.waiting.is_empty()
     }
 
-    /// Sends a request to the node. If the connection is not open yet, the request is queued, and the connection is
-    /// opened with the settings `access`.
+    pub(super) fn awaits_topology(&self) -> bool {
+        self.awaits_topology
+    }
+
+    /// Returns for how long the node has owed a reply or a connection without sending anything. Call this after all replies are taken.
+    pub(super) fn silence(&self, now: Instant) -> Duration {
+        let since = match (&self.state, self.expected.front()) {
+            (State::Up(_), Some((_, sent_at))) => self.heard_at.max(*sent_at),
+            (State::Connecting(_), _) => self.heard_at,
+            _ => now,
+        };
+        now.saturating_duration_since(since)
+    }
+
+    pub(super) fn quickest(&self) -> Option<Duration> {
+        self.quickest
+    }
+
+    /// Holds further requests back until the node is heard again. Returns false if that is already so.
+    pub(super) fn note_silence(&mut self) -> bool {
+        !std::mem::replace(&mut self.is_silent, true)
+    }
+
+    fn note_time(&mut self, since: Instant) {
+        let time = self.heard_at.saturating_duration_since(since);
+        self.quickest = Some(self.quickest.map_or(time, |quickest| quickest.min(time)));
+    }
+
+    /// Sends a request to the node, which must be ready.
+    #[inline]
     pub(super) fn send(
         &mut self,
         id: Id,
         (request, commands): (&[u8], u8),
         before: Before,
-        access: impl FnOnce() -> Access,
+        now: Instant,
     ) {
-        match self.state {
-            State::Up(_) => {
-                let (command, id_before) = match before {
-                    Before::Nothing => (&[][..], None),
-                    Before::Asking => (ASKING, Some(IGNORED)),
-                    Before::Slots => (SLOTS, Some(TOPOLOGY)),
-                };
-                self.output.extend_from_slice(command);
-                self.expected.extend(id_before);
-                self.output.extend_from_slice(request);
-                (1..commands).for_each(|_| self.expected.push_back(JOINED));
-                self.expected.push_back(id);
-                return;
+        match before {
+            Before::Nothing => {}
+            Before::Asking => {
+                self.output.extend_from_slice(ASKING);
+                self.expected.push_back((IGNORED, now));
             }
-            State::Idle => self.state = State::Connecting(connecting(access())),
-            State::Connecting(_) | State::BackingOff(_) => {}
+            Before::Slots => self.ask_for_topology(now),
         }
-        self.waiting.push((id, before));
+        self.output.extend_from_slice(request);
+        (1..commands).for_each(|_| self.expected.push_back((JOINED, now)));
+        self.expected.push_back((id, now));
     }
 
-    /// Removes and returns the requests that were queued because the connection to the node was not open.
-    pub(super) fn take_waiting(&mut self) -> Vec<(Id, Before)> {
+    /// Sends CLUSTER SLOTS to the node, which must be ready.
+    pub(super) fn ask_for_topology(&mut self, now: Instant) {
+        self.output.extend_from_slice(SLOTS);
+        self.expected.push_back((TOPOLOGY, now));
+        self.awaits_topology = true;
+    }
+
+    /// Keeps a request until the node is ready.
+    pub(super) fn hold(&mut self, id: Id, before: Before) {
+        self.waiting.push_back((id, before));
+    }
+
+    /// Removes a request that is held back. Returns false if it has been sent.
+    pub(super) fn withdraw(&mut self, id: Id) -> bool {
+        let place = self.waiting.iter().position(|(waiting, _)| *waiting == id);
+        place.and_then(|place| self.waiting.remove(place)).is_some()
+    }
+
+    /// Removes and returns the requests that are held back.
+    pub(super) fn take_waiting(&mut self) -> VecDeque<(Id, Before)> {
         std::mem::take(&mut self.waiting)
     }
 
-    /// Removes and returns the numbers of the unanswered requests of a lost connection. The next connection is opened
-    /// after a delay.
+    /// Closes the connection, and returns the numbers of its unanswered requests. The next connection is opened after a delay.
     pub(super) fn take_lost(&mut self) -> Vec<Id> {
         let lost = std::mem::take(self);
         self.waiting = lost.waiting;
-        self.state = State::BackingOff(Box::pin(sleep(RECONNECT_DELAY)));
-        let asked = lost.expected.into_iter();
+        self.quickest = lost.quickest;
+        self.failures = lost.failures;
+        self.back_off();
+        let asked = lost.expected.into_iter().map(|(id, _)| id);
         asked.filter(|id| *id < JOINED).collect()
+    }
+
+    fn back_off(&mut self) {
+        self.failures = self.failures.saturating_add(1);
+        self.is_silent = false;
+        self.state = State::BackingOff(Box::pin(sleep(RECONNECT_DELAY)));
     }
 
     /// Connects to the node, sends requests and receives replies, as far as possible without waiting. Returns an event
     /// that the caller must handle, such as a lost connection.
     pub(super) fn poll(&mut self, cx: &mut Context<'_>, scratch: &mut [u8]) -> Event {
-        loop {
-            match &mut self.state {
-                State::Idle => return Event::Quiet,
-                State::Connecting(connecting) => match connecting.as_mut().poll(cx) {
-                    Poll::Pending => return Event::Quiet,
-                    Poll::Ready(Ok(stream)) => {
-                        self.state = State::Up(Box::new(stream));
-                        return Event::Opened;
-                    }
-                    Poll::Ready(Err(_)) => {
-                        self.has_failed_to_connect = true;
-                        self.state = State::BackingOff(Box::pin(sleep(RECONNECT_DELAY)));
-                    }
-                },
-                State::BackingOff(rest) => {
-                    if rest.as_mut().poll(cx).is_pending() {
-                        return Event::Quiet;
-                    }
-                    self.state = State::Idle;
-                    return Event::BackoffEnded;
+        match &mut self.state {
+            State::Idle => Event::Quiet,
+            State::Connecting(connecting) => match connecting.as_mut().poll(cx) {
+                Poll::Pending => Event::Quiet,
+                Poll::Ready(Ok(stream)) => {
+                    self.state = State::Up(Box::new(stream));
+                    let began = std::mem::replace(&mut self.heard_at, Instant::now());
+                    self.note_time(began);
+                    self.has_failed_to_connect = false;
+                    self.is_silent = false;
+                    Event::Ready
                 }
-                State::Up(_) => {
-                    let went = self.flush(cx).and_then(|()| self.receive(cx, scratch));
-                    return went.map_or(Event::Lost, |()| Event::Quiet);
+                Poll::Ready(Err(fault)) => {
+                    self.has_failed_to_connect = true;
+                    self.back_off();
+                    Event::Refused(Box::new(fault))
+                }
+            },
+            State::BackingOff(rest) => {
+                if rest.as_mut().poll(cx).is_pending() {
+                    return Event::Quiet;
+                }
+                self.state = State::Idle;
+                Event::BackoffEnded
+            }
+            State::Up(_) => {
+                let before = self.input.len();
+                if self
+                    .flush(cx)
+                    .and_then(|()| self.receive(cx, scratch))
+                    .is_err()
+                {
+                    return Event::Lost;
+                }
+                if self.input.len() == before {
+                    return Event::Quiet;
+                }
+                self.heard_at = Instant::now();
+                self.failures = 0;
+                if std::mem::take(&mut self.is_silent) {
+                    Event::Ready
+                } else {
+                    Event::Quiet
                 }
             }
         }
@@ -300,7 +404,9 @@ impl NodeConnection {
                     reply
                 }
             };
-            let id = self.expected.pop_front().ok_or(Malformed)?;
+            let (id, sent_at) = self.expected.pop_front().ok_or(Malformed)?;
+            self.note_time(sent_at);
+            self.awaits_topology &= id != TOPOLOGY;
             if reply == Reply::Error {
                 self.error_at.get_or_insert(self.joined_bytes);
             }

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::atomic::{AtomicU16, AtomicU64};
+use std::sync::atomic::{AtomicBool, AtomicU16, AtomicU32, AtomicU64};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -13,7 +13,8 @@ use tokio::sync::watch;
 use super::master_outage::{MasterOutage, NextFailover};
 use super::ring::Ring;
 use super::router::Router;
-use super::successes::{Interruption, Successes};
+use super::successes::{Interruption, Need, Successes};
+use super::topology::Shard;
 use crate::server_address::Peer;
 use cachebench_model::plan::Resize;
 use cachebench_traffic::slot;
@@ -21,14 +22,16 @@ use cachebench_traffic::slot;
 /// Maximum number of cluster nodes in the map.
 const NODES_MAX: usize = 1024;
 /// Minimum time between two queries for the topology by any client. While slots are migrated one by one, nearly every
-/// MOVED contains new information.
-const ASK_EVERY_MS: u64 = 200;
+/// MOVED contains new information. It is also the most that cachebench adds to a measured recovery.
+const ASK_EVERY_MS: u64 = 100;
 
 /// The map from hash slots to cluster nodes. Clients share it without locks: they only read and write single integers.
 #[derive(Debug)]
 pub struct Map {
     /// For each hash slot, the index of its master in `nodes`.
     owners: Box<[AtomicU16]>,
+    /// For each node, the number of hash slots that it serves.
+    slot_counts: Box<[AtomicU32]>,
     /// The cluster nodes in the order of their discovery, followed by unset elements for nodes that are found later.
     nodes: Box<[OnceLock<Node>]>,
     /// Number of requests for keys in each hash slot.
@@ -37,7 +40,7 @@ pub struct Map {
     replicas: Mutex<Vec<(Peer, Peer)>>,
     /// Clients copy it when `changes` has increased.
     router: Mutex<Router>,
-    /// How often the list of replicas or the router has changed.
+    /// How often the list of replicas or the router has changed, or a query for the topology has shown other masters.
     changes: AtomicU64,
     outage: MasterOutage,
     /// The address of the Sentinels that name the master. Unlike that of the master, it stays the same.
@@ -56,6 +59,8 @@ pub struct Map {
 struct Node {
     peer: Peer,
     requests: AtomicU64,
+    /// Whether a client has had trouble with the node since its last successful reply.
+    is_failing: AtomicBool,
 }
 
 /// Number of MOVED and ASK redirections, and of requests to each cluster node.
@@ -96,6 +101,9 @@ impl Map {
     fn empty(router: Router) -> Self {
         Self {
             owners: (0..slot::SLOTS).map(|_| AtomicU16::new(0)).collect(),
+            slot_counts: (0..NODES_MAX)
+                .map(|node| AtomicU32::new(if node == 0 { slot::SLOTS.into() } else { 0 }))
+                .collect(),
             nodes: (0..NODES_MAX).map(|_| OnceLock::new()).collect(),
             wanted: (0..slot::SLOTS).map(|_| AtomicU64::new(0)).collect(),
             replicas: Mutex::default(),
@@ -168,8 +176,55 @@ impl Map {
 
     /// Assigns a hash slot to the node with the index `node`.
     pub(super) fn set_owner(&self, slot: u16, node: usize) {
-        if let (Some(owner), Ok(node)) = (self.owners.get(usize::from(slot)), u16::try_from(node)) {
-            owner.store(node, Relaxed);
+        let (Some(owner), Ok(new)) = (self.owners.get(usize::from(slot)), u16::try_from(node))
+        else {
+            return;
+        };
+        let old = usize::from(owner.swap(new, Relaxed));
+        if let (Some(old), Some(new)) = (self.slot_counts.get(old), self.slot_counts.get(node)) {
+            old.fetch_sub(1, Relaxed);
+            new.fetch_add(1, Relaxed);
+        }
+    }
+
+    /// Whether the node with the index `node` is the master of any hash slot.
+    pub(super) fn has_slots(&self, node: usize) -> bool {
+        let count = self.slot_counts.get(node);
+        count.is_some_and(|count| count.load(Relaxed) > 0)
+    }
+
+    /// Takes over the masters that a node has named. A master that is cut off goes on naming itself, so a failing node gets no slots
+    /// from a working one.
+    pub(super) fn learn(&self, shards: &[Shard]) {
+        let mut has_changed = false;
+        for shard in shards {
+            let Some(node) = self.index_of(&shard.master) else {
+                continue;
+            };
+            for slot in shard.slots.clone() {
+                let owner = self.owner(slot);
+                if owner != node && (self.is_failing(owner) || !self.is_failing(node)) {
+                    self.set_owner(slot, node);
+                    has_changed = true;
+                }
+            }
+        }
+        self.changes.fetch_add(has_changed.into(), Relaxed);
+    }
+
+    #[inline]
+    pub(super) fn is_failing(&self, node: usize) -> bool {
+        let node = self.nodes.get(node).and_then(OnceLock::get);
+        node.is_some_and(|node| node.is_failing.load(Relaxed))
+    }
+
+    #[inline]
+    pub(super) fn set_failing(&self, node: usize, is_failing: bool) {
+        // Every reply comes here, and a store would take the cache line from the other threads.
+        if self.is_failing(node) != is_failing
+            && let Some(node) = self.nodes.get(node).and_then(OnceLock::get)
+        {
+            node.is_failing.store(is_failing, Relaxed);
         }
     }
 
@@ -205,9 +260,9 @@ impl Map {
     }
 
     #[inline]
-    pub(super) fn count_wanted(&self, slot: u16) {
-        self.successes.want(slot);
-        if let Some(requests) = self.wanted.get(usize::from(slot)) {
+    pub(super) fn count_wanted(&self, need: Need) {
+        self.successes.want(need);
+        if let Some(requests) = self.wanted.get(usize::from(need.slot)) {
             requests.fetch_add(1, Relaxed);
         }
     }
@@ -239,10 +294,10 @@ impl Map {
         self.successes.begin(&self.owners());
     }
 
-    /// Counts a successful or failed request for a key in the hash slot `slot`, if successes are counted.
+    /// Counts a successful or failed request, if successes are counted.
     #[inline]
-    pub(super) fn count_reply(&self, slot: u16, is_success: bool) {
-        self.successes.count(slot, is_success);
+    pub(super) fn count_reply(&self, need: Need, is_success: bool) {
+        self.successes.count(need, is_success);
     }
 
     /// Returns the number of successful requests for the keys of each master, in the order of the node indices. Requests count for the
@@ -337,7 +392,11 @@ pub impl Map {
         self.changes.fetch_add(1, Relaxed);
         if !resize.adds {
             // If the server was down, others serve its keys from now on.
-            self.successes.count(resize.index(), true);
+            let need = Need {
+                slot: resize.index(),
+                may_use_replica: false,
+            };
+            self.successes.count(need, true);
         }
     }
 
@@ -385,6 +444,7 @@ pub impl Map {
         let new = || Node {
             peer: peer.clone(),
             requests: AtomicU64::new(0),
+            is_failing: AtomicBool::new(false),
         };
         self.nodes
             .iter()
@@ -427,5 +487,25 @@ mod tests {
         assert_eq!((counts.moved, counts.asked), (1, 0));
         let requests: Vec<u64> = counts.requests.into_values().collect();
         assert_eq!(requests, [0, 1, 0, 0, 0]);
+    }
+
+    #[test]
+    fn a_master_that_is_cut_off_does_not_get_its_slots_back() {
+        let node = |port: u16| Peer::announced("127.0.0.1", port);
+        let map = Map::new(&[(0..=99, node(1)), (100..=16_383, node(2))]).unwrap();
+        let owner_after = |port| {
+            map.learn(&[Shard {
+                slots: 0..=99,
+                master: node(port),
+                replicas: Vec::new(),
+            }]);
+            (map.owner(0), map.has_slots(0))
+        };
+        map.set_failing(0, true);
+        assert_eq!(owner_after(3), (2, false));
+        assert_eq!(owner_after(1), (2, false));
+        // The new master fails too, and the old one is promoted.
+        map.set_failing(2, true);
+        assert_eq!(owner_after(1), (0, true));
     }
 }

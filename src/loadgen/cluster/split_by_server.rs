@@ -79,6 +79,14 @@ impl ValueOrder {
             .extend(sent.keys.iter().map(|(_, number, _)| number));
     }
 
+    /// Leaves the oldest pending command to `other`.
+    pub(super) fn move_oldest_to(&mut self, other: &mut Self) {
+        let length = self.pending.front().map_or(0, |count| 1 + count);
+        other
+            .pending
+            .extend(self.pending.drain(..length.min(self.pending.len())));
+    }
+
     /// Sorts the list in `reply`, which answers the oldest pending command. An error stays as it is.
     pub(super) fn restore(&mut self, reply: &mut [u8]) {
         if let Some(count) = self.pending.pop_front() {

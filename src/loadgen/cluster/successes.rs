@@ -1,7 +1,8 @@
 //! Counts the successful requests for the keys of every master, and finds the times without any. This shows how long a cluster takes
 //! to recover from an event.
 //!
-//! Requests count for the master that served their keys at the start of the phase, also after a failover.
+//! Requests count for the master that served their keys at the start of the phase, also after a failover. Reads that replicas may
+//! answer are followed separately, because they succeed while a master is down.
 
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicU16, AtomicU64};
@@ -28,6 +29,13 @@ pub struct Interruption {
     pub has_failures: bool,
 }
 
+/// What a request needs from the cluster.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Need {
+    pub(super) slot: u16,
+    pub(super) may_use_replica: bool,
+}
+
 /// The successful requests for the keys of one master.
 #[derive(Debug, Default)]
 struct Master {
@@ -48,7 +56,8 @@ pub(super) struct Successes {
     began: Instant,
     /// For each hash slot, the index of the master that served it at the start of the phase.
     owners: Box<[AtomicU16]>,
-    masters: Box<[Master]>,
+    /// For each master, the requests that only it can answer, and the others.
+    masters: Box<[[Master; 2]]>,
     interruptions: Mutex<Vec<Interruption>>,
 }
 
@@ -59,7 +68,7 @@ impl Successes {
             is_active: AtomicBool::new(false),
             began: Instant::now(),
             owners: (0..slot::SLOTS).map(|_| AtomicU16::new(0)).collect(),
-            masters: (0..masters).map(|_| Master::default()).collect(),
+            masters: (0..masters).map(|_| Default::default()).collect(),
             interruptions: Mutex::default(),
         }
     }
@@ -70,7 +79,7 @@ impl Successes {
             mine.store(*owner, Relaxed);
         }
         let now_us = self.since_began_us(Instant::now());
-        for master in &self.masters {
+        for master in self.masters.iter().flatten() {
             master.last_us.store(now_us, Relaxed);
             master.wanted_us.store(0, Relaxed);
             master.has_failures.store(false, Relaxed);
@@ -78,18 +87,18 @@ impl Successes {
         self.is_active.store(true, Relaxed);
     }
 
-    /// Records that a request for a key in the hash slot `slot` is sent for the first time.
+    /// Records that a request is sent for the first time.
     #[inline]
-    pub(super) fn want(&self, slot: u16) {
+    pub(super) fn want(&self, need: Need) {
         // Under load, other requests are usually waiting already, which saves reading the clock.
         let is_first = |(_, master): (usize, &Master)| master.wanted_us.load(Relaxed) == 0;
-        if self.is_active.load(Relaxed) && self.master(slot).is_some_and(is_first) {
-            self.want_now(slot, Instant::now());
+        if self.is_active.load(Relaxed) && self.master(need).is_some_and(is_first) {
+            self.want_now(need, Instant::now());
         }
     }
 
-    fn want_now(&self, slot: u16, now: Instant) {
-        if let Some((_, master)) = self.master(slot) {
+    fn want_now(&self, need: Need, now: Instant) {
+        if let Some((_, master)) = self.master(need) {
             let now_us = self.since_began_us(now);
             // If other requests are waiting already, the time of the first one stays.
             let _ = master
@@ -98,21 +107,21 @@ impl Successes {
         }
     }
 
-    /// Counts a successful or failed request for a key in the hash slot `slot`.
+    /// Counts a successful or failed request.
     #[inline]
-    pub(super) fn count(&self, slot: u16, is_success: bool) {
+    pub(super) fn count(&self, need: Need, is_success: bool) {
         if !self.is_active.load(Relaxed) {
             return;
         }
-        match (is_success, self.master(slot)) {
-            (true, _) => self.count_now(slot, Instant::now()),
+        match (is_success, self.master(need)) {
+            (true, _) => self.count_now(need, Instant::now()),
             (false, Some((_, master))) => master.has_failures.store(true, Relaxed),
             (false, None) => {}
         }
     }
 
-    fn count_now(&self, slot: u16, now: Instant) {
-        let Some((index, master)) = self.master(slot) else {
+    fn count_now(&self, need: Need, now: Instant) {
+        let Some((index, master)) = self.master(need) else {
             return;
         };
         master.count.fetch_add(1, Relaxed);
@@ -125,9 +134,12 @@ impl Successes {
         }
     }
 
-    fn master(&self, slot: u16) -> Option<(usize, &Master)> {
-        let index = usize::from(self.owners.get(usize::from(slot))?.load(Relaxed));
-        Some((index, self.masters.get(index)?))
+    fn master(&self, need: Need) -> Option<(usize, &Master)> {
+        let index = usize::from(self.owners.get(usize::from(need.slot))?.load(Relaxed));
+        Some((
+            index,
+            &self.masters.get(index)?[usize::from(need.may_use_replica)],
+        ))
     }
 
     #[cold]
@@ -151,15 +163,18 @@ impl Successes {
 
     /// Returns the number of successful requests for the keys of each master since the slot map was created.
     pub(super) fn by_master(&self) -> Vec<u64> {
-        let counts = self.masters.iter().map(|one| one.count.load(Relaxed));
-        counts.collect()
+        let count = |both: &[Master; 2]| both.iter().map(|master| master.count.load(Relaxed)).sum();
+        self.masters.iter().map(count).collect()
     }
 
     /// Ends the phase, and returns all interruptions of at least 50 ms.
     pub(super) fn end(&self) -> Vec<Interruption> {
         self.is_active.store(false, Relaxed);
         let now_us = self.since_began_us(Instant::now());
-        for (index, master) in self.masters.iter().enumerate() {
+        let masters = self.masters.iter().enumerate();
+        for (index, master) in
+            masters.flat_map(|(index, both)| both.iter().map(move |master| (index, master)))
+        {
             let last_us = master.last_us.load(Relaxed);
             if is_interruption(master.wanted_us.load(Relaxed), now_us) {
                 let has_failures = master.has_failures.load(Relaxed);
@@ -180,10 +195,37 @@ fn is_interruption(wanted_us: u64, now_us: u64) -> bool {
 mod tests {
     use super::*;
 
+    fn need(slot: u16, may_use_replica: bool) -> Need {
+        Need {
+            slot,
+            may_use_replica,
+        }
+    }
+
+    #[test]
+    fn reads_from_a_replica_do_not_hide_that_its_master_is_down() {
+        let successes = Successes::new(1);
+        successes.begin(&[0]);
+        let at = |ms| successes.began + Duration::from_secs(3600) + Duration::from_millis(ms);
+        successes.count_now(need(0, false), at(0));
+        successes.want_now(need(0, false), at(1));
+        for ms in (10..3000).step_by(10) {
+            successes.want_now(need(0, true), at(ms));
+            successes.count_now(need(0, true), at(ms + 1));
+        }
+        successes.count_now(need(0, false), at(3000));
+        let times: Vec<_> = successes
+            .end()
+            .iter()
+            .map(|found| (found.from, found.until))
+            .collect();
+        assert_eq!(times, [(at(0), Some(at(3000)))]);
+    }
+
     #[test]
     fn times_without_a_success_are_found_for_each_master() {
         let successes = Successes::new(3);
-        successes.count(0, true);
+        successes.count(need(0, false), true);
         assert_eq!(successes.by_master(), [0, 0, 0], "no phase has begun");
         let owners: Vec<u16> = (0..slot::SLOTS)
             .map(|slot| u16::from(slot >= 100))
@@ -192,9 +234,9 @@ mod tests {
         // `begin` has read the real clock, so the invented times lie far behind it.
         let at = |ms| successes.began + Duration::from_secs(3600) + Duration::from_millis(ms);
         for (slot, wanted_ms, ms) in [(0, 9, 10), (100, 19, 20), (0, 900, 901), (100, 30, 3_000)] {
-            successes.want_now(slot, at(wanted_ms));
-            successes.count(slot, false);
-            successes.count_now(slot, at(ms));
+            successes.want_now(need(slot, false), at(wanted_ms));
+            successes.count(need(slot, false), false);
+            successes.count_now(need(slot, false), at(ms));
         }
         assert_eq!(successes.by_master(), [2, 2, 0]);
         let interruption = Interruption {

@@ -34,6 +34,13 @@ pub(super) struct Link {
     pub(super) last: u16,
 }
 
+impl Link {
+    /// Whether the command may have to be sent again.
+    pub(super) fn has_rounds(&self) -> bool {
+        self.handling.by_sha || self.handling.elements.is_some()
+    }
+}
+
 /// Returns the link of each operation, and removes the follow-ups that links replace from the `rules`.
 pub(super) fn links(
     operations: &[Operation],

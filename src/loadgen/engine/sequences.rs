@@ -9,6 +9,7 @@ use std::collections::VecDeque;
 use super::Engine;
 use super::reply_value;
 use super::sequence_rules::{self, Link};
+use super::set_aside::{put_front, take_front};
 use crate::cluster::Route;
 use crate::connection::{Connection, Sent};
 use crate::error::LoadError;
@@ -75,6 +76,62 @@ pub(crate) struct OpenRequests {
     node: Option<usize>,
     /// Whether a command of the oldest sequence got an error.
     has_failed: bool,
+}
+
+/// The entries of a sequence that was [set aside](super::set_aside).
+#[derive(Debug)]
+pub(super) struct AsideSequence {
+    keys: Vec<u64>,
+    calls: Vec<u64>,
+    rounds: Vec<Round>,
+    progress: Progress,
+}
+
+/// Whether one of the answered commands of a sequence got an error.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Progress {
+    has_failed: bool,
+}
+
+impl OpenRequests {
+    /// Removes the oldest sequence, whose first pending command is of the operation `first`. Also returns its number of pending
+    /// commands. A client that watches keys must stay with its transaction.
+    pub(super) fn take_oldest(
+        &mut self,
+        sequences: &Sequences,
+        first: u16,
+    ) -> Option<(usize, AsideSequence)> {
+        if self.is_watching {
+            return None;
+        }
+        let joined = |link: &Link| Some(sequences.link(link.joined?));
+        let links: Vec<Link> = std::iter::successors(Some(sequences.link(first)), joined).collect();
+        let calls = links.iter().filter(|link| link.calls.is_some()).count();
+        let rounds = links.iter().filter(|link| link.has_rounds()).count();
+        let sequence = AsideSequence {
+            keys: self.sequences.pop_front()?,
+            calls: take_front(&mut self.calls, calls).collect(),
+            rounds: take_front(&mut self.rounds, rounds).collect(),
+            progress: Progress {
+                has_failed: std::mem::take(&mut self.has_failed),
+            },
+        };
+        Some((links.len(), sequence))
+    }
+
+    /// Makes `sequence` the oldest one. Returns the progress of the one that it has displaced.
+    pub(super) fn put_back(&mut self, sequence: AsideSequence) -> Progress {
+        self.sequences.push_front(sequence.keys);
+        put_front(&mut self.calls, sequence.calls);
+        put_front(&mut self.rounds, sequence.rounds);
+        Progress {
+            has_failed: std::mem::replace(&mut self.has_failed, sequence.progress.has_failed),
+        }
+    }
+
+    pub(super) fn resume(&mut self, progress: Progress) {
+        self.has_failed = progress.has_failed;
+    }
 }
 
 /// Which of its round trips a command is in.
@@ -184,7 +241,7 @@ impl Engine {
             return false;
         };
         open.sent >= sequences.reconnect_every
-            && connection.pending.is_empty()
+            && connection.is_idle()
             && !(self.closing || self.schedule.is_spent() || self.has_run_out())
     }
 
@@ -380,7 +437,7 @@ impl Turn<'_> {
 
     /// The round that must follow this reply to the oldest pending command.
     fn next_round(&mut self, link: Link, reply: Reply) -> Option<Round> {
-        if !link.handling.by_sha && link.handling.elements.is_none() {
+        if !link.has_rounds() {
             return None;
         }
         match (self.open.rounds.pop_front()?, reply) {

@@ -312,6 +312,13 @@ fn remember(request: Recorded, key: &[u8], asked: &mut VecDeque<u8>) {
     asked.extend(key);
 }
 
+/// Returns the number of bytes that the oldest pending read has in the queue `asked`; 0 without one.
+pub(super) fn oldest_read_length(asked: &VecDeque<u8>) -> usize {
+    const NUMBERS_BYTES: usize = 2 * size_of::<u32>() + size_of::<u64>();
+    let key_length = std::array::from_fn(|place| asked.get(place).copied().unwrap_or(0));
+    (NUMBERS_BYTES + u32::from_le_bytes(key_length) as usize).min(asked.len())
+}
+
 impl Asked {
     /// Moves the data of the oldest pending read from the queue `asked` to this object, for a write that may follow.
     fn take_oldest_read(&mut self, asked: &mut VecDeque<u8>) {

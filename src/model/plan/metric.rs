@@ -178,7 +178,7 @@ catalogue! {
         "busiest_node_share" => BusiestNodeShare, Share, Lower, Mean, Keys, Cluster;
         /// Requests to all nodes, divided by the seconds of CPU time that the busiest node used.
         "busiest_node_rate" => BusiestNodeRate, Rate, Higher, Mean, Speed, Cluster;
-        /// The time from an event, such as a killed master, until requests for the keys of every master succeed again.
+        /// The time from an event, such as a killed master, until requests for the keys of every master succeed again. Behind one address, the longest outage.
         "recovery" => Recovery, Seconds, Lower, Mean, Keys, Recovery;
         /// The time from an event until every master answers as many requests per second as before.
         "recovery.old_rate" => RecoveryOldRate, Seconds, Lower, Mean, Keys, Recovery;

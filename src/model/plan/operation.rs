@@ -446,6 +446,12 @@ pub impl Operation {
         (self.may_change_data() || self.write().is_some()) && !self.only_reads()
     }
 
+    /// Whether the command waits for data, as BLPOP does.
+    fn blocks(&self) -> bool {
+        let arguments = command_keys::known_arguments(&self.words);
+        Command::find(&arguments).is_some_and(|command| command.blocks(&arguments))
+    }
+
     /// What the command leaves in its keys, if that is known. A date is a time on the clock of the server, which is not.
     fn write(&self) -> Option<(&'static Command, Write)> {
         let command = Command::find(&command_keys::known_arguments(&self.words))?;

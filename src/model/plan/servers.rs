@@ -1,7 +1,8 @@
 //! What a plan says about the servers of its target: their deployment, their number and their names.
 
 use super::{
-    Capacity, ClockKind, Deployment, Plan, Resize, Servers, Target, Variant, memcached_options,
+    Capacity, ClockKind, Deployment, Endpoint, Plan, Resize, Servers, Target, Variant,
+    memcached_options,
 };
 use cachebench_support::words::counted;
 
@@ -38,6 +39,20 @@ impl Plan {
         self.events.iter().any(|event| event.phase == phase)
             || matches!(self.deployment().servers, Servers::Sentinel(_))
             || self.target.is_external() && self.has_hash_slots()
+    }
+
+    /// Whether the target is a running server or service with a single address, whose outages a run finds without events.
+    pub fn has_one_address(&self) -> bool {
+        let is_alone = |endpoint: &Endpoint| endpoint.addresses().len() == 1;
+        self.target.endpoint().is_some_and(is_alone)
+            && self.application.is_none()
+            && !self.has_hash_slots()
+            && self.deployment().servers == Servers::Plain
+    }
+
+    /// Whether the phase with this index can have the metric `recovery`.
+    pub fn can_judge_recovery_in(&self, phase: usize) -> bool {
+        self.may_have_events_in(phase) || self.has_one_address()
     }
 
     /// The name of the target for a recording.

@@ -16,6 +16,15 @@ pub struct Bytes {
     pub received: u64,
 }
 
+/// What the CPU quota of a container or service did to cachebench.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct Quota {
+    /// The quota in cores.
+    pub cores: f64,
+    /// The time in seconds for which it stopped the processes that share it, summed over all cores.
+    pub throttled_s: f64,
+}
+
 /// The replies to EXEC.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Transactions {

@@ -19,6 +19,7 @@ pub mod latency;
 mod masked;
 pub mod merge;
 pub mod metric;
+pub mod outages;
 pub mod packed_columns;
 pub mod pauses;
 pub mod peaks;

@@ -7,7 +7,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::application::ApplicationRecord;
-use super::counts::{Bytes, Lag, Portion, Refills, Transactions};
+use super::counts::{Bytes, Lag, Portion, Quota, Refills, Transactions};
+use super::outages::Outage;
 use super::peaks::{Lengths, Peak};
 use super::search::SearchRecord;
 use super::warm_start::WarmStart;
@@ -183,7 +184,9 @@ impl VariantRecord {
                 phases.any(|phase| has(repetition, phase))
             })
         };
-        if is_any(|repetition, phase| repetition.recovery_in(phase).is_some()) {
+        if is_any(|repetition, phase| repetition.events.is_empty() && !phase.outages().is_empty()) {
+            "the server did not recover before the end of the phase"
+        } else if is_any(|repetition, phase| repetition.recovery_in(phase).is_some()) {
             "the cluster did not recover before the end of the phase"
         } else if is_any(|repetition, phase| repetition.events_in(phase).next().is_some()) {
             "the phase sent no requests to a master that an event stopped; use more keys"
@@ -294,14 +297,25 @@ impl Repetition {
         })
     }
 
-    /// Returns the longest recovery from the events during `phase`: 0 if no event interrupted the requests. `None` without events, if an
-    /// event stopped a master to which the phase sent no requests, and for published messages, which belong to no hash slot and therefore
+    /// Returns the longest recovery from the events or outages during `phase`: 0 if nothing interrupted the requests. `None` if there were
+    /// no events and outages were not looked for, if an event stopped a master to which the phase sent no requests, and for published messages, which belong to no hash slot and therefore
     /// to no master.
     #[must_use]
     pub fn recovery_in(&self, phase: &PhaseRecord) -> Option<LongestRecovery> {
         let events: Vec<&EventRecord> = self.events_in(phase).collect();
         let is_unnoticed = |event: &&EventRecord| self.is_unnoticed(event, phase);
-        if events.is_empty() || events.iter().any(is_unnoticed) {
+        if events.is_empty() {
+            let outages = phase.outages.as_ref()?;
+            let longest = |time: fn(&Outage) -> Option<f64>| {
+                let mut times = outages.iter().map(time);
+                times.try_fold(0.0, |longest, time| Some(time?.max(longest)))
+            };
+            return Some(LongestRecovery {
+                first_success_s: longest(|outage| outage.has_ended.then_some(outage.length_s)),
+                old_rate_s: longest(|outage| outage.old_rate_s),
+            });
+        }
+        if events.iter().any(is_unnoticed) {
             return None;
         }
         let recoveries = events.iter().flat_map(|event| &event.recoveries);
@@ -447,6 +461,12 @@ pub struct PhaseRecord {
     /// Scheduled or sent requests without a reply at the end of the phase. Their age at that time is included in
     /// `latency`.
     pub in_flight: u64,
+    /// Number of commands such as BLPOP that were still waiting for data at the end of the phase. No other figure includes them.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub blocked: u64,
+    /// The times in which requests were not served. An empty list means that a server with one address had none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub outages: Option<Vec<Outage>>,
     /// Number of reads that found their key.
     pub hits: u64,
     /// Number of reads that did not find their key.
@@ -548,6 +568,9 @@ pub struct PhaseRecord {
     /// of 100 ms; absent if unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub client_stall_ns: Option<u64>,
+    /// The CPU quota of cachebench; absent without one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cpu_quota: Option<Quota>,
     /// Whether the load generator and the server took turns on one core, so that no latency includes the time for waking another.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub shared_core: bool,

@@ -9,6 +9,7 @@ use super::search::Found;
 use crate::plan::metric::{AnyMetric, Definition, PhaseMeasure, Topic};
 use crate::plan::{Better, Comparison, Database, Unit};
 use crate::stats::format;
+use cachebench_support::words::counted;
 
 /// A phase is starved if other programs delayed the load generator for this share of its time, and for at least this long.
 const SHARE_MIN: f64 = 0.2;
@@ -41,6 +42,51 @@ fn measured(delays: &[Delay<'_>]) -> String {
         format::percent(share),
         late.unwrap_or_default()
     )
+}
+
+/// What has kept the threads of the load generator from their cores.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub enum Competitor {
+    Quota { cores: f64 },
+    OwnThreads { threads: u64, cores: u32 },
+    OtherPrograms,
+}
+
+impl Competitor {
+    /// `is_local` says whether the server ran on the same machine, which has `cores` cores.
+    pub fn of(phase: &PhaseRecord, cores: u32, is_local: bool) -> Self {
+        if let Some(quota) = phase.cpu_quota.filter(|quota| quota.throttled_s > 0.0) {
+            return Self::Quota { cores: quota.cores };
+        }
+        let threads = phase.client_threads;
+        // A thread can wait for the others only while they run.
+        let server_s = phase.server_cpu_s.filter(|_| is_local).unwrap_or(0.0);
+        let own_s = (phase.client_cpu_s + server_s) / f64::from(cores.max(1));
+        let are_too_many = threads > 1 && threads + u64::from(is_local) > u64::from(cores);
+        if are_too_many && phase.client_delayed_s / threads as f64 <= own_s {
+            Self::OwnThreads { threads, cores }
+        } else {
+            Self::OtherPrograms
+        }
+    }
+
+    /// Returns what has happened and what the user can do; `None` for other programs.
+    pub fn told(self) -> Option<(String, &'static str)> {
+        match self {
+            Self::Quota { cores } => Some((
+                format!("cachebench used up its CPU quota of {cores} cores"),
+                "Raise the CPU limit of its container, or send less load",
+            )),
+            Self::OwnThreads { threads, cores } => Some((
+                format!(
+                    "cachebench's own {threads} threads competed for {}",
+                    counted(cores.into(), "CPU core")
+                ),
+                "Use fewer `threads`, and leave a core for a server on this machine",
+            )),
+            Self::OtherPrograms => None,
+        }
+    }
 }
 
 /// What a busy machine has to do with a missed limit.
@@ -264,5 +310,36 @@ impl Recording {
             }
             _ => phase.service_time.as_ref().unwrap_or(&phase.latency).min_s <= limit,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::recording::counts::Quota;
+
+    #[test]
+    fn other_programs_are_blamed_only_for_what_the_run_itself_cannot_explain() {
+        let cause = |client_threads, client_cpu_s, throttled_s| {
+            let phase = PhaseRecord {
+                client_threads,
+                client_cpu_s,
+                client_delayed_s: 2.0,
+                cpu_quota: Some(Quota {
+                    cores: 2.0,
+                    throttled_s,
+                }),
+                ..PhaseRecord::default()
+            };
+            Competitor::of(&phase, 2, true)
+        };
+        let own = Competitor::OwnThreads {
+            threads: 4,
+            cores: 2,
+        };
+        assert_eq!(cause(4, 1.8, 0.0), own);
+        assert_eq!(cause(4, 0.1, 0.0), Competitor::OtherPrograms);
+        assert_eq!(cause(1, 9.0, 0.0), Competitor::OtherPrograms);
+        assert_eq!(cause(1, 0.1, 0.3), Competitor::Quota { cores: 2.0 });
     }
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::records::{FigureKind, Recording};
+use super::starved::Competitor;
 use super::warning::{Concern, EVERYTHING, Kind, Place, Warning};
 
 /// More names than these are counted instead.
@@ -22,6 +23,9 @@ impl Recording {
     pub fn sum_up_warnings(&mut self) {
         let had_concerns = self.warnings.iter().any(|one| !one.concerns.is_empty());
         let mut sums: Vec<Warning> = self.starvation().into_iter().collect();
+        if !self.has_warning(Kind::Outage) {
+            self.warnings.extend(self.outage_warnings());
+        }
         for warning in &self.warnings {
             match sums
                 .iter_mut()
@@ -65,6 +69,7 @@ impl Recording {
             return None;
         }
         let (mut warning, mut most) = (Warning::new(Kind::BusyMachine, String::new()), 0.0_f64);
+        let mut competitor = Competitor::OtherPrograms;
         for variant in &self.variants {
             let is_local = self.plan.of_label(&variant.label).target.is_local();
             let repetitions = variant.repetitions.iter().enumerate();
@@ -74,7 +79,10 @@ impl Recording {
                 let Some(share) = self.starved_in(phase, is_local) else {
                     continue;
                 };
-                most = most.max(share);
+                if share > most {
+                    most = share;
+                    competitor = Competitor::of(phase, self.machine.cores, is_local);
+                }
                 // A slow database fills the caches later, and leaves requests without an answer.
                 let figures = if phase.application.is_some() {
                     &EVERYTHING[..]
@@ -94,11 +102,17 @@ impl Recording {
             }
         }
         warning.lead = format!("{}: ", self.places(&warning.places));
-        warning.text = format!(
-            "the machine was too busy: other programs used its CPU cores, and cachebench waited for one for up to {:.0}% of the time. \
-             Latency and throughput are unreliable. Stop the other programs, or use a machine with more cores",
-            100.0 * most
-        );
+        let percent = 100.0 * most;
+        warning.text = match competitor.told() {
+            Some((cause, cure)) => format!(
+                "the machine was too busy: {cause}, and waited for up to {percent:.0}% of the time. Latency and throughput are \
+                 unreliable. {cure}"
+            ),
+            None => format!(
+                "the machine was too busy: other programs used its CPU cores, and cachebench waited for one for up to {percent:.0}% of the \
+                 time. Latency and throughput are unreliable. Stop the other programs, or use a machine with more cores"
+            ),
+        };
         (!warning.places.is_empty()).then_some(warning)
     }
 

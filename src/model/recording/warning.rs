@@ -70,6 +70,7 @@ pub enum Kind {
     LostKeys,
     MissedEvent,
     NeverSent,
+    Outage,
     Queued,
     Reconnected,
     RepetitionLeftOut,

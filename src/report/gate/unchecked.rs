@@ -2,7 +2,7 @@
 
 use super::{Check, Kind, Passage};
 use cachebench_model::OperationExt as _;
-use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure};
+use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, Topic};
 use cachebench_model::plan::{Effect, Operation};
 use cachebench_model::recording::records::{Outcome, Recording, Repetition};
 use cachebench_model::recording::warning::{self, Warning};
@@ -69,6 +69,7 @@ fn voided(warning: &Warning, recording: &Recording) -> Option<String> {
                 named.any(|one| matches!(one, AnyMetric::Phase(_, _, PhaseMeasure::LeftOut)));
             (!is_allowed).then_some("left_out")?
         }
+        Of::Outage => (!has_recovery_limit(warning, recording)).then_some("outage")?,
         // The restarts of a workload reset them too.
         Of::CountersReset => repetitions(recording)
             .all(|one| one.events.is_empty())
@@ -109,6 +110,20 @@ fn voided(warning: &Warning, recording: &Recording) -> Option<String> {
         | Of::Other => return None,
     };
     Some(name.to_owned())
+}
+
+/// Whether the workload limits the recovery in every phase that had the outage.
+fn has_recovery_limit(outage: &Warning, recording: &Recording) -> bool {
+    let plan = &recording.plan;
+    let mut phases = outage.places.iter().filter_map(|one| one.phase.as_ref());
+    phases.all(|phase| {
+        let mut named = plan.expect.iter().flat_map(|one| one.metrics());
+        named.any(|metric| {
+            let place = metric.phase().and_then(|index| plan.phases.get(index));
+            metric.definition().topic == Topic::Recovery
+                && place.is_some_and(|place| place.name == *phase)
+        })
+    })
 }
 
 fn event(what: &str) -> String {

@@ -31,6 +31,7 @@ pub(super) struct Draft {
     pub(super) is_doubted: bool,
     /// Whether the sentences already have the number of failed requests.
     pub(super) has_failures: bool,
+    pub(super) has_due_requests: bool,
 }
 
 impl Draft {
@@ -161,6 +162,7 @@ impl Draft {
         Headline {
             sentences: self.sentences.into_iter().map(|(text, _)| text).collect(),
             topic: self.topic,
+            has_due_requests: self.has_due_requests,
             goals: self.goals,
             chosen: self.chosen,
             phases: self.phases,

@@ -26,6 +26,7 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
     lost_writes::tell(run, draft);
     corruption(run, draft);
     deliveries(run, draft);
+    outage::tell_unplanned(run, draft);
     failures(run, draft);
     draft.say(events(run));
     for sentence in prerequisites::unmet(run.plan, &|variant, name| {
@@ -236,7 +237,15 @@ fn failures(run: &Run<'_>, draft: &mut Draft) {
         _ => format!("; not ranked for this reason: {}", list(&unranked)),
     };
     let label = capitalized(label);
-    let sentence = format!("{label}{}{kinds}: {counts}{consequence}.", run.each());
+    let scope = if draft.has_due_requests {
+        " of the whole run"
+    } else {
+        ""
+    };
+    let sentence = format!(
+        "{label}{scope}{}{kinds}: {counts}{consequence}.",
+        run.each()
+    );
     let share = |one: &Variant<'_>| one.total(PhaseMeasure::ErrorRate);
     let least = run.variants.iter().map(share).fold(1.0, f64::min);
     match least > MOSTLY_FAILED && draft.topic != Topic::Outage && draft.topic != Topic::Application

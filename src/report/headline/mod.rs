@@ -51,7 +51,11 @@ pub fn of(recording: &Recording) -> Headline {
 pub(super) fn with_figures(recording: &Recording, figures: &[VariantFigures]) -> Headline {
     let run = Run::new(recording, figures);
     if run.variants.is_empty() {
-        let nothing = "Nothing was measured, because the run ended before a phase sent requests.";
+        let nothing = if recording.any_phase(|phase| phase.blocked > 0) {
+            "Nothing was measured, because all requests were still waiting for data at the end."
+        } else {
+            "Nothing was measured, because the run ended before a phase sent requests."
+        };
         return Headline {
             sentences: vec![nothing.to_owned()],
             ..Headline::default()
@@ -177,4 +181,6 @@ fn tell_named(run: &Run<'_>, named: &[Subject<'_>], draft: &mut Draft) {
         }
         draft.add(outage::empty_master(run).or_else(|| outage::interruption(run)));
     }
+    let replaced = outage::new_master(run, draft);
+    draft.say(replaced);
 }

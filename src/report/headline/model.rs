@@ -7,6 +7,8 @@ use cachebench_model::plan::metric::AnyMetric;
 pub struct Headline {
     pub sentences: Vec<String>,
     pub topic: Topic,
+    /// Whether the sentences account for the requests that were due during an outage.
+    pub has_due_requests: bool,
     /// The names of the phases that the answer is about. Empty if it is about the state after the last phase.
     pub phases: Vec<String>,
     /// At most four, the most important first.

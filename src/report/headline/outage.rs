@@ -16,6 +16,8 @@ use cachebench_model::stats::format;
 
 /// A smaller fall of the hit ratio is no effect of an event.
 const FALL_MIN: f64 = 0.01;
+/// A shorter time between a failover and the recovery is within the precision of both.
+const LIBRARY_MIN_S: f64 = 0.5;
 
 fn events<'a>(run: &Run<'a>) -> Vec<&'a EventRecord> {
     let repetitions = run.variants.iter().flat_map(|one| &one.record.repetitions);
@@ -33,11 +35,12 @@ fn eventful<'a>(run: &Run<'a>) -> Vec<&'a Phase> {
         indices.chunk_by(|_, next| run.plan.phases.get(*next).is_some_and(|one| one.beside));
     // Sentinels and external clusters can fail over in a phase without planned events.
     let has_recovered = |phase: &Phase| {
-        run.has_measured(&Subject::of_phase(
-            run.plan,
-            &phase.name,
-            PhaseMeasure::Recovery,
-        ))
+        !run.plan.has_one_address()
+            && run.has_measured(&Subject::of_phase(
+                run.plan,
+                &phase.name,
+                PhaseMeasure::Recovery,
+            ))
     };
     let is_eventful = |index: &usize| {
         phases::has_events(run.plan, *index)
@@ -133,7 +136,9 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
     };
     cite_recovery(run, draft);
     ranking::show(run, &subject, &recoveries, false, draft);
+    let due = due_requests(run, draft);
     let sentence = match (interruption(run), run.variants.as_slice()) {
+        (Some(sentence), _) if due.is_some() => sentence,
         (Some(sentence), [only]) if !run.is_compared && only.total(PhaseMeasure::Errors) > 0.0 => {
             draft.has_failures = true;
             let failed = counted(only.total(PhaseMeasure::Errors), "request");
@@ -147,10 +152,119 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
         (None, _) => undisturbed(run, &recoveries, draft),
     };
     draft.say(sentence);
+    let replaced = new_master(run, draft);
+    draft.say(replaced);
+    draft.say(due);
     let losses = survival::losses(run, draft);
     let told = losses.or_else(|| hits_afterwards(run, draft));
     draft.say(told);
     draft.add(empty_master(run));
+}
+
+/// Says what became of the requests that were due between the events and the recovery. Several variants have that with their events.
+fn due_requests(run: &Run<'_>, draft: &mut Draft) -> Option<String> {
+    let variant = run.variants.first().filter(|_| !run.is_compared)?;
+    let due = variant.record.due_after_events()?;
+    let repetitions = variant.record.repetitions.len();
+    let failed = variant.total(PhaseMeasure::Errors) * repetitions as f64;
+    draft.has_due_requests = true;
+    draft.has_failures = failed.round() as u64 == due.failed;
+    let mut cite = |name, value, say: fn(f64) -> String| {
+        let variant = *variant;
+        draft.cite_derived(name, &[Entry { variant, value }], say);
+    };
+    let count = |value: f64| format::count(value as u64);
+    cite("due", due.all() as f64, count);
+    cite("in time", due.in_time as f64, count);
+    cite("late", due.late as f64, count);
+    if due.late > 0 {
+        cite("latest", due.latest_s, format::seconds);
+    }
+    if failed.round() as u64 != due.failed || due.failed == 0 || repetitions > 1 {
+        cite("failed", due.failed as f64, count);
+    }
+    let when = match repetitions {
+        1 => "meanwhile".to_owned(),
+        all => format!("meanwhile in all {all} repetitions"),
+    };
+    Some(format!("{}.", due.told(&when)))
+}
+
+/// Gives the time that the cluster itself has needed, if a client library has needed clearly more.
+pub(super) fn new_master(run: &Run<'_>, draft: &mut Draft) -> Option<String> {
+    let entry = |variant: &Variant<'_>| {
+        let planned = run.plan.variants.get(variant.index)?;
+        (!run.plan.client_of(planned).is_plain()).then_some(())?;
+        let outages = variant.record.outages_after_events();
+        let replaced = outages.filter_map(|outage| Some((outage.new_master_s?, outage.length_s)));
+        let later = replaced.filter(|(named_s, length_s)| length_s - named_s > LIBRARY_MIN_S);
+        later.map(|(named_s, _)| named_s).reduce(f64::max)
+    };
+    let entries = run.variants.iter().filter_map(|variant| {
+        Some(Entry {
+            variant: *variant,
+            value: entry(variant)?,
+        })
+    });
+    let entries: Vec<Entry<'_>> = entries.collect();
+    draft.cite_derived("new master", &entries, format::seconds);
+    let times_s = || entries.iter().map(|one| one.value);
+    let least = format::seconds(times_s().reduce(f64::min)?);
+    let most = format::seconds(times_s().reduce(f64::max)?);
+    let place = run.with(&labels(&entries));
+    let time = if least == most {
+        least
+    } else {
+        format!("{least} to {most}")
+    };
+    Some(format!(
+        "The cluster itself had a new master after {time}{place}; the rest of the time is the client library's."
+    ))
+}
+
+/// Begins the answer with the longest outage that no event explains.
+pub(super) fn tell_unplanned(run: &Run<'_>, draft: &mut Draft) {
+    let outages = run.variants.iter().flat_map(|variant| {
+        let own = run.recording.unplanned_outages(variant.record).into_iter();
+        own.map(move |(phase, outage)| (variant.label, phase, outage))
+    });
+    let outages: Vec<_> = outages.collect();
+    let Some((label, phase, longest)) = outages
+        .iter()
+        .max_by(|a, b| a.2.length_s.total_cmp(&b.2.length_s))
+    else {
+        return;
+    };
+    let others = match outages.len() {
+        1 => String::new(),
+        count => {
+            let all_s = outages.iter().map(|(.., outage)| outage.length_s).sum();
+            format!(
+                ", in the longest of {count} outages that took {} together",
+                format::seconds(all_s)
+            )
+        }
+    };
+    let place = match run.plan.loads().count() {
+        1 => "the load".to_owned(),
+        _ => format!("phase {}", quoted(phase)),
+    };
+    if let Some(due) = longest.requests {
+        draft.has_due_requests = true;
+        draft.begin_with(format!("{}.", due.told("meanwhile")));
+    }
+    draft.begin_with(format!(
+        "The server {} {place}{}{others}.",
+        longest.told(),
+        run.with(&[label])
+    ));
+    let variant = run.is_compared.then_some(*label);
+    draft.figure(
+        "longest outage",
+        format::seconds(longest.length_s),
+        variant,
+        Rating::Bad,
+    );
 }
 
 pub(super) fn cite_recovery(run: &Run<'_>, draft: &mut Draft) {
@@ -379,5 +493,54 @@ fn hits_afterwards(run: &Run<'_>, draft: &mut Draft) -> Option<String> {
             ranking::side_by_side(run, &[before.clone(), after.clone()], draft)
         }
         _ => ranking::list(run, after, draft),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use cachebench_model::recording::fixture;
+    use cachebench_model::recording::outages::{DueRequests, Outage, OutageKind};
+
+    fn answer(client: &str, new_master_s: f64) -> String {
+        let mut recording = fixture::failover();
+        recording.plan = cachebench_workload::parse(&format!(
+            "target: {{ embedded-cluster: {{ replicas: 1 }} }}\n{client}\nkeys: 10\nphases: [ save, mix: {{ operations: get, for: 30s }} ]\n\
+             events: [ {{ phase: mix, at: 10s, kill: master 1 }} ]"
+        ))
+        .unwrap();
+        recording.variants[0].repetitions[0].phases[1].outages = Some(vec![Outage {
+            at_s: 7.6,
+            length_s: 1.9,
+            has_ended: true,
+            kind: OutageKind::Event,
+            old_rate_s: None,
+            new_master_s: Some(new_master_s),
+            requests: Some(DueRequests {
+                in_time: 600,
+                late: 94,
+                failed: 263,
+                limit_s: 0.02,
+                latest_s: 1.5,
+            }),
+        }]);
+        crate::headline::of(&recording).sentences.join(" ")
+    }
+
+    #[test]
+    fn every_request_that_was_due_during_a_failover_is_accounted_for() {
+        let told = answer("", 1.0);
+        let expected = "Of the 957 requests that were due meanwhile, 600 succeeded in time (within 20 ms), 94 succeeded late (after up to \
+                        1.5 s), and 263 failed.";
+        assert!(told.contains(expected), "{told}");
+    }
+
+    #[test]
+    fn the_time_of_the_cluster_is_given_only_if_a_library_has_needed_longer() {
+        let has_both = |client, named_s| {
+            answer(client, named_s).contains("The cluster itself had a new master after 1 s")
+        };
+        assert!(has_both("client: ioredis-6", 1.0));
+        assert!(!has_both("", 1.0));
+        assert!(!answer("client: ioredis-6", 1.8).contains("The cluster itself"));
     }
 }

@@ -52,7 +52,7 @@ pub(crate) fn job<'a>(
     Job {
         data: Default::default(),
         access: state.server.access(),
-        traffic: PhaseTraffic::of(plan, load, index, draws, workers),
+        traffic: PhaseTraffic::of(plan, load, index, draws, workers).after(&state.births),
         replay: None,
         library: None,
         limits: Limits::of(&plan.timeouts),

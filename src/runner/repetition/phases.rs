@@ -11,6 +11,8 @@ use cachebench_loadgen::counters::MeasuredExt as _;
 use crate::events::{of_cluster, with_events};
 use crate::last_second::LastSecond;
 use crate::node_figures::NodeFigures;
+use crate::outages;
+use crate::slot_load::SlotLoad;
 use crate::targets::calibrate_maxmemory::calibrated_start;
 use crate::targets::{ClusterControl, RunningTarget, SharedCore};
 use crate::threads::needs_one_core;
@@ -198,10 +200,12 @@ impl Run<'_> {
         let late = self.late_start(state, &first.name, began.unwrap_or_default());
         self.warn(late);
         // The server's CPU time cannot be divided between parallel phases.
+        let cpu_quota = before.cpu_quota();
         let mut seen = match driven.len() {
             1 => before.until_now(&mut state.server),
             _ => Seen::default(),
         };
+        seen.cpu_quota = cpu_quota;
         seen.shared_delay_s = core.map(|core| core.server_delayed_s());
         if let Some(first) = driven.first_mut() {
             state.known = std::mem::take(&mut first.known);
@@ -264,6 +268,15 @@ impl Run<'_> {
             .unwrap_or_default();
         let open = driven.measured.totals().open_lookups;
         record.warm_start = reactions.and_then(|reactions| reactions.warm_start(open));
+        if record.application.is_none() {
+            let new_masters_s = state
+                .slot_load
+                .as_ref()
+                .map_or(&[][..], SlotLoad::new_masters_s);
+            let found =
+                outages::of_phase(&record, &driven, &state.repetition.events, new_masters_s);
+            record.outages = (!found.is_empty() || self.plan.has_one_address()).then_some(found);
+        }
         let intervals = &driven.measured.intervals;
         state.repetition.timeline.extend(to_recording::timeline(
             index,

@@ -12,6 +12,7 @@ use cachebench_loadgen::TraceReplayExt as _;
 use cachebench_loadgen::replay::{Batching, Databases, TraceReplay};
 use cachebench_loadgen::{KeyHistory, Share, SubscriberShare};
 use cachebench_model::recording::records::Repetition;
+use cachebench_traffic::Births;
 
 /// The state of the repetition that is running.
 pub(crate) struct RepetitionState {
@@ -25,6 +26,7 @@ pub(crate) struct RepetitionState {
     /// The start of the repetition, from which all recorded times are counted.
     pub(crate) origin: Instant,
     pub(crate) known: KeyHistory,
+    pub(super) births: Births,
     /// The keys that replays of logs have written.
     pub(super) databases: Arc<Mutex<Databases>>,
     /// For each of the current phases, how many commands of its log were left out, and how many it has.

@@ -7,7 +7,7 @@ use cachebench_model::plan::{Action, Capacity, KeySpace, Operation, Phase, Plan}
 use cachebench_model::recording::records::{Census, PhaseRecord, Repetition, Sample};
 use cachebench_traffic::optimum::Budget;
 use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
-use cachebench_traffic::{KeyNames, slot};
+use cachebench_traffic::{Births, KeyNames, slot};
 
 use super::RepetitionState;
 use cachebench_traces::Traces;
@@ -108,6 +108,7 @@ fn analyse(
             .lose_track("the server had keys before the run");
     }
     let mut is_left_out = false;
+    let births = Births::default();
     for (index, phase) in plan.phases.iter().enumerate() {
         let load = phase
             .load()
@@ -129,7 +130,7 @@ fn analyse(
         analysis
             .optimum
             .begin_phase(load, record, taken.iter().sum(), is_parallel);
-        let traffic = PhaseTraffic::of(plan, load, index, sent.number, sent.workers);
+        let traffic = PhaseTraffic::of(plan, load, index, sent.number, sent.workers).after(&births);
         let mut drawn = analysis.phase(traces, &traffic, taken);
         // An application has several caches, of which each gets a part of the requests.
         if drawn.left_out.is_none()

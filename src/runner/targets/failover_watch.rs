@@ -1,4 +1,4 @@
-//! Notices the failovers of an external cluster, whoever causes them. The redirections that clients get cannot tell a failover from a
+//! Notices the failovers of a cluster, whoever causes them. The redirections that clients get cannot tell a failover from a
 //! resharding, so a thread asks the cluster for its masters and replicas.
 
 use std::collections::BTreeMap;
@@ -35,6 +35,8 @@ pub(crate) struct Failover {
 /// Watches a cluster until this value is dropped.
 #[derive(Debug)]
 pub(crate) struct FailoverWatch {
+    /// Whether cachebench has started the cluster, so that events of the workload cause its failovers.
+    pub(crate) is_local: bool,
     watcher: Arc<Mutex<Watcher>>,
     /// Dropping this sender ends the thread.
     _stop: Sender<()>,
@@ -58,11 +60,22 @@ struct Roles {
 }
 
 impl RunningTarget {
-    /// Starts to watch for failovers. Returns `None` unless the target is an external cluster with replicas.
-    pub(crate) fn watch_failovers(&self) -> Result<Option<FailoverWatch>, TargetError> {
-        let may_fail_over = |map: &&Arc<Map>| map.is_cluster() && !map.replica_list().is_empty();
-        let map = self.access.cluster.as_ref().filter(may_fail_over);
-        let (Kind::External(..), Some(map)) = (&self.kind, map) else {
+    /// Starts to watch for failovers. Returns `None` unless the target is a cluster with replicas. A local one is watched only
+    /// `with_library`, because cachebench's own clients find the new master as soon as the cluster names it.
+    pub(crate) fn watch_failovers(
+        &self,
+        with_library: bool,
+    ) -> Result<Option<FailoverWatch>, TargetError> {
+        let is_local = !matches!(self.kind, Kind::External(..));
+        let is_wanted = |map: &&Arc<Map>| {
+            map.is_cluster()
+                && if is_local {
+                    with_library
+                } else {
+                    !map.replica_list().is_empty()
+                }
+        };
+        let Some(map) = self.access.cluster.as_ref().filter(is_wanted) else {
             return Ok(None);
         };
         let watcher = Arc::new(Mutex::new(Watcher {
@@ -89,6 +102,7 @@ impl RunningTarget {
             source,
         })?;
         Ok(Some(FailoverWatch {
+            is_local,
             watcher,
             _stop: stop,
         }))

@@ -24,7 +24,10 @@ impl LocalSocket {
         if directives.iter().any(|known| known.name == UNIXSOCKET) {
             return None;
         }
-        let folder = tempfile::Builder::new().prefix("cachebench-").tempdir().ok()?;
+        let folder = tempfile::Builder::new()
+            .prefix("cachebench-")
+            .tempdir()
+            .ok()?;
         let path = folder.path().join("socket");
         UnixListener::bind(&path).ok()?;
         directives.push(Directive {

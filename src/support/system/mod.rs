@@ -3,6 +3,7 @@
 
 #[cfg(not(target_os = "macos"))]
 mod arm_processors;
+mod cpu_quota;
 #[cfg_attr(not(target_os = "macos"), path = "linux.rs")]
 #[cfg_attr(target_os = "macos", path = "macos.rs")]
 mod os;
@@ -15,6 +16,7 @@ use std::time::Duration;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use rustix::time::{ClockId, clock_gettime};
 
+pub use cpu_quota::CpuQuota;
 pub(crate) use os::{Tether, process_cpu_time};
 pub use os::{
     Timer, allowed_cores, container_memory_bytes, current_core, decline_huge_pages,

@@ -7,7 +7,7 @@ use super::encode::Encoder;
 use super::insert_sequence::Inserts;
 use super::reply_rules::Rule;
 use crate::{
-    CycleRequests, KeyClasses, KeyNames, Keys, Operations, Spaces, Stream, ValueGenerator,
+    Births, CycleRequests, KeyClasses, KeyNames, Keys, Operations, Spaces, Stream, ValueGenerator,
 };
 use cachebench_model::plan::{KeySpace, KeyTraffic, Load, Plan, Values};
 
@@ -22,6 +22,8 @@ pub struct PhaseTraffic<'a> {
     pub values: &'a Values,
     /// The traffic of the key spaces, if the plan has `traffic` phases.
     pub key_traffic: Option<&'a KeyTraffic>,
+    /// The keys that earlier `traffic` phases have created. Without them, the phase assumes their expected number.
+    pub births: Option<&'a Births>,
     /// The seed for all random numbers of the run.
     pub seed: u64,
     /// Number of the repetition, counted from 0.
@@ -123,10 +125,20 @@ impl<'a> PhaseTraffic<'a> {
             keys,
             values,
             key_traffic: plan.key_traffic.as_ref(),
+            births: None,
             seed: plan.seed,
             repetition,
             phase: phase as u64,
             workers,
+        }
+    }
+
+    /// Lets the phase go on with the keys of the earlier ones that were given the same `births`.
+    #[must_use]
+    pub fn after(self, births: &'a Births) -> Self {
+        Self {
+            births: Some(births),
+            ..self
         }
     }
 
@@ -182,8 +194,16 @@ impl<'a> PhaseTraffic<'a> {
     /// Returns the generator of worker `worker` for the traffic of the key spaces, or `None` if this phase does not send it.
     fn classes(&self, worker: u64) -> Option<Box<KeyClasses>> {
         let (traffic, workers) = (self.key_traffic?, self.worker_count());
-        let before = traffic.requests_before(self.phase as usize)?;
-        let mut classes = KeyClasses::new(traffic, before, self.seed, worker, workers);
+        let unknown = Births::default();
+        let births = self.births.unwrap_or(&unknown);
+        let mut classes = KeyClasses::new(
+            traffic,
+            self.phase as usize,
+            births,
+            self.seed,
+            worker,
+            workers,
+        )?;
         if let Some(fill) = traffic.fill(self.phase as usize) {
             classes.only_write(fill);
         }

@@ -54,6 +54,7 @@ pub impl<'a> PhaseTraffic<'a> {
             keys,
             values,
             key_traffic: None,
+            births: None,
             seed,
             repetition,
             phase,

@@ -295,6 +295,19 @@ static CHANGES: &[Change] = &[
                 && of_requests(old, new) + of_key_sizes(old, new) > 0.0
         },
     },
+    Change {
+        since: 8,
+        before: "its later `traffic` phases did not go on with exactly the keys that the earlier ones had created",
+        is_only_memory: false,
+        reach: |_, _| 0.0,
+        concerns: |old, _| {
+            let plan = old.recording.plan.of_label(&old.variant.label);
+            plan.key_traffic.as_ref().is_some_and(|traffic| {
+                traffic.phases.len() > traffic.fills.len() + 1
+                    && traffic.classes().any(|class| class.births() > 0.0)
+            })
+        },
+    },
 ];
 
 /// Stands for the changes of releases after this one.

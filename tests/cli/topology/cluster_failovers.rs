@@ -142,3 +142,31 @@ events: [ {{ phase: mix, at: 300ms, failover: replica 1 }} ]",
     assert_eq!(events, ["failover replica 1", others]);
     assert!(report.contains(others), "{report}");
 }
+
+#[test]
+fn a_frozen_master_is_left_before_any_request_times_out() {
+    let Some(mut nodes) = cluster() else { return };
+    let place = Place::with(&format!("{WORKLOAD}\ntimeouts: {{ request: 1h }}"));
+    let mut run = place
+        .run()
+        .args(["--target", &nodes[0].url()])
+        .spawn()
+        .unwrap();
+    wait_for_load(&mut run, &nodes[1]);
+    nodes[1].signal(rustix::process::Signal::STOP);
+    wait_for_load(&mut run, &nodes[4]);
+    nodes[1].kill();
+    let (events, report) = stop(run, &place);
+    assert!(events[0].recovery_s().is_some(), "{events:?}");
+    let recording = place.json("out/recording.json");
+    let outage = &recording["cells"][0]["repetitions"][0]["phases"][0]["outages"][0];
+    let count = |name: &str| outage["requests"][name].as_f64().unwrap();
+    let due = 200.0 * outage["length_s"].as_f64().unwrap();
+    let counted = count("in_time") + count("late") + count("failed");
+    assert!((counted - due).abs() <= 2.0, "{outage}");
+    assert!(count("late") > 0.0, "{outage}");
+    assert!(
+        report.contains("requests that were due meanwhile"),
+        "{report}"
+    );
+}

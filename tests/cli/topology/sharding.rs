@@ -328,8 +328,10 @@ events:
     let failed = (0..900).filter(|key| crc(*key) % 3 == 1).count() as u64;
     assert_eq!(dead.errors.values().sum::<u64>(), failed);
     assert_eq!(dead.misses, 900 - failed);
-    // A request that is tried again counts again for its server, which would then be the busiest by far.
-    assert!(metric("dead.busiest_node_share") < 0.4);
+    // The dead server gets no request, however often the client tries to reach it.
+    let sent = [0, 2].map(|server| (0..900).filter(|key| crc(*key) % 3 == server).count() as f64);
+    let busiest = sent[0].max(sent[1]) / (sent[0] + sent[1]);
+    assert!((metric("dead.busiest_node_share") - busiest).abs() < 1e-6);
 }
 
 #[test]

@@ -6,17 +6,16 @@ use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::super::key_of_request;
-use super::super::node_connection::{ASKING, LOST, UNREACHABLE};
+use super::super::node_connection::{ASKING, LOST, TIMEOUT, UNREACHABLE};
 use super::super::redirect::{REDIRECTIONS_MAX, Redirection};
 use super::super::split_by_slot::{Joined, Parts};
+use super::super::successes::Need;
 use super::{FOREVER, Failure, Library};
 use crate::MapExt as _;
-use cachebench_model::plan::{LostReplies, Resend};
+use cachebench_model::plan::{LostReplies, ReadFrom, Resend};
 
 /// Errors of a cluster that has not recovered yet. A library may wait and send the request again.
 const TEMPORARY: [&[u8]; 4] = [b"-CLUSTERDOWN", b"-TRYAGAIN", b"-LOADING", b"-MASTERDOWN"];
-/// The error that the caller gets if the time limit of the library is over.
-const TIMEOUT: &[u8] = b"-request_timeout\r\n";
 
 /// An encoded request with its hash slot.
 #[derive(Debug, Clone)]
@@ -85,8 +84,8 @@ impl<'a> Call<'a> {
 
     async fn run(mut self) -> Vec<u8> {
         let settings = &self.library.settings;
-        if let Some(slot) = self.request.slot {
-            self.library.counters.count_wanted(slot);
+        if let Some(need) = self.need() {
+            self.library.counters.count_wanted(need);
         }
         loop {
             let (error, delay) = match self.attempt().await {
@@ -102,8 +101,8 @@ impl<'a> Call<'a> {
                     return TIMEOUT.to_vec();
                 }
                 Err(failure) => {
-                    if let Some(slot) = self.request.slot {
-                        self.library.counters.count_reply(slot, false);
+                    if let Some(need) = self.need() {
+                        self.library.counters.count_reply(need, false);
                     }
                     self.library.plan_refresh(self.node);
                     let delay = self.library.backoff(self.failures);
@@ -148,6 +147,8 @@ impl<'a> Call<'a> {
             ),
         };
         self.node = node;
+        let connection = timeout_at(self.queue_deadline(), library.connect(node)).await;
+        let connection = (node, connection.map_err(|_| Failure::Expired)??);
         if let Some(counted) = library
             .topology
             .peer(node)
@@ -155,8 +156,6 @@ impl<'a> Call<'a> {
         {
             library.counters.count_request(counted);
         }
-        let connection = timeout_at(self.queue_deadline(), library.connect(node)).await;
-        let connection = (node, connection.map_err(|_| Failure::Expired)??);
         let reply = match is_asking {
             true => {
                 let request = [ASKING, &self.request.bytes].concat();
@@ -177,12 +176,20 @@ impl<'a> Call<'a> {
         Ok(reply)
     }
 
+    fn need(&self) -> Option<Need> {
+        Some(Need {
+            slot: self.request.slot?,
+            may_use_replica: self.request.reads
+                && self.library.access.read_from != ReadFrom::Masters,
+        })
+    }
+
     /// Counts a reply as a success or a failure, unless it is a redirection.
     fn note_reply(&self, reply: &[u8]) {
-        if let Some(slot) = self.request.slot.filter(|_| !is_redirection(reply)) {
+        if let Some(need) = self.need().filter(|_| !is_redirection(reply)) {
             self.library
                 .counters
-                .count_reply(slot, !reply.starts_with(b"-"));
+                .count_reply(need, !reply.starts_with(b"-"));
         }
     }
 

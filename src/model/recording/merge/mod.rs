@@ -99,7 +99,7 @@ fn add_phase(mine: &mut PhaseRecord, theirs: &PhaseRecord) -> Result<(), Damaged
         client_delayed_s, client_stall_ns, reconnects, cluster, warm_start,
         // See `add_methods`.
         shared_core: _, unix_socket: _, staggered: _, concurrent: _, batched: _, requests_by_worker: _, coalesced: _,
-        peak_misses: _, peak_errors: _, peak_queries: _, lengths: _, replies: _, // See `add_details`.
+        peak_misses: _, peak_errors: _, peak_queries: _, lengths: _, replies: _, blocked: _, outages: _, cpu_quota: _, // See `add_details`.
         // These follow from the sums.
         throughput: _, offered_rate: _,
         // The first part of a run has these for all. For separate runs, `leave_out` removes them.
@@ -172,6 +172,11 @@ fn add_details(mine: &mut PhaseRecord, theirs: &PhaseRecord) {
         .replies
         .iter()
         .for_each(|one| one.add_to(&mut mine.replies));
+    add(&mut mine.blocked, theirs.blocked);
+    mine.cpu_quota = mine.cpu_quota.or(theirs.cpu_quota);
+    if mine.outages.is_some() || theirs.outages.is_some() {
+        super::outages::merge(mine.outages.get_or_insert_default(), theirs.outages());
+    }
     mine.peak_misses = Peak::of_sum([&mine.peak_misses, &theirs.peak_misses]);
     mine.peak_errors = Peak::of_sum([&mine.peak_errors, &theirs.peak_errors]);
     // Like the other results of an application, see `leave_out`.

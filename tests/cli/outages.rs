@@ -1,0 +1,110 @@
+//! An outage behind one address, and workers that wait for data.
+
+use std::io::{Read as _, Write as _};
+use std::net::{Shutdown, TcpListener, TcpStream};
+use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::Ordering::SeqCst;
+use std::sync::{Arc, Mutex};
+use std::thread;
+
+use crate::common::{Kind, Server};
+use crate::tool::Place;
+
+const STEADY: &str = "keys: 50
+threads: 1
+phases:
+  - save: { pipeline: 16 }
+  - mix: { name: day, operations: get, clients: 2, rate: 200/s, count: 600 }
+";
+
+/// Starts a service in front of `server`, and returns its address. At the 100th GET, it closes all connections, and then the next
+/// `refusals` ones.
+fn service(server: &Server, refusals: usize) -> String {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = listener.local_addr().unwrap();
+    let port = server.port;
+    let open = Arc::new(Mutex::new(Vec::<TcpStream>::new()));
+    let reads = Arc::new(AtomicUsize::new(0));
+    let mut left = refusals;
+    thread::spawn(move || {
+        for mut client in listener.incoming().flatten() {
+            if reads.load(SeqCst) >= 100 && left > 0 {
+                left -= 1;
+                continue;
+            }
+            let mut upstream = TcpStream::connect(("127.0.0.1", port)).unwrap();
+            let mut replies = upstream.try_clone().unwrap();
+            let mut back = client.try_clone().unwrap();
+            open.lock().unwrap().push(client.try_clone().unwrap());
+            thread::spawn(move || std::io::copy(&mut replies, &mut back));
+            let (open, reads) = (Arc::clone(&open), Arc::clone(&reads));
+            thread::spawn(move || {
+                let mut bytes = [0; 4096];
+                while let Ok(length @ 1..) = client.read(&mut bytes) {
+                    let is_read = bytes[..length].starts_with(b"*2\r\n$3\r\nGET");
+                    if is_read && reads.fetch_add(1, SeqCst) == 99 && refusals > 0 {
+                        for stream in open.lock().unwrap().drain(..) {
+                            let _ = stream.shutdown(Shutdown::Both);
+                        }
+                    }
+                    let _ = upstream.write_all(&bytes[..length]);
+                }
+                upstream.shutdown(Shutdown::Both)
+            });
+        }
+    });
+    format!("redis://{address}")
+}
+
+#[test]
+fn an_outage_is_in_the_answer_and_no_gate_passes_over_it() {
+    let server = Server::start(Kind::Cachebench, &[]).unwrap();
+    let place = Place::with(STEADY);
+    let target = service(&server, 60);
+    let run = place.must_end(0, &format!("run workload.yaml --out out --target {target}"));
+    run.must_be(0, &["The server could not be reached for"]);
+    let gate = |code, objective: &str| {
+        place.must_end(code, &format!("gate out --strict --objective {objective}"))
+    };
+    gate(4, "day.error_rate<50%").must_be(4, &["outage"]);
+    gate(3, "day.recovery<50ms");
+}
+
+#[test]
+fn without_an_outage_the_recovery_is_zero() {
+    let server = Server::start(Kind::Cachebench, &[]).unwrap();
+    let place = Place::with(&format!("{STEADY}expect: [day.recovery == 0s]"));
+    let target = service(&server, 0);
+    place.must_end(0, &format!("run workload.yaml --out out --target {target}"));
+}
+
+#[test]
+fn workers_that_wait_for_data_have_not_failed() {
+    let Some(server) = Server::start(Kind::Redis, &[]) else {
+        return;
+    };
+    let place = Place::with(
+        "keys: { count: 1, type: list }
+timeouts: { request: 1s }
+phases:
+  - mix: { name: producer, operations: 'LPUSH {key} {value}', count: 30 }
+  - mix: { name: workers, operations: 'BLPOP {key} 0', clients: 5, for: 2s }
+expect: [workers.errors == 0, workers.operations == 30]",
+    );
+    place.must_end(
+        0,
+        &format!("run workload.yaml --out out --target {}", server.url()),
+    );
+    let recording = place.json("out/recording.json");
+    let workers = &recording["cells"][0]["repetitions"][0]["phases"][1];
+    assert_eq!(
+        (&workers["blocked"], &workers["due"]),
+        (&5.into(), &30.into())
+    );
+    assert_eq!(
+        workers["elapsed_s"]
+            .as_f64()
+            .map(|time| (time * 1e3).round()),
+        Some(2000.0)
+    );
+}
