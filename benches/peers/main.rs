@@ -111,6 +111,10 @@ fn main() {
             std::process::exit(2);
         }
     };
+    measure(&options);
+}
+
+fn measure(options: &Options) {
     if options.parts.iter().any(|part| part == "build") {
         release::measure_build(options.rounds);
     }

@@ -70,6 +70,8 @@ pub(super) struct State {
     outages: Outages,
     /// For each operation, whether it waits for data. Empty if none does, or if the phase has no time limit that would end the wait.
     blocking: Vec<bool>,
+    /// For how long a request may wait for data; `None` without a limit.
+    wait_ns: Option<u64>,
     /// The time of the last reply.
     replied_ns: u64,
     /// Whether the server has answered another client while the last requests were blocked; `None` before that is checked.
@@ -147,6 +149,7 @@ impl State {
             coalesces: false,
             outages: Outages::default(),
             blocking: Vec::new(),
+            wait_ns: longest_wait_ns(job),
             replied_ns: began_ns,
             are_blocked: None,
         }
@@ -368,16 +371,21 @@ impl State {
                 continue;
             };
             connection.time_out_aside(is_overdue);
-            let sent_ns = connection.pending.front().map(|sent| sent.sent_ns);
-            let Some(sent_ns) = sent_ns.filter(|_| !is_blocked(&self.blocking, connection)) else {
+            let Some(sent_ns) = connection.pending.front().map(|sent| sent.sent_ns) else {
                 continue;
             };
             oldest_ns = Some(sent_ns.min(oldest_ns.unwrap_or(u64::MAX)));
-            if is_overdue(sent_ns) {
+            if is_overdue(sent_ns) && !is_blocked(&self.blocking, connection) {
                 self.fail_pending(index, LoadError::Timeout(self.limits.reply));
             }
         }
-        let oldest_ns = oldest_ns.filter(|_| !self.client.blocks);
+        if self.client.blocks {
+            // The server is silent only once the timeout of a blocking command is over. In a pipeline, that starts at the previous reply.
+            let ends_ns = oldest_ns
+                .zip(self.wait_ns)
+                .map(|(sent_ns, wait_ns)| sent_ns.max(self.replied_ns).saturating_add(wait_ns));
+            oldest_ns = ends_ns.filter(|ends_ns| *ends_ns <= now_ns);
+        }
         self.outages
             .look(oldest_ns, self.now(), nanoseconds(period));
     }
@@ -591,6 +599,13 @@ fn client(job: &Job<'_>, connections: usize, is_open_loop: bool) -> Client {
             ASIDE_BYTES_MAX / connections.max(1)
         },
     }
+}
+
+fn longest_wait_ns(job: &Job<'_>) -> Option<u64> {
+    let mut operations = job.traffic.load.operations.iter();
+    operations.try_fold(0, |longest_ns: u64, operation| {
+        Some(longest_ns.max(nanoseconds(operation.longest_wait()?)))
+    })
 }
 
 /// Whether the oldest request of `connection` is one of the `blocking` operations.

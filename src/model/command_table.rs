@@ -13,6 +13,7 @@ pub(crate) mod lookup;
 mod write;
 
 use std::sync::LazyLock;
+use std::time::Duration;
 
 use super::plan::Effect;
 use crate::command_table::argument_roles::ArgumentRoles;
@@ -299,9 +300,30 @@ impl Command {
 
     /// Whether the command waits for data with these `arguments`. Those for streams do so only if they are told to.
     pub fn blocks(&self, arguments: &[KnownArgument<'_>]) -> bool {
-        let is_block = |argument: &KnownArgument<'_>| matches!(argument, KnownArgument::Text(text) if text.eq_ignore_ascii_case("block"));
-        self.has(Flag::Blocking)
-            && (!self.name.starts_with("xread") || arguments.iter().any(is_block))
+        self.longest_wait(arguments) != Some(Duration::ZERO)
+    }
+
+    /// For how long the command may wait for data; `None` if it has no timeout, or that is unknown.
+    pub fn longest_wait(&self, arguments: &[KnownArgument<'_>]) -> Option<Duration> {
+        let is_block = |argument: &&KnownArgument<'_>| matches!(argument, KnownArgument::Text(text) if text.eq_ignore_ascii_case("block"));
+        let mut from_option = arguments.iter().skip_while(|one| !is_block(one));
+        let (timeout, unit_s) = if !self.has(Flag::Blocking) {
+            return Some(Duration::ZERO);
+        } else if self.name.starts_with("xread") {
+            if from_option.next().is_none() {
+                return Some(Duration::ZERO);
+            }
+            (from_option.next(), 1e-3)
+        } else if self.name.ends_with("mpop") {
+            (arguments.get(1), 1.0)
+        } else {
+            (arguments.last(), 1.0)
+        };
+        let KnownArgument::Text(timeout) = timeout? else {
+            return None;
+        };
+        let wait = Duration::try_from_secs_f64(timeout.parse::<f64>().ok()? * unit_s).ok();
+        wait.filter(|wait| !wait.is_zero())
     }
 
     /// The place of the string that the command stores under its key at the place `key`, if it replaces whole values.
@@ -454,6 +476,23 @@ fn flag(word: &str) -> Option<Flag> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_timeout_of_a_blocking_command_is_its_longest_wait() {
+        for (line, wait_ms) in [
+            ("GET a", Some(0)),
+            ("BLPOP a b 0.25", Some(250)),
+            ("BLPOP a 0", None),
+            ("BLMPOP 2 1 a LEFT", Some(2000)),
+            ("XREAD COUNT 1 STREAMS a 0", Some(0)),
+            ("XREADGROUP GROUP g c block 500 STREAMS a >", Some(500)),
+            ("XREAD BLOCK 0 STREAMS a $", None),
+        ] {
+            let arguments: Vec<_> = line.split(' ').map(KnownArgument::Text).collect();
+            let wait = Command::find(&arguments).unwrap().longest_wait(&arguments);
+            assert_eq!(wait, wait_ms.map(Duration::from_millis), "{line}");
+        }
+    }
 
     #[test]
     fn every_line_is_found_by_its_name_in_any_case() {

@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex};
 use std::thread;
 
 use crate::common::{Kind, Server};
-use crate::tool::Place;
+use crate::tool::{Ending, Place};
 
 const STEADY: &str = "keys: 50
 threads: 1
@@ -56,17 +56,21 @@ fn service(server: &Server, refusals: usize) -> String {
     format!("redis://{address}")
 }
 
+fn must_say(ending: &Ending, words: &str) {
+    assert!(ending.stdout.contains(words), "{}", ending.stdout);
+}
+
 #[test]
 fn an_outage_is_in_the_answer_and_no_gate_passes_over_it() {
     let server = Server::start(Kind::Cachebench, &[]).unwrap();
     let place = Place::with(STEADY);
     let target = service(&server, 60);
     let run = place.must_end(0, &format!("run workload.yaml --out out --target {target}"));
-    run.must_be(0, &["The server could not be reached for"]);
+    must_say(&run, "The server could not be reached for");
     let gate = |code, objective: &str| {
         place.must_end(code, &format!("gate out --strict --objective {objective}"))
     };
-    gate(4, "day.error_rate<50%").must_be(4, &["outage"]);
+    must_say(&gate(4, "day.error_rate<50%"), "outage");
     gate(3, "day.recovery<50ms");
 }
 
@@ -107,4 +111,37 @@ expect: [workers.errors == 0, workers.operations == 30]",
             .map(|time| (time * 1e3).round()),
         Some(2000.0)
     );
+}
+
+/// Pauses the Redis on `port` for three seconds as soon as it has a blocked client.
+fn pause_when_blocked(port: u16) {
+    let mut stream = TcpStream::connect(("127.0.0.1", port)).unwrap();
+    let mut reply = [0; 4096];
+    for _ in 0..6000 {
+        stream.write_all(b"INFO clients\r\n").unwrap();
+        let length = stream.read(&mut reply).unwrap();
+        if String::from_utf8_lossy(&reply[..length]).contains("\nblocked_clients:1") {
+            stream.write_all(b"CLIENT PAUSE 3000\r\n").unwrap();
+            return stream.read_exact(&mut reply[..5]).unwrap();
+        }
+        thread::sleep(std::time::Duration::from_millis(10));
+    }
+    panic!("no client has blocked");
+}
+
+#[test]
+fn workers_see_a_hang_once_their_timeout_is_over() {
+    let Some(server) = Server::start(Kind::Redis, &[]) else {
+        return;
+    };
+    let place = Place::with(
+        "keys: { count: 1, type: list }
+phases: [ mix: { name: workers, operations: 'BLPOP {key} 0.1', clients: 1, count: 40 } ]",
+    );
+    let port = server.port;
+    let pause = thread::spawn(move || pause_when_blocked(port));
+    let line = format!("run workload.yaml --out out --target {}", server.url());
+    let run = place.must_end(0, &line);
+    must_say(&run, "The server did not answer for");
+    pause.join().unwrap();
 }

@@ -11,11 +11,13 @@ use crate::{assert_closed, phases, run};
 const REPLIES_MEANWHILE: u64 = 200;
 
 fn run_beside_a_hanging_node(load: &str) {
+    // The values in the reply to MGET cannot be verified.
+    let verifies = !load.contains("MGET");
     let (cluster, _folder) = cluster(3, 0);
     let mut plan = workload::parse(&format!(
         "
 keys: {{ name: 'cachebench:test:{{i}}', count: 300 }}
-values: {{ fixed: 40b, verify: true }}
+values: {{ fixed: 40b, verify: {verifies} }}
 threads: 1
 timeouts: {{ request: 60s }}
 phases:
@@ -54,9 +56,8 @@ phases:
         "{load}: {:?}",
         mix.errors
     );
-    let verified = mix.verified.expect("checked values");
-    assert!(verified.values > 0, "{load}");
-    assert_eq!((verified.corrupt, verified.foreign), (0, 0), "{load}");
+    let verified = (mix.verified).map(|one| (one.values > 0, one.corrupt, one.foreign));
+    assert_eq!(verified, verifies.then_some((true, 0, 0)), "{load}");
 }
 
 #[test]

@@ -1,7 +1,5 @@
 //! Parses MOVED and ASK redirections.
 
-use crate::server_address::Peer;
-
 /// Maximum number of redirections that are followed for one request.
 pub const REDIRECTIONS_MAX: u8 = 16;
 
@@ -50,14 +48,6 @@ impl<'a> Redirection<'a> {
             port: port.parse().ok()?,
         })
     }
-
-    /// Returns the address of the node that must get the request. `from` is the node that sent the redirection.
-    pub fn to(&self, from: &Peer) -> Option<Peer> {
-        match self.host {
-            Some(host) => Some(Peer::announced(host, self.port)),
-            None => from.with_port(self.port),
-        }
-    }
 }
 
 #[cfg(test)]
@@ -72,16 +62,6 @@ mod tests {
         assert!(!asked.is_for_good && asked.host.is_none());
         let six = Redirection::parse(b"-MOVED 1 ::1:7002\r\n").unwrap();
         assert_eq!((six.host, six.port), (Some("::1"), 7002));
-        let named = Redirection::parse(b"-MOVED 1 a.example:7003\r\n").unwrap();
-        let from = Peer::announced("10.0.0.1", 7000);
-        let to = |redirection: Redirection<'_>| redirection.to(&from).unwrap().to_string();
-        assert_eq!(to(named), "a.example:7003");
-        assert_eq!(
-            (to(asked), to(six)),
-            ("10.0.0.1:7001".into(), "[::1]:7002".into())
-        );
-        let unnamed = Redirection::parse(b"-MOVED 1 ?:7004\r\n").unwrap();
-        assert_eq!(to(unnamed), "10.0.0.1:7004");
         for other in [
             "-ERR MOVED",
             "-MOVED",

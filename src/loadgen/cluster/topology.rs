@@ -2,6 +2,7 @@
 
 use std::ops::RangeInclusive;
 
+use super::redirect::Redirection;
 use crate::resp::value::Value;
 use crate::server_address::Peer;
 
@@ -139,9 +140,33 @@ fn peer<'a>(
     }
 }
 
+impl Redirection<'_> {
+    /// Returns the address of the node that must get the request. `from` is the node that sent the redirection.
+    pub fn to(&self, from: &Peer) -> Option<Peer> {
+        match self.host {
+            Some(host) => Some(Peer::announced(host, self.port)),
+            None => from.with_port(self.port),
+        }
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_redirection_without_a_host_stays_on_that_of_its_sender() {
+        let from = Peer::announced("10.0.0.1", 7000);
+        for (reply, node) in [
+            ("-MOVED 1 a.example:7003\r\n", "a.example:7003"),
+            ("-ASK 12182 :7001\r\n", "10.0.0.1:7001"),
+            ("-MOVED 1 ::1:7002\r\n", "[::1]:7002"),
+            ("-MOVED 1 ?:7004\r\n", "10.0.0.1:7004"),
+        ] {
+            let redirection = Redirection::parse(reply.as_bytes()).unwrap();
+            assert_eq!(redirection.to(&from).unwrap().to_string(), node);
+        }
+    }
 
     fn bulk(text: &str) -> Value {
         Value::Text(text.as_bytes().to_vec())

@@ -1,6 +1,7 @@
 //! Operations: a command with arguments that change from request to request, and how its replies are counted.
 
 use std::ops::Range;
+use std::time::Duration;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -448,8 +449,14 @@ pub impl Operation {
 
     /// Whether the command waits for data, as BLPOP does.
     fn blocks(&self) -> bool {
+        self.longest_wait() != Some(Duration::ZERO)
+    }
+
+    /// For how long the command may wait for data; `None` without a known limit.
+    fn longest_wait(&self) -> Option<Duration> {
         let arguments = command_keys::known_arguments(&self.words);
-        Command::find(&arguments).is_some_and(|command| command.blocks(&arguments))
+        let command = Command::find(&arguments);
+        command.map_or(Some(Duration::ZERO), |one| one.longest_wait(&arguments))
     }
 
     /// What the command leaves in its keys, if that is known. A date is a time on the clock of the server, which is not.

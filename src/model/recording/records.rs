@@ -190,6 +190,8 @@ impl VariantRecord {
             "the cluster did not recover before the end of the phase"
         } else if is_any(|repetition, phase| repetition.events_in(phase).next().is_some()) {
             "the phase sent no requests to a master that an event stopped; use more keys"
+        } else if is_any(|_, phase| phase.blocked > 0) {
+            "a blocking command without a timeout cannot show that the server hangs; give it a timeout"
         } else {
             "no event happened during the phase"
         }
