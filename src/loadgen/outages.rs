@@ -46,7 +46,7 @@ pub(super) struct Outages {
     /// What has made the present trouble an outage.
     kind: Option<OutageKind>,
     unavailable: u64,
-    /// The time of the last look, and for how long looks have found no reply.
+    /// The time of the last call of `look`, and for how long requests have been pending without any reply.
     looked_ns: u64,
     silent_ns: u64,
 }

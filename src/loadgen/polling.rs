@@ -24,12 +24,12 @@ impl Polling {
         early_ns: 200_000,
         gap_ns: 1_000_000,
     };
-    /// Takes little time from other threads.
+    /// For shared cores: polls only for the last microseconds, so that other threads and a local server can run.
     const BRIEF: Self = Self {
         early_ns: 40_000,
         gap_ns: 60_000,
     };
-    /// A used-up CPU quota stops all threads for up to 100 ms, so under a small one nothing is spent on polling.
+    /// For a small CPU quota: polling would exhaust it, and the kernel would throttle the process for up to 100 ms.
     pub(super) const NEVER: Self = Self {
         early_ns: 0,
         gap_ns: 0,

@@ -245,7 +245,8 @@ fn begin(
         ));
     }
     if needs_pacing {
-        let (shared, mut waiter) = (Rc::clone(shared), PreciseSleep::with(line.polling)?);
+        let shared = Rc::clone(shared);
+        let mut waiter = PreciseSleep::with(line.polling)?;
         let yielding = Yielding::to(&access.peer);
         tokio::task::spawn_local(async move {
             if let Err(fault) = pace(&shared, &mut waiter, yielding).await {

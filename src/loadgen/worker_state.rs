@@ -68,13 +68,13 @@ pub(super) struct State {
     /// Number of elements of `connections` that are open.
     open: usize,
     outages: Outages,
-    /// For each operation, whether it waits for data. Empty if none does, or if the phase has no time limit that would end the wait.
+    /// For each operation, whether it is a blocking command such as BLPOP. Empty if none is, or if the phase has no duration.
     blocking: Vec<bool>,
     /// For how long a request may wait for data; `None` without a limit.
     wait_ns: Option<u64>,
     /// The time of the last reply.
     replied_ns: u64,
-    /// Whether the server has answered another client while the last requests were blocked; `None` before that is checked.
+    /// Whether the last requests are in blocking commands on a working server, and not on one that hangs; `None` until that is checked.
     are_blocked: Option<bool>,
 }
 

@@ -37,7 +37,8 @@ fn service(server: &Server, refusals: usize) -> String {
             let mut back = client.try_clone().unwrap();
             open.lock().unwrap().push(client.try_clone().unwrap());
             thread::spawn(move || std::io::copy(&mut replies, &mut back));
-            let (open, reads) = (Arc::clone(&open), Arc::clone(&reads));
+            let open = Arc::clone(&open);
+            let reads = Arc::clone(&reads);
             thread::spawn(move || {
                 let mut bytes = [0; 4096];
                 while let Ok(length @ 1..) = client.read(&mut bytes) {

@@ -27,7 +27,9 @@ phases:
     ))
     .expect("a workload without flaws");
     at_endpoint(&mut plan, &cluster);
-    let (mut phase, mut held, mut answered_before) = (0, None, None);
+    let mut phase = 0;
+    let mut held = None;
+    let mut answered_before = None;
     let mut has_gone_on = false;
     let recording = run(&plan, |event| match event {
         Event::PhaseBegan { phase: begun, .. } => phase = begun,
@@ -56,7 +58,7 @@ phases:
         "{load}: {:?}",
         mix.errors
     );
-    let verified = (mix.verified).map(|one| (one.values > 0, one.corrupt, one.foreign));
+    let verified = (mix.verified).map(|counts| (counts.values > 0, counts.corrupt, counts.foreign));
     assert_eq!(verified, verifies.then_some((true, 0, 0)), "{load}");
 }
 

@@ -59,7 +59,7 @@ pub struct Map {
 struct Node {
     peer: Peer,
     requests: AtomicU64,
-    /// Whether a client has had trouble with the node since its last successful reply.
+    /// Whether a client has found the node failing since its last successful reply.
     is_failing: AtomicBool,
 }
 

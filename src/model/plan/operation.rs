@@ -456,7 +456,9 @@ pub impl Operation {
     fn longest_wait(&self) -> Option<Duration> {
         let arguments = command_keys::known_arguments(&self.words);
         let command = Command::find(&arguments);
-        command.map_or(Some(Duration::ZERO), |one| one.longest_wait(&arguments))
+        command.map_or(Some(Duration::ZERO), |command| {
+            command.longest_wait(&arguments)
+        })
     }
 
     /// What the command leaves in its keys, if that is known. A date is a time on the clock of the server, which is not.

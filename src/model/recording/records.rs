@@ -265,7 +265,7 @@ impl Recording {
         self.has_path_like(other) && !self.is_batched() && !other.is_batched()
     }
 
-    /// Whether the requests of both runs took the same way to the server.
+    /// Whether both runs used the same transport (TCP or a Unix socket), and both or neither shared a core with the server.
     pub fn has_path_like(&self, other: &Self) -> bool {
         self.shares_core() == other.shares_core() && self.uses_socket() == other.uses_socket()
     }

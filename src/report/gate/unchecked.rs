@@ -115,9 +115,15 @@ fn voided(warning: &Warning, recording: &Recording) -> Option<String> {
 /// Whether the workload limits the recovery in every phase that had the outage.
 fn has_recovery_limit(outage: &Warning, recording: &Recording) -> bool {
     let plan = &recording.plan;
-    let mut phases = outage.places.iter().filter_map(|one| one.phase.as_ref());
+    let mut phases = outage
+        .places
+        .iter()
+        .filter_map(|place| place.phase.as_ref());
     phases.all(|phase| {
-        let mut named = plan.expect.iter().flat_map(|one| one.metrics());
+        let mut named = plan
+            .expect
+            .iter()
+            .flat_map(|expectation| expectation.metrics());
         named.any(|metric| {
             let place = metric.phase().and_then(|index| plan.phases.get(index));
             metric.definition().topic == Topic::Recovery

@@ -208,7 +208,7 @@ pub(super) fn new_master(run: &Run<'_>, draft: &mut Draft) -> Option<String> {
     });
     let entries: Vec<Entry<'_>> = entries.collect();
     draft.cite_derived("new master", &entries, format::seconds);
-    let times_s = || entries.iter().map(|one| one.value);
+    let times_s = || entries.iter().map(|entry| entry.value);
     let least = format::seconds(times_s().reduce(f64::min)?);
     let most = format::seconds(times_s().reduce(f64::max)?);
     let place = run.with(&labels(&entries));

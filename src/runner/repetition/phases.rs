@@ -278,7 +278,7 @@ impl Run<'_> {
                 outages::of_phase(&record, &driven, &state.repetition.events, new_masters_s);
             // A server that hangs looks the same as one that has no data for a command without a timeout.
             let has_looked = self.plan.has_one_address()
-                && (load.operations.iter()).all(|one| one.longest_wait().is_some());
+                && (load.operations.iter()).all(|operation| operation.longest_wait().is_some());
             record.outages = (!found.is_empty() || has_looked).then_some(found);
         }
         let intervals = &driven.measured.intervals;

@@ -83,7 +83,8 @@ impl ClusterConnection {
 
     /// Waits until all nodes are connected, or until only failing ones are missing. Returns the first error.
     pub(super) async fn wait_for_connections(&mut self) -> Option<LoadError> {
-        let (mut failure, mut patience) = (None, None);
+        let mut failure = None;
+        let mut patience = None;
         poll_fn(|cx| {
             for (node, connection) in self.connections.iter_mut().enumerate() {
                 if connection.is_connecting()
