@@ -41,8 +41,8 @@ struct Tables {
 /// The option of all subcommands whose results name keys of a trace.
 #[derive(Debug, Clone, Copy, Default, clap::Args)]
 pub(super) struct NameArgs {
-    /// Show and store the full names of a trace's hottest and largest keys. They may contain session IDs [default: IDs are
-    /// shortened]
+    /// Show and store the full names of a trace's hottest and largest keys, which may contain session IDs, and the names of
+    /// other clients that cause stalls in this run [default: IDs are shortened, and no client is named]
     #[arg(long)]
     show_names: bool,
 }
@@ -64,6 +64,12 @@ impl NameArgs {
                 .name
                 .as_ref()
                 .map(|name| with_short_ids(name, &key.pattern));
+        }
+    }
+
+    pub(super) fn apply_to_clients(self, recording: &mut Recording) {
+        if self.show_names {
+            recording.show_client_names();
         }
     }
 

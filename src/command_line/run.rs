@@ -100,7 +100,8 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     drop(watchers);
     match outcome {
         Ok(_) if parts::has_handed_in(meeting.as_ref(), arguments.quiet) => Ok(Exit::Done),
-        Ok(recording) => {
+        Ok(mut recording) => {
+            arguments.names.apply_to_clients(&mut recording);
             if is_verbose && !arguments.quiet {
                 terminal::note("");
             }

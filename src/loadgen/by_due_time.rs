@@ -4,14 +4,13 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use cachebench_model::recording::outages::{DueRequests, SLOW_MIN_NS};
+use cachebench_model::recording::outages::DueRequests;
+use cachebench_model::recording::stalls::{OCTAVES, SLOW_MIN_NS, SlowLimit, octave_of};
 
 /// The first intervals are 2 to the power of this many nanoseconds long, which is about 1 ms.
 const FIRST_WIDTH_BITS: u32 = 20;
 /// When there are this many intervals, adjacent ones are merged.
 const INTERVALS_MAX: usize = 16_384;
-/// Late requests are counted by octaves above [`SLOW_MIN_NS`], because the limit depends on the median of the whole phase.
-const OCTAVES: usize = 8;
 
 #[derive(Debug, Clone)]
 pub struct ByDueTime {
@@ -93,7 +92,7 @@ impl ByDueTime {
     fn note_slow(&mut self, next: Option<(u64, u64)>) {
         if let Some((due_ns, latency_ns)) = std::mem::replace(&mut self.last_slow, next) {
             let troubled = self.troubled.entry(self.index(due_ns)).or_default();
-            troubled.late[((latency_ns / SLOW_MIN_NS).ilog2() as usize).min(OCTAVES - 1)] += 1;
+            troubled.late[octave_of(latency_ns)] += 1;
             troubled.latest_ns = troubled.latest_ns.max(latency_ns);
         }
     }
@@ -141,8 +140,8 @@ impl ByDueTime {
         }
     }
 
-    /// Returns what became of the requests that were due `during_ns`. Those from about `slow_s` on are late.
-    pub fn during(&self, during_ns: &Range<u64>, slow_s: f64) -> DueRequests {
+    /// Returns what became of the requests that were due `during_ns`.
+    pub fn during(&self, during_ns: &Range<u64>, limit: SlowLimit) -> DueRequests {
         let first = self.index(during_ns.start);
         let end = self.index(during_ns.end).max(first) + 1;
         let all: u64 = self.requests.iter().take(end).skip(first).sum();
@@ -150,14 +149,12 @@ impl ByDueTime {
         for (_, troubled) in self.troubled.range(first..end) {
             sum.add(troubled);
         }
-        let least_s = SLOW_MIN_NS as f64 / 1e9;
-        let octave = ((slow_s / least_s).log2().round() as usize).min(OCTAVES - 1);
-        let late = sum.late[octave..].iter().sum();
+        let late = sum.late[limit.octave..].iter().sum();
         DueRequests {
             in_time: all.saturating_sub(late + sum.failed),
             late,
             failed: sum.failed,
-            limit_s: least_s * f64::from(1 << octave),
+            limit_s: limit.seconds(),
             latest_s: if late > 0 {
                 sum.latest_ns as f64 / 1e9
             } else {
@@ -200,8 +197,11 @@ mod tests {
             limit_s: 0.02,
             latest_s: 0.95,
         };
-        assert_eq!(counts.during(&(2 * SECOND..5 * SECOND), 0.02), expected);
-        let distant = counts.during(&(2 * SECOND..5 * SECOND), 0.3);
+        assert_eq!(
+            counts.during(&(2 * SECOND..5 * SECOND), SlowLimit::above(0.0)),
+            expected
+        );
+        let distant = counts.during(&(2 * SECOND..5 * SECOND), SlowLimit::above(0.03));
         assert_eq!(
             (distant.limit_s, distant.in_time, distant.late),
             (0.32, 26, 14)

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::io;
 use std::pin::Pin;
 use std::task::{Context, Poll, Waker, ready};
+use std::time::Instant;
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
@@ -15,6 +16,7 @@ use super::journal::Request;
 use super::pubsub::Publication;
 use super::resp::scan::Scanner;
 use super::server_address::Access;
+use super::stalls::{Place, StallWatch};
 use super::transport::Stream;
 use cachebench_traffic::value_checksum::Verifier;
 
@@ -126,6 +128,30 @@ impl Connection {
         }
     }
 
+    /// Tells `watch` of the bytes that have arrived at `now_ns`, before their replies are handled. Times count from `origin`.
+    #[inline]
+    pub(super) fn note_replies(&mut self, watch: &mut StallWatch, origin: Instant, now_ns: u64) {
+        if let Stream::Cluster(cluster) = &mut self.stream {
+            for (node, during) in cluster.take_timed_replies() {
+                watch.note_reply(node, since(origin, during.start)..since(origin, during.end));
+            }
+        } else if let Some(oldest) = self.pending.front() {
+            watch.note_wait(Place::Server, oldest.sent_ns..now_ns);
+        }
+    }
+
+    /// Like [`Self::note_replies`], also for requests whose replies may never arrive.
+    pub(super) fn note_waits(&mut self, watch: &mut StallWatch, origin: Instant, now_ns: u64) {
+        self.note_replies(watch, origin, now_ns);
+        for (node, sent_at) in self
+            .cluster()
+            .iter()
+            .flat_map(|cluster| cluster.oldest_sends())
+        {
+            watch.note_wait(Place::Node(node), since(origin, sent_at)..now_ns);
+        }
+    }
+
     /// Whether all requests are answered.
     pub(super) fn is_idle(&self) -> bool {
         self.pending.is_empty() && self.aside.is_empty()
@@ -214,4 +240,9 @@ impl Connection {
             Poll::Pending => Ok(()),
         }
     }
+}
+
+#[inline]
+fn since(origin: Instant, moment: Instant) -> u64 {
+    moment.saturating_duration_since(origin).as_nanos() as u64
 }

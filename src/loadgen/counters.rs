@@ -13,6 +13,7 @@ use super::pubsub::Published;
 use super::resp::scan::Scanner;
 use super::seconds::{BySecond, Seconds};
 use super::socket_counters::SocketCounts;
+use super::stalls::Waits;
 use super::timeline::{Intervals, Timeline};
 use crate::resp::scan::Reply;
 use cachebench_model::plan::{FanOut, KeySpace, Operation};
@@ -73,8 +74,10 @@ pub struct Totals {
     pub errors: BySecond,
     /// The page queries that the database of an application has answered.
     pub queries: BySecond,
-    /// The longest time between two turns of the timers of a worker.
+    /// The longest time between two turns of a worker.
     pub stall_ns: Option<u64>,
+    /// `None` if stalls were not looked for.
+    pub waits: Option<Waits>,
     /// Whether a worker was allowed to [collect replies](super::coalescing).
     pub coalesced: bool,
     /// `None` if the requests were not sent by the load generator's connections.
@@ -101,6 +104,9 @@ impl Totals {
             .open_lookups
             .zip(other.open_lookups, u64::saturating_add);
         self.stall_ns = self.stall_ns.max(other.stall_ns);
+        if let Some(theirs) = other.waits {
+            self.waits.get_or_insert_default().merge(theirs);
+        }
         self.coalesced |= other.coalesced;
         self.by_due_time.merge(other.by_due_time);
         self.outages = match (self.outages.take(), other.outages) {

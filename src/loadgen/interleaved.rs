@@ -25,6 +25,7 @@ use super::key_history::KeyHistory;
 use super::polling::Polling;
 use super::replay::TraceReplay;
 use super::schedule::nanoseconds;
+use super::stalls::HEARTBEAT;
 use super::stop_flag::StopFlag;
 use super::worker::connect_all;
 use super::worker_state::State;
@@ -32,9 +33,6 @@ use crate::StopFlagExt as _;
 use cachebench_support::system;
 use cachebench_traffic::Stream;
 use cachebench_traffic::rng::below;
-
-/// While a server is silent, the thread wakes at this interval, to see that the machine itself is running.
-const TICK: Duration = Duration::from_millis(10);
 
 /// Connections to several servers that get the load in turn.
 pub struct InterleavedLoad {
@@ -44,8 +42,6 @@ pub struct InterleavedLoad {
     beside: Vec<Vec<Beside>>,
     /// Total duration of each server's time slices in nanoseconds, since the results were last taken.
     active_ns: Vec<u64>,
-    /// The longest stall of each server in nanoseconds, since the stalls were last taken.
-    stall_ns: Vec<u64>,
     /// Random numbers for the order of the servers.
     draws: Stream,
     /// Whether the thread polls while it waits for replies.
@@ -169,24 +165,14 @@ impl InterleavedLoad {
         shuffle(&mut order, &mut self.draws);
         let mut longest_ns = 0;
         for index in order {
-            if let (Some(side), Some(active_ns), Some(stall_ns)) = (
-                self.sides.get_mut(index),
-                self.active_ns.get_mut(index),
-                self.stall_ns.get_mut(index),
-            ) {
+            if let Some((side, active_ns)) =
+                self.sides.get_mut(index).zip(self.active_ns.get_mut(index))
+            {
                 let began_ns = side.now();
-                let mut silence = Silence::new(began_ns, side.batches_with(&self.beside[index]));
                 let end_ns = length_ns.map(|length_ns| began_ns + length_ns);
-                self.runtime.block_on(side.slice(
-                    &mut self.beside[index],
-                    end_ns,
-                    self.busy_polls,
-                    &mut silence,
-                    interrupt,
-                ))?;
-                let took_ns = silence.seen_ns - began_ns;
+                let slice = side.slice(&mut self.beside[index], end_ns, self.busy_polls, interrupt);
+                let took_ns = self.runtime.block_on(slice)? - began_ns;
                 *active_ns += took_ns;
-                *stall_ns = silence.longest_ns.max(*stall_ns);
                 longest_ns = longest_ns.max(took_ns);
             }
         }
@@ -235,7 +221,6 @@ where
         Ok(Self {
             runtime,
             active_ns: vec![0; sides.len()],
-            stall_ns: vec![0; sides.len()],
             beside: sides.iter().map(|_| Vec::new()).collect(),
             sides,
             draws,
@@ -296,39 +281,13 @@ where
         self.cores = system::allowed_cores();
     }
 
-    /// Returns the longest time without a reply of each server in nanoseconds, since this method was last called.
+    /// Returns the longest wait for each server in nanoseconds since this method was last called, without the time in which this thread
+    /// did not run.
     fn take_stalls(&mut self) -> Vec<u64> {
-        self.stall_ns.iter_mut().map(std::mem::take).collect()
-    }
-}
-
-/// Measures for how long a server sends no reply. A pause of the whole machine is no stall of the server, so time in which this
-/// thread did not run does not count.
-struct Silence {
-    seen_ns: u64,
-    batches: u64,
-    current_ns: u64,
-    longest_ns: u64,
-}
-
-impl Silence {
-    fn new(now_ns: u64, batches: u64) -> Self {
-        Self {
-            seen_ns: now_ns,
-            batches,
-            current_ns: 0,
-            longest_ns: 0,
-        }
-    }
-
-    /// `batches` is the number of batches of replies so far.
-    fn look(&mut self, now_ns: u64, batches: u64) {
-        self.current_ns += (now_ns - self.seen_ns).min(2 * nanoseconds(TICK));
-        self.longest_ns = self.longest_ns.max(self.current_ns);
-        self.seen_ns = now_ns;
-        if std::mem::replace(&mut self.batches, batches) != batches {
-            self.current_ns = 0;
-        }
+        let sides = self.sides.iter_mut();
+        sides
+            .map(|side| std::mem::take(&mut side.stalls.longest_wait_ns))
+            .collect()
     }
 }
 
@@ -359,12 +318,6 @@ async fn side(job: &Job<'_>) -> Result<State, LoadError> {
 }
 
 impl State {
-    fn batches_with(&self, beside: &[Beside]) -> u64 {
-        beside.iter().fold(self.engine.batches, |sum, load| {
-            sum + load.state.engine.batches
-        })
-    }
-
     fn is_drained(&mut self, now_ns: u64) -> bool {
         self.engine.in_flight == 0 && self.engine.schedule.sendable(now_ns) == 0
     }
@@ -378,31 +331,38 @@ impl State {
     }
 
     /// Runs one time slice of a server: sends requests until `end_ns`, or all requests that the schedule has, and waits for the
-    /// last reply.
+    /// last reply. Returns the time of its end.
     async fn slice(
         &mut self,
         beside: &mut [Beside],
         end_ns: Option<u64>,
         busy_polls: bool,
-        silence: &mut Silence,
         interrupt: &StopFlag,
-    ) -> Result<(), LoadError> {
+    ) -> Result<u64, LoadError> {
         self.engine.closing = false;
+        let began_ns = self.now();
+        self.stalls.resume(began_ns);
+        beside
+            .iter_mut()
+            .for_each(|load| load.state.stalls.resume(began_ns));
         loop {
             let over = async {
-                while !poll_fn(|cx| self.attend(cx, beside, end_ns, busy_polls, silence)).await? {
+                while !poll_fn(|cx| self.attend(cx, beside, end_ns, busy_polls)).await? {
                     yield_now().await;
                 }
-                Ok::<_, LoadError>(())
+                Ok::<_, LoadError>(self.now())
             };
-            if let Ok(over) = timeout(TICK, over).await {
+            if let Ok(over) = timeout(HEARTBEAT, over).await {
                 return over;
             }
             // Requests that no allowance covers are never answered.
             if interrupt.has_run_ended() {
                 return Err(LoadError::Cancelled);
             }
-            if silence.current_ns > nanoseconds(self.limits.reply) {
+            let replies_ns = beside.iter().map(|load| load.state.replied_ns);
+            let silent_ns =
+                replies_ns.fold(began_ns.max(self.replied_ns), u64::max)..self.note_turn();
+            if self.stalls.present_ns(&silent_ns) > nanoseconds(self.limits.reply) {
                 return Err(LoadError::Timeout(self.limits.reply));
             }
         }
@@ -416,7 +376,6 @@ impl State {
         beside: &mut [Beside],
         end_ns: Option<u64>,
         busy_polls: bool,
-        silence: &mut Silence,
     ) -> Poll<Result<bool, LoadError>> {
         for index in 0..self.connections() {
             self.serve(index, cx)?;
@@ -426,8 +385,7 @@ impl State {
                 state.serve(index, cx)?;
             }
         }
-        let now_ns = self.now();
-        silence.look(now_ns, self.batches_with(beside));
+        let now_ns = self.note_turn();
         let is_done = match end_ns {
             Some(end_ns) => {
                 self.engine.closing |= now_ns >= end_ns;
@@ -472,21 +430,5 @@ mod tests {
             seen.values().all(|times| (850..1150).contains(times)),
             "{seen:?}"
         );
-    }
-
-    #[test]
-    fn a_pause_of_the_machine_is_no_stall() {
-        let longest_ms = |looks: &[(u64, u64)]| {
-            let mut silence = Silence::new(0, 0);
-            for (now_ms, batches) in looks {
-                silence.look(now_ms * 1_000_000, *batches);
-            }
-            silence.longest_ns / 1_000_000
-        };
-        assert_eq!(
-            longest_ms(&[(1, 1), (11, 1), (22, 1), (33, 1), (36, 2), (46, 2), (47, 3)]),
-            35
-        );
-        assert_eq!(longest_ms(&[(1, 1), (3000, 2)]), 20);
     }
 }

@@ -47,6 +47,7 @@ pub mod seconds;
 pub mod server_address;
 mod share;
 mod socket_counters;
+pub mod stalls;
 mod stop_flag;
 pub mod timeline;
 pub mod tls;

@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use super::counts::Counts;
+use super::stalls::StallWatch;
 use cachebench_model::recording::outages::OutageKind;
 
 /// Failures must go on for this long. A single lost connection is no outage.
@@ -46,9 +47,6 @@ pub(super) struct Outages {
     /// What has made the present trouble an outage.
     kind: Option<OutageKind>,
     unavailable: u64,
-    /// The time of the last call of `look`, and for how long requests have been pending without any reply.
-    looked_ns: u64,
-    silent_ns: u64,
 }
 
 impl Outages {
@@ -61,7 +59,6 @@ impl Outages {
         after: &Counts,
         is_unavailable: bool,
     ) {
-        self.silent_ns = 0;
         let replies = after.operations - before.operations;
         let errors = after.errors - before.errors;
         if replies > errors || errors > 0 && !is_unavailable {
@@ -83,18 +80,11 @@ impl Outages {
         self.note_trouble(since_ns..now_ns, Some(OutageKind::Unreachable));
     }
 
-    /// Call this every `period_ns`, with the time at which the oldest pending request was sent. Time in which the worker did not run is
-    /// no silence of the server.
-    pub(super) fn look(&mut self, oldest_ns: Option<u64>, now_ns: u64, period_ns: u64) {
-        let looked_ns = std::mem::replace(&mut self.looked_ns, now_ns);
-        let Some(oldest_ns) = oldest_ns else {
-            self.silent_ns = 0;
-            return;
-        };
-        self.silent_ns +=
-            (now_ns - looked_ns.max(oldest_ns).max(self.served_ns)).min(2 * period_ns);
-        if self.silent_ns >= SILENCE_MIN_NS {
-            self.note_trouble(oldest_ns..now_ns, Some(OutageKind::Silence));
+    /// Notes that requests have been pending without any reply `during_ns`. Time in which the worker did not run is no silence of the
+    /// server.
+    pub(super) fn note_silence(&mut self, during_ns: Range<u64>, watch: &StallWatch) {
+        if watch.present_ns(&during_ns) >= SILENCE_MIN_NS {
+            self.note_trouble(during_ns, Some(OutageKind::Silence));
         }
     }
 
@@ -221,13 +211,15 @@ mod tests {
         let found = |step_ms| {
             let mut worker = Worker::default();
             worker.replies(0..100, None);
+            let mut watch = StallWatch::new(100 * MS);
             for ms in (100..=3100).step_by(step_ms) {
-                worker.outages.look(Some(100 * MS), ms * MS, 100 * MS);
+                watch.turn(ms * MS);
+                worker.outages.note_silence(100 * MS..ms * MS, &watch);
             }
             worker.replies(3101..3102, None);
             worker.found_ms(4000)
         };
-        assert_eq!(found(100), [(100..3101, true, OutageKind::Silence)]);
+        assert_eq!(found(5), [(100..3101, true, OutageKind::Silence)]);
         assert_eq!(found(3000), []);
     }
 

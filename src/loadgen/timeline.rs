@@ -137,6 +137,16 @@ impl Timeline {
     }
 }
 
+#[easy_ext::ext(IntervalExt)]
+pub impl Interval {
+    /// Adds the latencies of the interval to `histogram`, accurate to 3 %.
+    fn add_latencies_to(&self, histogram: &mut hdrhistogram::Histogram<u64>) {
+        for (bucket, times) in &self.latencies {
+            histogram.saturating_record_n(middle(*bucket), u64::from(*times));
+        }
+    }
+}
+
 /// The time intervals of a finished phase, with the counters of each interval.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Intervals {

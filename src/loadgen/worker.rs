@@ -27,6 +27,7 @@ use super::progress::PhaseProgress;
 use super::schedule::PreciseSleep;
 use super::server_address::{Access, LoginCommand};
 use super::socket_counters;
+use super::stalls::HEARTBEAT;
 use super::stop_flag::StopFlag;
 use super::tls::Connector;
 use super::worker_state::{Closed, State};
@@ -235,6 +236,7 @@ fn begin(
         };
         tokio::task::spawn_local(async move { serve_connection(&shared, index, &redial).await });
     }
+    tokio::task::spawn_local(beat(Rc::clone(shared)));
     if let Some(outdated) = Outdated::of(&job.way()) {
         let (access, pipeline) = (job.way(), job.traffic.load.pipeline as usize);
         tokio::task::spawn_local(replace_outdated(
@@ -255,6 +257,14 @@ fn begin(
         });
     }
     Ok(())
+}
+
+/// Shows that the worker is running, also while the server is silent.
+async fn beat(shared: Rc<Shared>) {
+    loop {
+        sleep(HEARTBEAT).await;
+        shared.state.borrow_mut().note_turn();
+    }
 }
 
 /// Settings for connecting to the server again after a connection was lost.
@@ -337,7 +347,7 @@ async fn run_until_done(shared: &Shared, job: &Job<'_>, line: &Line<'_>) {
                 running = false;
                 shared.end();
             }
-            _ = look.tick() => shared.with(|state| state.drop_stalled(look.period())),
+            _ = look.tick() => shared.with(State::drop_stalled),
             _ = tick.tick() => {
                 if !running && has_only_blocked(shared, job).await {
                     return;
@@ -389,7 +399,7 @@ async fn pace(
     loop {
         let (wait_ns, everything_sent, before) = {
             let mut state = shared.state.borrow_mut();
-            let now_ns = state.now();
+            let now_ns = state.note_turn();
             let everything_sent = state.send_due(now_ns);
             let Some(next_ns) = state.engine.schedule.next_after(now_ns) else {
                 return Ok(());

@@ -20,6 +20,7 @@ use super::progress::PhaseProgress;
 use super::pubsub::publisher::Publisher;
 use super::schedule::nanoseconds;
 use super::socket_counters;
+use super::stalls::StallWatch;
 use super::value_bytes::ValueBytes;
 use super::worker::WorkerResult;
 use crate::AccessWireExt as _;
@@ -41,7 +42,7 @@ const BLOCKED_NS: u64 = 100_000_000;
 pub(super) struct State {
     origin: Instant,
     began_ns: u64,
-    turned_ns: u64,
+    pub(super) stalls: StallWatch,
     /// The connections to the server. An element is `None` while a lost connection is being re-established.
     connections: Vec<Option<Connection>>,
     pub(super) engine: Engine,
@@ -73,7 +74,7 @@ pub(super) struct State {
     /// For how long a request may wait for data; `None` without a limit.
     wait_ns: Option<u64>,
     /// The time of the last reply.
-    replied_ns: u64,
+    pub(super) replied_ns: u64,
     /// Whether the last requests are in blocking commands on a working server, and not on one that hangs; `None` until that is checked.
     are_blocked: Option<bool>,
 }
@@ -132,7 +133,7 @@ impl State {
             open: connections.len(),
             origin: job.origin,
             began_ns,
-            turned_ns: began_ns,
+            stalls: StallWatch::new(began_ns),
             connections: connections.into_iter().map(Some).collect(),
             engine,
             input: vec![0; INPUT_BYTES],
@@ -213,12 +214,10 @@ impl State {
         }
     }
 
-    /// Returns the time. No wait for a core can have been longer than the time between two calls.
-    fn note_turn(&mut self) -> u64 {
+    /// Notes that the worker is running, and returns the time.
+    pub(super) fn note_turn(&mut self) -> u64 {
         let now_ns = self.now();
-        let since_ns = now_ns.saturating_sub(std::mem::replace(&mut self.turned_ns, now_ns));
-        let totals = &mut self.engine.tally.totals;
-        totals.stall_ns = totals.stall_ns.max(Some(since_ns));
+        self.stalls.turn(now_ns);
         now_ns
     }
 
@@ -289,6 +288,8 @@ impl State {
                 Poll::Ready(come) => {
                     let come = come.and_then(closed).map_err(LoadError::Disconnected)?;
                     let now_ns = now();
+                    self.stalls.turn(now_ns);
+                    connection.note_replies(&mut self.stalls, self.origin, now_ns);
                     let bytes = self.input.get(..come).unwrap_or_default();
                     self.engine
                         .handle_replies(connection, bytes, now_ns, &mut self.output)?;
@@ -358,9 +359,9 @@ impl State {
         left == 0
     }
 
-    /// Fails the requests whose replies have taken longer than the time limit. Call this every `period`.
-    pub(super) fn drop_stalled(&mut self, period: Duration) {
-        let now_ns = self.now();
+    /// Fails the requests whose replies have taken longer than the time limit.
+    pub(super) fn drop_stalled(&mut self) {
+        let now_ns = self.note_turn();
         let is_overdue = {
             let limit_ns = nanoseconds(self.limits.reply);
             move |sent_ns: u64| now_ns.saturating_sub(sent_ns) >= limit_ns
@@ -370,6 +371,7 @@ impl State {
             let Some(Some(connection)) = self.connections.get_mut(index) else {
                 continue;
             };
+            connection.note_waits(&mut self.stalls, self.origin, now_ns);
             connection.time_out_aside(is_overdue);
             let Some(sent_ns) = connection.pending.front().map(|sent| sent.sent_ns) else {
                 continue;
@@ -386,8 +388,10 @@ impl State {
                 .map(|(sent_ns, wait_ns)| sent_ns.max(self.replied_ns).saturating_add(wait_ns));
             oldest_ns = ends_ns.filter(|ends_ns| *ends_ns <= now_ns);
         }
-        self.outages
-            .look(oldest_ns, self.now(), nanoseconds(period));
+        if let Some(oldest_ns) = oldest_ns {
+            let silent_ns = oldest_ns.max(self.replied_ns)..now_ns;
+            self.outages.note_silence(silent_ns, &self.stalls);
+        }
     }
 
     /// Whether all requests that are left wait for data, and it is still unknown whether the server works.
@@ -414,11 +418,12 @@ impl State {
             return;
         };
         self.open -= 1;
+        let now_ns = self.note_turn();
+        connection.note_waits(&mut self.stalls, self.origin, now_ns);
         put_all_back(&mut connection);
         connection.wake();
         // The requests in `output` are not sent any more. They are already counted as pending on this connection.
         self.output.clear();
-        let now_ns = self.now();
         let timed_out_ns = match fault {
             LoadError::Timeout(limit) => nanoseconds(limit),
             _ => u64::MAX,
@@ -515,6 +520,7 @@ impl State {
         let mut counts = (0, 0);
         self.engine.tally.begin_batch(now_ns);
         for connection in self.connections.iter_mut().flatten() {
+            connection.note_waits(&mut self.stalls, self.origin, now_ns);
             put_all_back(connection);
             self.engine.mark_uncertain(connection);
             for sent in connection.pending_requests() {
@@ -568,6 +574,10 @@ impl State {
         let of_clock = engine.time.as_ref().map_or(0, |time| time.sent_bytes);
         sockets.sent = sockets.sent.saturating_sub(of_clock);
         measured.totals.sockets = Some(sockets);
+        measured.totals.stall_ns = Some(self.stalls.longest_turn_ns);
+        // A command such as BLPOP waits for data, which says nothing about the server.
+        measured.totals.waits =
+            (!self.client.blocks).then(|| std::mem::take(&mut self.stalls.waits));
         Ok(WorkerResult {
             measured,
             known: std::mem::take(&mut engine.known),

@@ -8,6 +8,7 @@ pub mod limits;
 pub mod plan;
 pub mod reactions;
 pub mod recording;
+pub mod server_counters;
 pub mod server_memory;
 pub mod stats;
 pub mod usage;

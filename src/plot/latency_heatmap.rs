@@ -8,6 +8,7 @@ use super::labels;
 use super::labels::{Entry, Swatch};
 use super::latency_percentiles::latency_axis;
 use super::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
+use super::stalls;
 use super::svg::Svg;
 use super::theme::Ink;
 use super::time_axis::LoadTime;
@@ -113,7 +114,8 @@ fn entries(heats: &[Heat<'_>]) -> Vec<Entry> {
     let shades = SHADES.map(|(_, ink, name)| Entry::new(ink, Swatch::Square, name));
     let alone = heats.first().filter(|_| heats.len() == 1);
     let p99 = alone.map(|heat| Entry::new(heat.ink, Swatch::Bare, "p99"));
-    shades.into_iter().chain(p99).collect()
+    let stalls = stalls::entries(heats.iter().map(|heat| heat.variant));
+    shades.into_iter().chain(p99).chain(stalls).collect()
 }
 
 fn heat(variant: &VariantRecord, ink: Ink, slices: usize) -> Option<Heat<'_>> {
@@ -186,6 +188,7 @@ impl TimeSlice {
 impl Heat<'_> {
     fn draw(&self, canvas: &mut Canvas, panel: &Panel, is_leftmost: bool) {
         draw_bands(canvas, panel, &self.time, true);
+        stalls::draw_bands(canvas, panel, &self.time, self.variant);
         panel.draw_frame(canvas);
         panel.draw_x_ticks(canvas);
         if is_leftmost {
@@ -205,6 +208,7 @@ impl Heat<'_> {
             self.curve(TimeSlice::slowest_s),
         );
         panel.draw_line(canvas, &p99, Stroke::new(self.ink, 2.0));
+        stalls::draw_causes(canvas, panel, &self.time, self.variant);
         panel.read_line(canvas, (Ink::Shade(4), "all within"), &slowest, say);
         panel.read_line(canvas, (self.ink, "p99"), &p99, say);
     }
@@ -256,5 +260,15 @@ fn range(heats: &[Heat<'_>]) -> Option<(f64, f64)> {
         slices.flat_map(|slice| slice.counts.keys().copied())
     };
     let (low, high) = (quarters().min()?, quarters().max()?);
-    Some((quarter_s(low).log10(), quarter_s(high + 1).log10()))
+    let (low, high) = (quarter_s(low).log10(), quarter_s(high + 1).log10());
+    // The causes of stalls stand above the highest latency.
+    let has_stalls = heats.iter().any(|heat| stalls::has_any(heat.variant));
+    Some((
+        low,
+        if has_stalls {
+            high + 0.1 * (high - low)
+        } else {
+            high
+        },
+    ))
 }

@@ -35,6 +35,7 @@ mod repetitions;
 mod search;
 mod slot_heatmap;
 mod slot_owners;
+mod stalls;
 pub mod survival_by_insertion;
 pub mod survival_by_last_access;
 mod survival_by_popularity;

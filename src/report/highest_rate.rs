@@ -6,7 +6,7 @@ use cachebench_model::recording::search::{Found, Purpose, Trial};
 use cachebench_model::stats::format;
 
 const CAPTION: &str = "The highest rate met the objective in a long trial, whose results are those of the phase. The upper end of the interval \
-    missed it at least twice. With repetitions, the interval covers all of them.";
+    missed it. With repetitions, the interval covers all of them.";
 
 struct TrialRow<'a> {
     variant: &'a str,
@@ -45,6 +45,10 @@ pub(super) fn section(recording: &Recording) -> Section {
         .column("repetition", |row| row.repetition.to_string())
         .column(Column::words("purpose"), |row| {
             purpose(row.trial.purpose).to_owned()
+        })
+        .column("length", |row| {
+            let length_s = Some(row.trial.length_s).filter(|length_s| *length_s > 0.0);
+            length_s.map(format::seconds).unwrap_or_default()
         })
         .column("scheduled/s", |row| format::short(row.trial.rate))
         .column("answered/s", |row| format::short(row.trial.answered_rate))
@@ -90,6 +94,7 @@ fn purpose(purpose: Purpose) -> &'static str {
 fn outcome(trial: &Trial) -> &'static str {
     match trial.missed {
         None => "met",
+        Some(_) if trial.stalls > 0 => "missed, the server stalled",
         Some(_) if trial.kept_up => "missed",
         Some(_) => "missed, requests piled up",
     }

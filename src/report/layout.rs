@@ -143,7 +143,13 @@ pub(super) struct Plots {
 impl Plots {
     pub(super) fn of(plots: &[Plot], headline: &Headline) -> Self {
         let bars = needs_bars(headline).then_some(SIDE_BY_SIDE);
-        let names = [&[CURVES], bars.as_slice(), telling(headline.topic)].concat();
+        let is_stalled = headline.shows_stalls && headline.topic == Topic::Speed;
+        let stalls: &[&str] = if is_stalled {
+            &["search", "latency_over_time"]
+        } else {
+            &[]
+        };
+        let names = [&[CURVES], bars.as_slice(), stalls, telling(headline.topic)].concat();
         let rank = |plot: &Plot| {
             let fits = plot
                 .svg

@@ -7,6 +7,7 @@
 
 mod answer_table;
 mod application;
+mod bench;
 mod cells;
 mod clients;
 mod cluster_balance;
@@ -32,6 +33,7 @@ mod lost_writes;
 mod memory_account;
 pub mod metric_values;
 mod needed_sizes;
+mod node_latency;
 #[cfg(test)]
 mod one_value_tests;
 pub mod outlook;
@@ -48,6 +50,7 @@ mod replies;
 mod sampled_lru;
 pub mod simulation;
 mod slabs;
+mod stalls;
 mod summary;
 mod survival;
 mod survival_strip;
@@ -70,7 +73,7 @@ pub use trend::TrendFiguresExt;
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
-use self::document::{Document, Notice, Text, Tone, detail};
+use self::document::{Document, Notice, Section, Text, Tone, detail};
 use self::headline::Topic;
 use self::plot_files::Pngs;
 use cachebench_files::own_files::finish_report;
@@ -85,6 +88,23 @@ pub use figures::Figures;
 
 /// Describes the report of a run. Pages fold the sections that are not about its answer.
 pub fn describe(recording: &Recording, figures: &Figures, plots: Option<&[Plot]>) -> Document {
+    let report = Document {
+        name: format!("{} – cachebench", figures.workload),
+        title: title(&figures.question, &figures.workload),
+        verdict: None,
+        subject: detail(format!("{} on {}", figures.workload, figures.server)),
+        answer: document::prose(&figures.answer),
+        caveat: caveat(&figures.outcome),
+        sections: sections(recording, figures, plots),
+        version: Some(recording.cachebench.clone()),
+    };
+    if recording.is_plain_bench() {
+        return bench::added_to(report, recording, figures);
+    }
+    report
+}
+
+fn sections(recording: &Recording, figures: &Figures, plots: Option<&[Plot]>) -> Vec<Section> {
     let variants = &figures.variants;
     let headline = headline::with_figures(recording, variants);
     let is_about = |topics: &[Topic]| topics.contains(&headline.topic);
@@ -94,16 +114,18 @@ pub fn describe(recording: &Recording, figures: &Figures, plots: Option<&[Plot]>
     let is_outage = is_about(&[Topic::Outage]) && !is_summed_up;
     let is_load = is_about(&[Topic::Speed, Topic::HitRatio, Topic::Errors, Topic::Memory]);
     let [deciding_bytes, other_bytes] = whose_bytes::sections(recording, &headline);
-    let sections = vec![
+    vec![
         layout::tiles(&headline),
         plots.deciding,
         answer_table::section(recording, &headline),
+        stalls::section(recording, headline.shows_stalls),
         deciding_bytes,
         policy_names::section(recording),
         warnings::section(
             recording,
             &figures.warnings,
             is_about(&[Topic::Survival, Topic::HitRatio, Topic::Memory]),
+            headline.shows_stalls,
         ),
         expectations::section(figures),
         highest_rate::section(recording),
@@ -111,6 +133,7 @@ pub fn describe(recording: &Recording, figures: &Figures, plots: Option<&[Plot]>
         clients::section(recording),
         survival::section(recording, variants).folded_if(!is_about(&[Topic::Survival])),
         load::section(recording, variants, &headline.phases).folded_if(!is_load),
+        node_latency::section(recording),
         replies::section(recording),
         totals::transactions(recording),
         totals::connections(recording),
@@ -136,17 +159,7 @@ pub fn describe(recording: &Recording, figures: &Figures, plots: Option<&[Plot]>
         plots.others,
         other_bytes,
         environment::section(recording, is_page),
-    ];
-    Document {
-        name: format!("{} – cachebench", figures.workload),
-        title: title(&figures.question, &figures.workload),
-        verdict: None,
-        subject: detail(format!("{} on {}", figures.workload, figures.server)),
-        answer: document::prose(&figures.answer),
-        caveat: caveat(&figures.outcome),
-        sections,
-        version: Some(recording.cachebench.clone()),
-    }
+    ]
 }
 
 fn title(question: &str, workload: &str) -> Text {

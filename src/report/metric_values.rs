@@ -6,6 +6,8 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::figures::Figures;
+use super::node_latency::NodeLatency;
+use super::stalls::PhaseStalls;
 use cachebench_model::SurvivalExt as _;
 use cachebench_model::plan::Plan;
 use cachebench_model::plan::metric::{PhaseMeasure, RunMeasure};
@@ -30,6 +32,12 @@ pub struct WithMetrics {
     /// The result of each search for the highest rate; absent without one.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     highest_rates: Vec<Found>,
+    /// The stalls of each measured phase that had any; absent without one.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    stalls: Vec<PhaseStalls>,
+    /// The latency of each node in each measured phase; absent for a single server.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    nodes: Vec<NodeLatency>,
     /// Whose bytes the sizes in bytes are, and how to get those of a real server; absent if they are a real server's.
     #[serde(skip_serializing_if = "Option::is_none")]
     memory_note: Option<&'static str>,
@@ -46,6 +54,8 @@ impl WithMetrics {
             figures,
             metrics: by_variant(recording),
             highest_rates: recording.variants.iter().flat_map(Found::all).collect(),
+            stalls: PhaseStalls::all(recording),
+            nodes: NodeLatency::all(recording),
             memory_note: super::whose_bytes::note(recording),
             latency_note: super::load::batch_note(recording),
             key_patterns: Vec::new(),

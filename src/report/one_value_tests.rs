@@ -206,6 +206,7 @@ fn recording() -> Recording {
             latency: "p99".to_owned(),
             latency_limit_s: None,
             trials: Vec::new(),
+            stall: None,
         });
         Repetition {
             phases: vec![phase],

@@ -373,10 +373,10 @@ fn the_same_recording_gives_the_same_report() {
 
 #[test]
 fn one_pause_makes_no_variant_the_best() {
-    use cachebench_model::recording::fixture::{pausing, served};
+    use cachebench_model::recording::fixture::stalled;
     use cachebench_model::recording::records::{Latency, VariantRecord};
     let variant = |label: &str, pauses: &[std::ops::Range<f64>]| {
-        let mut repetition = served(5.0, |_| 5000.0, pausing(pauses));
+        let mut repetition = stalled(pauses);
         let mut histogram = hdrhistogram::Histogram::new(3).unwrap();
         for interval in &repetition.timeline {
             histogram

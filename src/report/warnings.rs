@@ -27,8 +27,17 @@ fn weight(warning: &Warning, is_about_keys: bool) -> Weight {
 }
 
 /// `sentences` are those of the figures, to which a program may have added its own. An answer that `is_about_keys` does not depend
-/// on speed.
-pub(super) fn section(recording: &Recording, sentences: &[String], is_about_keys: bool) -> Section {
+/// on speed, and beside one that `has_stalls`, the lateness of requests is a detail.
+pub(super) fn section(
+    recording: &Recording,
+    sentences: &[String],
+    is_about_keys: bool,
+    has_stalls: bool,
+) -> Section {
+    let weight = |warning: &Warning| match warning.kind {
+        Kind::LateRequests if has_stalls => Weight::AboutOtherFigures,
+        _ => weight(warning, is_about_keys),
+    };
     let warnings = sentences.iter().map(|sentence| {
         let known = recording
             .warnings
@@ -37,9 +46,9 @@ pub(super) fn section(recording: &Recording, sentences: &[String], is_about_keys
         known.cloned().unwrap_or_else(|| sentence.clone().into())
     });
     let mut warnings: Vec<Warning> = warnings.collect();
-    warnings.sort_by_key(|one| weight(one, is_about_keys));
+    warnings.sort_by_key(weight);
     Section::notices(warnings.iter().map(|one| Notice {
-        short: match weight(one, is_about_keys) {
+        short: match weight(one) {
             Weight::HarmsOthers => Some(prose(&one.told())),
             Weight::ChangesAnswer | Weight::Remark => Some(prose(&one.told_briefly())),
             Weight::AboutOtherFigures => None,
@@ -50,15 +59,11 @@ pub(super) fn section(recording: &Recording, sentences: &[String], is_about_keys
 
 /// The verdict on a checked run depends on its speed only through its objectives.
 pub(super) fn of_gate(recording: &Recording) -> Section {
-    let mut metrics = recording
-        .plan
-        .expect
-        .iter()
-        .flat_map(|objective| objective.metrics());
     let sentences: Vec<String> = recording.warnings.iter().map(Warning::to_string).collect();
     section(
         recording,
         &sentences,
-        metrics.all(|metric| metric.definition().kind != FigureKind::Speed),
+        !recording.plan.expects_speed(),
+        false,
     )
 }

@@ -722,13 +722,11 @@ fn sample(turn: &SliceResult, usage: &Usage, is_one_server: bool) -> Sample {
         errors: turn.counts.errors,
         damaged_values: turn.damaged_values,
     };
-    // The silence is measured in steps that may span several fast replies.
-    let stall_s = usage.stall_ns.min(turn.latency.max()) as f64 * 1e-9;
     Sample::measured(
         figures,
         reads,
         usage.cpu_s,
-        stall_s,
+        usage.stall_ns as f64 * 1e-9,
         Latencies::of(&turn.latency),
     )
 }

@@ -31,6 +31,7 @@ mod repetition;
 mod scale;
 mod shown_errors;
 mod slot_load;
+mod stalls;
 mod stranded_pages;
 pub mod targets;
 mod threads;

@@ -5,8 +5,9 @@ use std::ops::Range;
 use super::recovery::{STEP_S, old_rate};
 use cachebench_loadgen::PhaseResult;
 use cachebench_loadgen::counters::MeasuredExt as _;
-use cachebench_model::recording::outages::{Outage, OutageKind, slow_s};
+use cachebench_model::recording::outages::{Outage, OutageKind};
 use cachebench_model::recording::records::{EventRecord, PhaseRecord};
+use cachebench_model::recording::stalls::SlowLimit;
 
 /// Returns the outages of the phase `record`. `new_masters_s` has the times at which the target has named a new master. All times count
 /// from the start of the repetition.
@@ -17,7 +18,7 @@ pub(super) fn of_phase(
     new_masters_s: &[f64],
 ) -> Vec<Outage> {
     let totals = driven.measured.totals();
-    let slow_s = slow_s(record.service_time.as_ref().unwrap_or(&record.latency));
+    let limit = SlowLimit::of(record);
     let outage = |during_s: &Range<f64>, has_ended, kind| {
         let during_ns = (during_s.start * 1e9) as u64..(during_s.end * 1e9) as u64;
         Outage {
@@ -27,7 +28,7 @@ pub(super) fn of_phase(
             kind,
             old_rate_s: None,
             new_master_s: None,
-            requests: Some(totals.by_due_time.during(&during_ns, slow_s)),
+            requests: Some(totals.by_due_time.during(&during_ns, limit)),
         }
     };
     let planned = after_events(
@@ -43,15 +44,17 @@ pub(super) fn of_phase(
             ..outage(during_s, *has_ended, OutageKind::Event)
         });
     }
+    let successes = successes(driven);
     for gap in totals.outages.iter().flatten() {
         let during_s = gap.during_ns.start as f64 / 1e9..gap.during_ns.end as f64 / 1e9;
         let length_s = during_s.end - during_s.start;
         // The load's own commands may take that long.
-        let is_usual = gap.kind == OutageKind::Silence && gap.has_ended && length_s < slow_s;
+        let is_usual =
+            gap.kind == OutageKind::Silence && gap.has_ended && length_s < limit.seconds();
         let is_planned = events.iter().any(|event| event.at_s <= during_s.end);
         if !is_usual && !is_planned {
             outages.push(Outage {
-                old_rate_s: old_rate(&successes(driven), during_s.start, length_s)
+                old_rate_s: old_rate(&successes, during_s.start, length_s)
                     .filter(|_| gap.has_ended),
                 ..outage(&during_s, gap.has_ended, gap.kind)
             });

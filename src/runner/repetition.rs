@@ -19,7 +19,7 @@ use std::time::Instant;
 
 use checks::{info_if_evicting, unix_s};
 use jobs::job;
-use phases::{extent, record_slot_load};
+use phases::{extent, node_name, record_slot_load};
 pub(super) use state::RepetitionState;
 pub use statistics::complete_optimums;
 use statistics::room;
@@ -27,7 +27,7 @@ use statistics::room;
 use super::key_names;
 use super::slot_load::SlotLoad;
 use super::threads::threads;
-use super::{Event, Run, RunEnd, RunError, tell_failure, warnings};
+use super::{Event, Run, RunEnd, RunError, stalls, tell_failure, warnings};
 use crate::targets::calibrate_maxmemory::directives;
 use crate::targets::{Info, LocalSocket, Removals, RunningTarget, Watch};
 use cachebench_loadgen::AckedWritesExt as _;
@@ -296,7 +296,11 @@ impl Run<'_> {
     fn begin_sampling(&mut self, state: &mut RepetitionState) -> Result<Sampling, RunEnd> {
         let watch = state
             .server
-            .watch(state.origin, self.plan.min_duration())
+            .watch_with(
+                state.origin,
+                self.plan.min_duration(),
+                self.plan.reads_from_replicas(),
+            )
             .map_err(|error| self.stop(error))?;
         if let Some(slot_load) = &mut state.slot_load {
             let variant = self.plan.variants.get(state.variant);
@@ -332,12 +336,12 @@ impl Run<'_> {
             tell_failure(parts, &result);
         }
         let gathered = self.gather(state);
-        let run_with_sampling = watch.stop();
-        state.repetition.samples = run_with_sampling.samples;
+        let (watched, polled) = watch.stop_with_polls();
+        state.repetition.samples = watched.samples;
         if state.databases.lock().is_ok_and(|all| all.are_merged()) {
             self.warn(super::evictions::of_merged_databases(&state.repetition));
         }
-        if run_with_sampling.is_incomplete && state.may_evict {
+        if watched.is_incomplete && state.may_evict {
             let label = self.label(state.variant);
             self.warn(warnings::about_keys(
                 Kind::CountersReset,
@@ -350,10 +354,33 @@ impl Run<'_> {
         self.look_at_memory(state);
         self.look_at_policy(state);
         self.look_at_background(state, &before);
-        result.and(gathered)?;
+        let result = result
+            .and(gathered)
+            .and_then(|()| self.after_phases(state, removals.as_ref()));
+        // This comes last, because SLOWLOG can make a full server evict keys.
+        stalls::explain(
+            self.plan,
+            state.server.access(),
+            &polled,
+            &mut state.repetition,
+        );
+        let cluster = state.server.cluster_control();
+        let nodes = state.nodes();
+        stalls::name_nodes(&mut state.repetition, &nodes, &|node| {
+            node_name(cluster.as_ref(), node)
+        });
+        result
+    }
+
+    /// Looks up the surviving keys, reads the writes back and analyses the requests.
+    fn after_phases(
+        &mut self,
+        state: &mut RepetitionState,
+        removals: Option<&Removals>,
+    ) -> Result<(), RunEnd> {
         self.look_at_missed_events(state);
         self.probe(state)?;
-        self.reconcile(state, removals.as_ref());
+        self.reconcile(state, removals);
         self.read_back(state)?;
         self.all_parts_there(state)?;
         self.observer.on_step("analysing the requests");

@@ -10,7 +10,7 @@ use crate::targets::memory_overhead::MemoryOverhead;
 use cachebench_model::plan::memcached_options::{PAGE_BYTES, PAGES_MIN};
 use cachebench_model::plan::{Directive, Load, Plan, Target};
 use cachebench_model::recording::records::{FigureKind, PhaseRecord, Sample, SurvivalRecord};
-use cachebench_model::recording::starved::Competitor;
+use cachebench_model::recording::starved::{BUSY, Competitor};
 use cachebench_model::recording::warning::{EVERYTHING, Kind, Warning};
 use cachebench_model::stats::format;
 use cachebench_support::words::counted;
@@ -60,9 +60,6 @@ pub(super) fn unscaled(load: &Load) -> Option<Warning> {
     Kind::UnscaledTtls.of(text)
 }
 
-/// Share of the time for which a thread of the load generator may be busy. Above this share, the thread limits the
-/// results.
-pub(super) const BUSY: f64 = 0.85;
 /// Minimum duration in seconds of a phase with a rate, and of one without, for a warning about busy threads. Shorter
 /// phases give no reliable throughput anyway.
 const SHORT_S: f64 = 0.1;
@@ -190,8 +187,7 @@ pub(super) fn of_requests(variant: &str, record: &PhaseRecord) -> Vec<Warning> {
 }
 
 fn busy(record: &PhaseRecord) -> Option<String> {
-    let worked_s = record.client_cpu_s - record.client_spin_s;
-    let share = worked_s / (record.elapsed_s * record.client_threads.max(1) as f64);
+    let share = record.client_busy_share();
     let (from_s, what, cure) = match record.offered_rate {
         Some(_) => (
             SHORT_S,
@@ -255,6 +251,13 @@ fn lateness_advice(record: &PhaseRecord) -> String {
 
 fn queued(record: &PhaseRecord) -> Option<String> {
     let share = record.queued as f64 / record.due.max(1) as f64;
+    // More clients would not help the requests that have queued up behind a stall.
+    let calm = record
+        .stalls
+        .as_ref()
+        .and_then(|stalls| stalls.latency_without.as_ref());
+    let in_stalls = calm.map_or(0, |calm| record.latency.count.saturating_sub(calm.count));
+    let is_common = record.queued.saturating_sub(in_stalls) as f64 > OFF * record.due as f64;
     let (cause, cure) = match record.left_out {
         Some(_) => (
             ", or behind a command with the same key",
@@ -262,7 +265,7 @@ fn queued(record: &PhaseRecord) -> Option<String> {
         ),
         None => ("", ""),
     };
-    (share > OFF).then(|| {
+    is_common.then(|| {
         format!(
             "{} of {} requests ({:.0}%) had to wait for a free connection{cause}. This wait is included in the latency, but \
              not in `service_time` in recording.json. If your real clients do not wait for each other, raise `clients` or \

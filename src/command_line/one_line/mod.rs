@@ -80,6 +80,8 @@ struct OwnArgs {
     out: Option<PathBuf>,
     #[command(flatten)]
     output: Output,
+    #[command(flatten)]
+    names: NameArgs,
     /// Serve Prometheus metrics at http://ADDRESS/metrics during the run
     #[arg(long, value_name = "ADDRESS")]
     metrics: Option<String>,
@@ -319,12 +321,13 @@ impl OwnArgs {
         let traces = &Traces::default();
         let outcome = run::drive(plan, traces, &mut observers, interrupt);
         drop(observers);
-        let recording = match outcome {
+        let mut recording = match outcome {
             Ok(recording) => recording,
             Err(RunError::NotAllowed(why)) => return Err(BadInput(why).into()),
             Err(RunError::Interrupted) => return Ok((Exit::Interrupted, None)),
             Err(error) => return Err(error.into()),
         };
+        self.names.apply_to_clients(&mut recording);
         let print = |text: &str| {
             warn_about(&recording);
             anyhow::Ok(terminal::result(text)?)
@@ -352,7 +355,7 @@ impl OwnArgs {
                 &recording,
                 &provenance,
                 &folder,
-                &|stored, folder| key_patterns::save(stored, traces, folder, NameArgs::default()),
+                &|stored, folder| key_patterns::save(stored, traces, folder, self.names),
                 self.output.png.wanted(),
                 is_quiet,
                 &|stored, tables, folder, files| {

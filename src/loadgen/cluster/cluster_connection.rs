@@ -9,6 +9,7 @@ pub(crate) use failing_nodes::Client;
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
 use std::io;
+use std::ops::Range;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
@@ -109,6 +110,8 @@ pub struct ClusterConnection {
     scratch: Box<[u8]>,
     /// For each reply that was returned, the index of the node that sent it; `None` unless the client has asked for that.
     answered_by: Option<VecDeque<usize>>,
+    /// The node and the wait of each reply that the load has not asked about yet.
+    timed_replies: Vec<(usize, Range<Instant>)>,
 }
 
 impl fmt::Debug for ClusterConnection {
@@ -148,6 +151,7 @@ impl ClusterConnection {
             has_unpolled_data: false,
             scratch: vec![0; READ_BYTES].into(),
             answered_by: None,
+            timed_replies: Vec::new(),
         };
         for (node, peer) in map.peers().into_iter().enumerate() {
             let mut connection = NodeConnection::default();
@@ -330,6 +334,17 @@ impl ClusterConnection {
         self.answered_by.as_mut()?.pop_front()
     }
 
+    #[inline]
+    pub(crate) fn take_timed_replies(&mut self) -> impl Iterator<Item = (usize, Range<Instant>)> {
+        self.timed_replies.drain(..)
+    }
+
+    /// Returns the nodes that owe a reply, each with the time at which its oldest request was sent.
+    pub(crate) fn oldest_sends(&self) -> impl Iterator<Item = (usize, Instant)> {
+        let connections = self.connections.iter().enumerate();
+        connections.filter_map(|(node, connection)| Some((node, connection.oldest_send()?)))
+    }
+
     /// Updates the router, the nodes that get read commands, and the nodes of the requests that are held back, if they have changed.
     #[inline]
     fn update_readers(&mut self) {
@@ -483,7 +498,7 @@ impl ClusterConnection {
             (0..request.commands).for_each(|_| self.map.count_request(node));
             return;
         }
-        connection.hold(id, before);
+        connection.hold(id, before, self.watch.now);
         connection.connect(|| Access {
             peer: peer.clone(),
             ..self.access.clone()
@@ -577,10 +592,14 @@ impl ClusterConnection {
             id,
             bytes: reply,
             error_at,
+            during,
         }) = taken
         else {
             return Ok(false);
         };
+        if id != TOPOLOGY && self.watch.client.is_some() {
+            self.timed_replies.push((node, during));
+        }
         let error = error_at.and_then(|at| reply.get(at..));
         let is_cluster_down = error.is_some_and(|error| error.starts_with(b"-CLUSTERDOWN"));
         if id != TOPOLOGY && !is_cluster_down {

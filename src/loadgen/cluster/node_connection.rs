@@ -3,6 +3,7 @@
 
 use std::collections::VecDeque;
 use std::io;
+use std::ops::Range;
 use std::pin::Pin;
 use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
@@ -84,6 +85,8 @@ pub(super) struct Taken<'a> {
     pub(super) bytes: &'a [u8],
     /// The position of the first error in `bytes`, which contain several replies for a transaction.
     pub(super) error_at: Option<usize>,
+    /// From when the client had the request for this node until the reply arrived.
+    pub(super) during: Range<Instant>,
 }
 
 /// A client's connection to one node of a cluster.
@@ -102,7 +105,11 @@ pub(super) struct NodeConnection {
     /// The numbers of the requests that were sent and not answered yet, in order, each with the time of its send.
     expected: VecDeque<(Id, Instant)>,
     /// Requests that will be sent when the node is ready. Until then, they can still go to another node.
-    waiting: VecDeque<(Id, Before)>,
+    waiting: VecDeque<(Id, Before, Instant)>,
+    /// For each read whose replies are not all taken, the value of `received_bytes` after it and its time. A reply may be taken much
+    /// later, because it waits for that of another node.
+    arrivals: VecDeque<(u64, Instant)>,
+    received_bytes: u64,
     /// When the last bytes have arrived, or the last attempt to connect has begun or succeeded.
     heard_at: Instant,
     /// The shortest time that the node has needed for a reply or a new connection.
@@ -127,6 +134,8 @@ impl Default for NodeConnection {
             joined_bytes: 0,
             expected: VecDeque::new(),
             waiting: VecDeque::new(),
+            arrivals: VecDeque::new(),
+            received_bytes: 0,
             heard_at: Instant::now(),
             quickest: None,
             is_silent: false,
@@ -263,18 +272,18 @@ impl NodeConnection {
     }
 
     /// Keeps a request until the node is ready.
-    pub(super) fn hold(&mut self, id: Id, before: Before) {
-        self.waiting.push_back((id, before));
+    pub(super) fn hold(&mut self, id: Id, before: Before, now: Instant) {
+        self.waiting.push_back((id, before, now));
     }
 
     /// Removes a request that is held back. Returns false if it has been sent.
     pub(super) fn withdraw(&mut self, id: Id) -> bool {
-        let place = self.waiting.iter().position(|(waiting, _)| *waiting == id);
+        let place = self.waiting.iter().position(|(waiting, ..)| *waiting == id);
         place.and_then(|place| self.waiting.remove(place)).is_some()
     }
 
     /// Removes and returns the requests that are held back.
-    pub(super) fn take_waiting(&mut self) -> VecDeque<(Id, Before)> {
+    pub(super) fn take_waiting(&mut self) -> VecDeque<(Id, Before, Instant)> {
         std::mem::take(&mut self.waiting)
     }
 
@@ -336,6 +345,9 @@ impl NodeConnection {
                     return Event::Quiet;
                 }
                 self.heard_at = Instant::now();
+                self.received_bytes += (self.input.len() - before) as u64;
+                self.arrivals
+                    .push_back((self.received_bytes, self.heard_at));
                 self.failures = 0;
                 if std::mem::take(&mut self.is_silent) {
                     Event::Ready
@@ -418,14 +430,40 @@ impl NodeConnection {
             let error_at = self.error_at.take();
             self.joined_bytes = 0;
             if id != IGNORED {
+                let during = sent_at..self.arrival();
                 let bytes = self.input.get(begin..self.seen).unwrap_or_default();
                 return Ok(Some(Taken {
                     id,
                     bytes,
                     error_at,
+                    during,
                 }));
             }
         }
+    }
+
+    /// Returns when the last scanned byte has arrived.
+    #[inline]
+    fn arrival(&mut self) -> Instant {
+        let scanned_bytes = self
+            .received_bytes
+            .saturating_sub((self.input.len() - self.seen) as u64);
+        while let Some(&(end, at)) = self.arrivals.front() {
+            if end >= scanned_bytes {
+                return at;
+            }
+            self.arrivals.pop_front();
+        }
+        self.heard_at
+    }
+
+    /// Returns when the oldest request without a reply was sent; `None` if bytes have arrived that may be its reply.
+    pub(super) fn oldest_send(&self) -> Option<Instant> {
+        if self.is_connecting() {
+            return self.waiting.front().map(|(.., held_at)| *held_at);
+        }
+        let (_, sent_at) = self.expected.front()?;
+        (self.seen == self.input.len()).then_some(*sent_at)
     }
 
     /// Removes replies from the buffer that have already been returned.

@@ -83,6 +83,7 @@ pub enum Combine {
 pub enum Topic {
     Requests,
     Latency,
+    Stalls,
     Reads,
     Values,
     Length,
@@ -220,6 +221,12 @@ catalogue! {
         "cpu_per_request" as "server CPU per request" => CpuPerRequest, Seconds, Lower, Mean, Speed, ServerCpu;
         /// The highest number of scheduled requests per second that meets the objective in `rate: { highest: … }`; 0 if none does.
         "highest_rate" as "highest rate" => HighestRate, Rate, Higher, Mean, Speed, Requests;
+        /// The number of stalls, in which requests waited for a server far longer than usual. Those of cachebench itself do not count.
+        "stalls" => Stalls, Count, Lower, Mean, Speed, Stalls;
+        /// The length of the longest stall; 0 without any.
+        "stalls.max" as "longest stall" => LongestStall, Seconds, Lower, Max, Speed, Stalls;
+        /// The lengths of all stalls together.
+        "stalls.total" as "time in stalls" => StalledTime, Seconds, Lower, Mean, Speed, Stalls;
         /// The number of commands to the cache server that failed or timed out, so that the application continued without the cache.
         "cache_errors" => CacheErrors, Count, Lower, Mean, Errors, Application;
         /// The highest number of page queries that the database answered in one second of the phase.
@@ -477,7 +484,7 @@ impl PhaseMeasure {
         matches!(
             self,
             Self::PeakMisses | Self::PeakErrors | Self::PeakQueries
-        ) || self.topic() == Topic::Length
+        ) || matches!(self.topic(), Topic::Length | Topic::Stalls)
     }
 
     /// Whether a single operation has the measure, as in `mix.get.latency.p99`.

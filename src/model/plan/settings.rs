@@ -9,7 +9,7 @@ use serde_json::{Map, Value, json};
 use super::clean_up::CleanUp;
 use super::compared::Compared;
 use super::masked::{hide_scripts, mask_application, mask_directives, mask_target};
-use super::metric::AnyMetric;
+use super::metric::{AnyMetric, FigureKind};
 use super::outside_files::OutsideFile;
 use super::{
     Application, Capacity, Client, ClockKind, Directive, Event, ExistingKeys, Expectation,
@@ -127,6 +127,12 @@ pub enum RateSource {
 }
 
 impl Plan {
+    /// Whether any objective depends on the speed of replies.
+    pub fn expects_speed(&self) -> bool {
+        let mut metrics = self.expect.iter().flat_map(|objective| objective.metrics());
+        metrics.any(|metric| metric.definition().kind == FigureKind::Speed)
+    }
+
     /// The settings that decide which requests are sent, by the names that a report gives them. Results can be compared and added
     /// only if these are equal.
     pub fn workload(&self) -> Map<String, Value> {

@@ -860,3 +860,22 @@ pub fn pausing(periods: &[Range<f64>]) -> impl Fn(f64) -> f64 {
         }
     }
 }
+
+/// An unexplained stall of a single server.
+pub fn stall(during_s: Range<f64>) -> super::stalls::Stall {
+    super::stalls::Stall {
+        at_s: during_s.start,
+        ended_s: during_s.end,
+        length_s: during_s.end - during_s.start,
+        longest_wait_s: during_s.end - during_s.start,
+        ..Default::default()
+    }
+}
+
+/// Five seconds with 5,000 requests per second on a server that stalls in these `periods`.
+pub fn stalled(periods: &[Range<f64>]) -> Repetition {
+    let mut repetition = served(5.0, |_| 5000.0, pausing(periods));
+    let stalls = repetition.phases[0].stalls.insert(Default::default());
+    stalls.add(periods.iter().cloned().map(stall));
+    repetition
+}

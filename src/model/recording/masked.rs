@@ -76,9 +76,9 @@ fn messages_of_repetition(repetition: &mut Repetition) -> impl Iterator<Item = &
 fn messages_of_phase(phase: &mut PhaseRecord) -> impl Iterator<Item = &mut String> {
     #[rustfmt::skip]
     let PhaseRecord {
-        unspecific_error, replies,
+        unspecific_error, replies, stalls, search,
         name: _, started_s: _, elapsed_s: _, operations: _, operations_by_kind: _, latency_by_kind: _, connect: _, tls_handshake: _,
-        errors: _, due: _, in_flight: _, hits: _, misses: _, reads_by_space: _, bytes: _, value_bytes: _, transactions: _, search: _,
+        errors: _, due: _, in_flight: _, hits: _, misses: _, reads_by_space: _, bytes: _, value_bytes: _, transactions: _, latency_by_node: _,
         missing_fields: _, left_out: _, refills: _, moved_keys: _, replica_lag: _, verified: _, fan_out: _, application: _, applied: _,
         warm_start: _,
         offered_rate: _, throughput: _, latency: _, service_time: _, lateness: _, queued: _, client_threads: _, client_cpu_s: _,
@@ -87,5 +87,10 @@ fn messages_of_phase(phase: &mut PhaseRecord) -> impl Iterator<Item = &mut Strin
         peak_misses: _, peak_errors: _, peak_queries: _, lengths: _, blocked: _, outages: _, cpu_quota: _,
     } = phase;
     let values = replies.iter_mut().flat_map(|one| &mut one.values);
-    values.map(|(value, _)| value).chain(unspecific_error)
+    let listed = stalls.iter_mut().flat_map(|stalls| &mut stalls.list);
+    let of_search = search.iter_mut().flat_map(|search| &mut search.stall);
+    let blames = listed.chain(of_search).map(|stall| &mut stall.blame);
+    let names = blames.flat_map(|blame| [&mut blame.detail, &mut blame.hidden_client]);
+    let values = values.map(|(value, _)| value);
+    values.chain(unspecific_error).chain(names.flatten())
 }

@@ -8,6 +8,7 @@ mod times;
 pub use times::Times;
 
 use super::records::{FanOutRecord, Latency, PhaseRecord, Reads, Repetition, VariantRecord};
+use super::stalls::Stalls;
 use crate::ReadsExt as _;
 use crate::SampleExt as _;
 use crate::plan::Plan;
@@ -366,9 +367,18 @@ fn of_moment(measure: PhaseMeasure, phase: &PhaseRecord) -> Option<f64> {
         PhaseMeasure::PeakQueries => phase.peak_queries.as_ref()?.count,
         PhaseMeasure::PeakLength => phase.lengths?.peak,
         PhaseMeasure::FinalLength => phase.lengths?.last,
-        _ => return None,
+        _ => return of_stalls(measure, phase.stalls.as_ref()?),
     };
     Some(count as f64)
+}
+
+pub(super) fn of_stalls(measure: PhaseMeasure, stalls: &Stalls) -> Option<f64> {
+    match measure {
+        PhaseMeasure::Stalls => Some(stalls.total().count as f64),
+        PhaseMeasure::StalledTime => Some(stalls.total().length_s),
+        PhaseMeasure::LongestStall => Some(stalls.longest().map_or(0.0, |stall| stall.length_s)),
+        _ => None,
+    }
 }
 
 fn of_nodes(measure: PhaseMeasure, phase: &PhaseRecord) -> Option<f64> {

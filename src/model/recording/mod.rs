@@ -29,6 +29,7 @@ pub mod replies;
 pub mod search;
 mod servers;
 pub mod size_search;
+pub mod stalls;
 pub mod starved;
 mod sum_up;
 pub mod warm_start;

@@ -3,20 +3,9 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::records::{FigureKind, Latency, PhaseRecord, Recording, VariantRecord};
+use super::records::{FigureKind, PhaseRecord, Recording, VariantRecord};
 use super::warning::{Kind, Warning};
 use crate::stats::format;
-
-/// A request is slow if it takes at least this long, and [`SLOW_FACTOR`] times as long as the median of its phase. Shorter waits are
-/// common on any machine.
-pub const SLOW_MIN_NS: u64 = 20_000_000;
-const SLOW_FACTOR: f64 = 10.0;
-
-/// Returns the time in seconds from which a request is slow, in a phase with these `service_times`.
-pub fn slow_s(service_times: &Latency) -> f64 {
-    let median_s = service_times.percentiles_s.get("50").copied();
-    (SLOW_FACTOR * median_s.unwrap_or(0.0)).max(SLOW_MIN_NS as f64 / 1e9)
-}
 
 /// A time in which no request succeeded, or after an event none for the keys of some master.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]

@@ -5,15 +5,12 @@
 use std::ops::Range;
 
 use super::records::{Interval, Repetition, VariantRecord};
+use super::stalls::LONG_S;
 
 /// A rate is too high if the server answers less by more than this share.
 const DEFICIT: f64 = 0.01;
 /// The latency of a distant server may drift by this share without any queue.
 const DRIFT: f64 = 0.1;
-
-/// A pause is at least this long, and this many times as long as the slowest request of a usual interval.
-const PAUSE_MIN_S: f64 = 0.1;
-const PAUSE_FACTOR: f64 = 20.0;
 
 /// Whether requests were piling up at the end of the period `during`, in seconds since the start of the repetition. That is so if the
 /// lowest latency of its last third is above the lowest of all `intervals`, by more than the latency jumps between intervals. `None` if
@@ -70,34 +67,27 @@ pub fn usual_p99_s(variant: &VariantRecord, phase: &str) -> Option<f64> {
     quantile(0.5, intervals.map(|one| one.p99_s))
 }
 
-/// The length of the pause in seconds, if the phase ran once, had exactly one pause, and no event that explains it.
+/// The length of the stall in seconds, if the phase ran once, had exactly one long stall in at most a quarter of its time, and no event
+/// that explains it.
 pub fn single_pause_s(variant: &VariantRecord, phase: &str) -> Option<f64> {
     let [repetition] = variant.repetitions.as_slice() else {
         return None;
     };
-    let intervals = answered(repetition, phase);
-    let slow_s =
-        PAUSE_MIN_S.max(PAUSE_FACTOR * quantile(0.5, intervals.clone().map(|one| one.max_s))?);
-    let slow: Vec<&Interval> = intervals
-        .clone()
-        .filter(|one| one.max_s >= slow_s)
-        .collect();
-    // The requests that one pause has delayed were all waiting at the same time.
-    let is_same =
-        |pair: &[&Interval]| pair[1].at_s - pair[1].max_s <= pair[0].at_s + pair[0].length_s;
-    let is_single = slow.windows(2).all(is_same)
-        && 4 * slow.len() <= intervals.count()
-        && repetition.events.is_empty();
-    slow.iter()
-        .map(|one| one.max_s)
-        .reduce(f64::max)
-        .filter(|_| is_single)
+    let record = repetition.phases.iter().find(|other| other.name == phase)?;
+    let lengths_s = record.listed_stalls().iter().map(|stall| stall.length_s);
+    let long_s: Vec<f64> = lengths_s.filter(|length_s| *length_s >= LONG_S).collect();
+    match long_s[..] {
+        [only_s] if 4.0 * only_s <= record.elapsed_s && repetition.events.is_empty() => {
+            Some(only_s)
+        }
+        _ => None,
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::recording::fixture::{pausing, served};
+    use crate::recording::fixture::{pausing, served, stalled};
 
     #[test]
     fn only_too_high_a_rate_leaves_a_backlog() {
@@ -132,7 +122,7 @@ mod tests {
             let variant = VariantRecord {
                 label: String::new(),
                 directives: Vec::new(),
-                repetitions: vec![served(5.0, |_| 5000.0, pausing(periods))],
+                repetitions: vec![stalled(periods)],
             };
             single_pause_s(&variant, "mix").map(|seconds| (seconds * 10.0).round())
         };

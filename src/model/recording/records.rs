@@ -11,6 +11,7 @@ use super::counts::{Bytes, Lag, Portion, Quota, Refills, Transactions};
 use super::outages::Outage;
 use super::peaks::{Lengths, Peak};
 use super::search::SearchRecord;
+use super::stalls::Stalls;
 use super::warm_start::WarmStart;
 use super::warning::Warning;
 pub use crate::plan::metric::FigureKind;
@@ -274,6 +275,19 @@ impl Recording {
         self.any_phase(|phase| phase.unix_socket)
     }
 
+    /// Whether this is the mix of `cachebench bench` on one server.
+    pub fn is_plain_bench(&self) -> bool {
+        self.command
+            .get(1)
+            .is_some_and(|subcommand| subcommand == "bench")
+            && self.variants.len() == 1
+            && self
+                .plan
+                .phases
+                .last()
+                .is_some_and(|phase| phase.name == "mix")
+    }
+
     pub fn is_batched(&self) -> bool {
         self.any_phase(|phase| phase.batched)
     }
@@ -469,6 +483,13 @@ pub struct PhaseRecord {
     /// The times in which requests were not served. An empty list means that a server with one address had none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub outages: Option<Vec<Outage>>,
+    /// The times in which requests waited far longer than usual; absent if they were not looked for, as with blocking commands.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stalls: Option<Stalls>,
+    /// For each of several servers, the time from when a client had a request for it until its reply, accurate to 1 %. The wait for a
+    /// free connection or for another node is not included.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub latency_by_node: BTreeMap<String, Latency>,
     /// Number of reads that found their key.
     pub hits: u64,
     /// Number of reads that did not find their key.
@@ -566,8 +587,8 @@ pub struct PhaseRecord {
     /// unknown. With `shared_core`, the time for which other threads kept it or the server from running.
     #[serde(default)]
     pub client_delayed_s: f64,
-    /// An upper bound in nanoseconds for a single one of these waits: the longest time between two ticks of a timer with a period
-    /// of 100 ms; absent if unknown.
+    /// An upper bound in nanoseconds for a single one of these waits: the longest time between two turns of a thread, which has one
+    /// at least every 100 ms; absent if unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub client_stall_ns: Option<u64>,
     /// The CPU quota of cachebench; absent without one.

@@ -4,6 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::records::VariantRecord;
+use super::stalls::Stall;
 use super::starved::Excuse;
 use crate::stats::format;
 
@@ -25,6 +26,9 @@ pub struct SearchRecord {
     pub latency_limit_s: Option<f64>,
     /// All trials in time order.
     pub trials: Vec<Trial>,
+    /// The longest stall of the server that has made a trial miss the objective; absent if there was none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stall: Option<Stall>,
 }
 
 impl SearchRecord {
@@ -65,6 +69,12 @@ pub struct Trial {
     pub queued: bool,
     /// Why the trial missed the objective; absent if it met it.
     pub missed: Option<Limit>,
+    /// For how long requests were scheduled, in seconds; 0 in recordings without this field.
+    #[serde(default)]
+    pub length_s: f64,
+    /// Number of the server's stalls, if they have made the trial miss the objective; otherwise 0.
+    #[serde(default)]
+    pub stalls: u64,
 }
 
 /// Why a search makes a trial.
@@ -207,6 +217,8 @@ mod tests {
             kept_up: true,
             queued: false,
             missed: Some(limit),
+            length_s: 1.0,
+            stalls: 0,
         };
         let mut variant = super::super::fixture::zipf_read().variants.remove(0);
         variant.repetitions[0].phases[1].search = Some(SearchRecord {
@@ -216,6 +228,7 @@ mod tests {
             limit: Some(Limit::Machine),
             latency: String::new(),
             latency_limit_s: None,
+            stall: None,
             trials: vec![
                 missed(2000.0, Limit::Server),
                 missed(1100.0, Limit::Machine),

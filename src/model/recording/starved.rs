@@ -3,9 +3,10 @@
 //! Linux tells how long a thread was ready, but had to wait for a core. Every recording has this time, so older ones are judged too.
 
 use super::delay::Delay;
-use super::metric::{Scope, Selector};
+use super::metric::{Scope, Selector, of_stalls};
 use super::records::{FigureKind, PhaseRecord, Recording, VariantRecord, Verdict};
 use super::search::Found;
+use super::stalls::Cause;
 use crate::plan::metric::{AnyMetric, Definition, PhaseMeasure, Topic};
 use crate::plan::{Better, Comparison, Database, Unit};
 use crate::stats::format;
@@ -14,6 +15,17 @@ use cachebench_support::words::counted;
 /// A phase is starved if other programs delayed the load generator for this share of its time, and for at least this long.
 const SHARE_MIN: f64 = 0.2;
 const DELAY_MIN_S: f64 = 0.2;
+
+/// A thread that works for more than this share of the time limits the results.
+pub const BUSY: f64 = 0.85;
+
+impl PhaseRecord {
+    /// The share of the time for which a thread of the load generator has worked, without its busy-wait.
+    pub fn client_busy_share(&self) -> f64 {
+        (self.client_cpu_s - self.client_spin_s)
+            / (self.elapsed_s * self.client_threads.max(1) as f64)
+    }
+}
 
 /// Whether a metric gets worse if the run has to wait for a core. CPU times do not.
 pub fn suffers(metric: Definition) -> bool {
@@ -95,6 +107,30 @@ pub struct Excuse {
     pub suffices: bool,
     /// What was measured, and how much it explains.
     pub text: String,
+}
+
+/// A server on a starved machine waits for a core too. That can explain stalls without another cause, if they are no longer than the
+/// waits of the load generator allow.
+fn excuse_for_stalls(delays: &[Delay<'_>], measure: PhaseMeasure, limit: f64) -> Option<Excuse> {
+    let without_waits = |delay: &Delay<'_>| {
+        let mut stalls = delay.phase.stalls.clone().filter(|_| delay.is_local)?;
+        let longest_s = delay.explained_s(PhaseMeasure::LatencyMax);
+        stalls.list.retain(|stall| {
+            !matches!(stall.blame.cause, Cause::Unexplained | Cause::Silence)
+                || stall.longest_wait_s > longest_s
+        });
+        of_stalls(measure, &stalls)
+    };
+    let suffices = delays
+        .iter()
+        .all(|delay| without_waits(delay).is_some_and(|value| value <= limit));
+    suffices.then(|| Excuse {
+        suffices,
+        text: format!(
+            "{}, and the server on the same machine may have waited too",
+            measured(delays)
+        ),
+    })
 }
 
 impl Recording {
@@ -263,6 +299,9 @@ impl Recording {
                     value * (1.0 - explained as f64 / all) <= limit,
                     format!("{} unanswered requests", format::count(explained)),
                 )
+            }
+            _ if measure.topic() == Topic::Stalls => {
+                return excuse_for_stalls(&delays, measure, limit);
             }
             Of::OutOfOrder | Of::Aborts | Of::AbortRatio => return None,
             _ if !suffers(definition) => return None,

@@ -64,6 +64,8 @@ pub struct Section {
     blocks: Vec<(Shown, Block)>,
     /// What remains of the section on one screen.
     pub(super) gists: Vec<Text>,
+    /// Present if one screen has the whole section. If it is too full, those with the highest rank go first, but none with rank 0.
+    pub(super) screen_rank: Option<u8>,
 }
 
 /// A page is read from its top, a terminal from its end. So the terminal has an order of its own, which is this one.
@@ -171,6 +173,13 @@ impl Section {
         self.gists
             .extend(sentences.map(|one| super::text::prose(one.as_ref())));
         self
+    }
+
+    pub(crate) fn on_screen(self, rank: u8) -> Self {
+        Self {
+            screen_rank: Some(rank),
+            ..self
+        }
     }
 
     /// Explains the other blocks on pages. A section with nothing but captions is left out.

@@ -1,4 +1,5 @@
-//! Chooses what a terminal shows of a document by default: the answer, the first table, what went wrong, and the path of the page.
+//! Chooses what a terminal shows of a document by default: the answer, the first table, sections that ask for it,
+//! what went wrong, and the path of the page.
 
 use super::mark::Mark;
 use super::model::{Block, Document, Section};
@@ -26,19 +27,57 @@ struct Problem {
     short: Option<String>,
 }
 
-/// Formats `document` for `screen`. To fit, it gives up the advice in warnings, then empty lines, and then it only counts the last
-/// problems. The answer and the table are never cut, and a problem is shown even if they fill the screen.
+/// Formats `document` for `screen`. To fit, it gives up the advice in warnings, then empty lines, then it only counts the last problems,
+/// and then it leaves out sections by their rank. The answer and the table are never cut, and a problem is shown even if they fill the
+/// screen.
 pub fn render(document: &Document, page: &str, screen: Screen) -> String {
+    let highest = document
+        .sections()
+        .filter_map(|section| section.screen_rank)
+        .max();
+    let fuller = (1..=highest.unwrap_or(0))
+        .rev()
+        .map(|rank| render_up_to(rank, document, page, screen));
+    let mut fitting = fuller.filter(|text| text.lines().count() <= screen.lines);
+    fitting
+        .next()
+        .unwrap_or_else(|| render_up_to(0, document, page, screen))
+}
+
+/// Returns the first table, and the other sections up to `rank` without their notices.
+fn results(rank: u8, document: &Document, columns: usize) -> Vec<String> {
+    let mut has_table = false;
+    let mut results = Vec::new();
+    for section in document.sections() {
+        let blocks = section.in_terminal().into_iter();
+        if let Some(own_rank) = section.screen_rank {
+            let shown: Vec<&Block> = blocks
+                .filter(|block| own_rank <= rank && !matches!(block, Block::Notice(_)))
+                .collect();
+            has_table |= shown.iter().any(|block| matches!(block, Block::Table(_)));
+            results.push(join(
+                shown
+                    .into_iter()
+                    .map(|block| terminal::block(block, columns)),
+                "\n",
+            ));
+        } else if !has_table {
+            let table = blocks.into_iter().find_map(|block| match block {
+                Block::Table(table) if table.sentences.is_none() => Some(table),
+                _ => None,
+            });
+            has_table = table.is_some();
+            results.extend(table.map(|table| terminal::table(table, columns, true)));
+        }
+    }
+    results
+}
+
+fn render_up_to(rank: u8, document: &Document, page: &str, screen: Screen) -> String {
     let columns = screen.columns.max(COLUMNS_MIN);
     let blocks: Vec<&Block> = document.sections().flat_map(Section::in_terminal).collect();
     let head = terminal::head(document, columns, true);
-    let table = blocks.iter().find_map(|block| match block {
-        Block::Table(table) if table.sentences.is_none() => {
-            Some(terminal::table(table, columns, true))
-        }
-        _ => None,
-    });
-    let table = table.unwrap_or_default();
+    let results = results(rank, document, columns);
     let gists = document.sections.iter().flat_map(|section| &section.gists);
     let gists = join(
         gists.map(|gist| terminal::wrap_around_code(&plain(gist), "  ", columns)),
@@ -53,13 +92,10 @@ pub fn render(document: &Document, page: &str, screen: Screen) -> String {
             _ => one.whole.clone(),
         });
         let foot = foot(&blocks, &problems[shown..], page, columns);
-        [
-            head.clone(),
-            table.clone(),
-            gists.clone(),
-            join(texts, "\n"),
-            foot,
-        ]
+        let mut parts = vec![head.clone()];
+        parts.extend(results.iter().cloned());
+        parts.extend([gists.clone(), join(texts, "\n"), foot]);
+        parts
     };
     let all = problems
         .iter()
@@ -86,7 +122,8 @@ pub fn render(document: &Document, page: &str, screen: Screen) -> String {
     let lines = join(least.clone(), "\n\n").lines().count() + LINES_BEYOND;
     let mut parts = fitting(lines).map_or(least, |(parts, _)| parts);
     if screen.scrolls {
-        parts[..4].rotate_left(1);
+        let foot = parts.len() - 1;
+        parts[..foot].rotate_left(1);
     }
     join(parts, "\n\n")
 }

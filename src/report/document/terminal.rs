@@ -240,7 +240,7 @@ fn section(section: &Section, columns: usize) -> String {
     join(lines, "\n")
 }
 
-fn block(one: &Block, columns: usize) -> String {
+pub(super) fn block(one: &Block, columns: usize) -> String {
     let item = |text: &str| wrap(text, "  ", columns);
     let lines: Vec<String> = match one {
         Block::Sentence(tone, text) => {

@@ -370,6 +370,8 @@ fn other_notes(parts: &Parts<'_>, basis: &Basis<'_>) -> Vec<String> {
         .recording
         .map(Recording::told_warnings)
         .unwrap_or_default();
+    let timed = parts.recording.filter(|run| run.plan.expects_speed());
+    notes.extend(timed.into_iter().flat_map(crate::stalls::notes));
     notes.extend_from_slice(&warnings);
     let of_baseline = parts
         .baseline

@@ -32,6 +32,9 @@ pub(super) struct Draft {
     /// Whether the sentences already have the number of failed requests.
     pub(super) has_failures: bool,
     pub(super) has_due_requests: bool,
+    /// Whether the sentences already name the stalls of a search.
+    pub(super) has_told_stalls: bool,
+    pub(super) shows_stalls: bool,
 }
 
 impl Draft {
@@ -163,6 +166,7 @@ impl Draft {
             sentences: self.sentences.into_iter().map(|(text, _)| text).collect(),
             topic: self.topic,
             has_due_requests: self.has_due_requests,
+            shows_stalls: self.shows_stalls,
             goals: self.goals,
             chosen: self.chosen,
             phases: self.phases,

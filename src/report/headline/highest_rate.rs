@@ -5,10 +5,11 @@ use super::model::Rating;
 use super::run::Run;
 use super::subject::Subject;
 use super::words::capitalized;
-use super::{ranking, speed};
+use super::{ranking, speed, stalls};
 use cachebench_model::plan::metric::PhaseMeasure;
+use cachebench_model::recording::metric::Scope;
 use cachebench_model::recording::search::{Found, Limit};
-use cachebench_model::stats::format::short;
+use cachebench_model::stats::format::{seconds, short};
 
 /// The results of all searches that are no warm-up.
 pub(super) fn found(run: &Run<'_>) -> Vec<Found> {
@@ -23,6 +24,7 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) -> bool {
         for one in found.iter().rev().take(speed::PHASES_MAX).rev() {
             tell_single(run, one, draft);
         }
+        tell_stall(run, draft);
         return !found.is_empty();
     }
     let mut phases = run.plan.phases.iter();
@@ -104,6 +106,37 @@ fn tell_single(run: &Run<'_>, found: &Found, draft: &mut Draft) {
     }
 }
 
+/// Names the longest stall that has made a trial miss its objective. The trial that stands for the phase may have had none.
+fn tell_stall(run: &Run<'_>, draft: &mut Draft) {
+    let searches = run.variants.iter().flat_map(|variant| {
+        let phases = Scope::ALL.phases(&variant.record.repetitions);
+        phases
+            .filter_map(move |phase| Some((variant, phase, phase.search.as_ref()?.stall.as_ref()?)))
+    });
+    let Some((variant, phase, stall)) =
+        searches.max_by(|a, b| a.2.length_s.total_cmp(&b.2.length_s))
+    else {
+        return;
+    };
+    let length = stalls::cite(
+        draft,
+        *variant,
+        [&phase.name, "", "longest stall"],
+        seconds(stall.length_s),
+    );
+    let node = stall
+        .node
+        .as_ref()
+        .map(|node| format!(" on {node}"))
+        .unwrap_or_default();
+    draft.say(format!(
+        "Trials missed the objective{} because of stalls of up to {length}{node} ({}).",
+        run.with(&[variant.label]),
+        stall.blame.told()
+    ));
+    draft.has_told_stalls = true;
+}
+
 /// `with` names the variants to which the sentence applies.
 fn limit(limit: Limit, with: &str) -> String {
     match limit {
@@ -125,6 +158,7 @@ fn limit(limit: Limit, with: &str) -> String {
 /// Names the variants in which no rate met the objective, or in which the server was not the limit.
 pub(super) fn tell_limits(run: &Run<'_>, draft: &mut Draft) {
     let found = found(run);
+    tell_stall(run, draft);
     let with = |is_wanted: &dyn Fn(&Found) -> bool| {
         let mut labels: Vec<&str> = found
             .iter()

@@ -25,6 +25,7 @@ mod set_up;
 mod size_search;
 mod sizes;
 mod speed;
+mod stalls;
 pub(super) mod subject;
 mod survival;
 mod topic;
@@ -35,6 +36,7 @@ mod worst_second;
 pub(crate) use self::faults::EVICTED_OTHERS;
 pub(crate) use self::model::{Headline, Rating};
 pub use self::model::{Series, Topic};
+pub(crate) use self::words::capitalized;
 
 use self::draft::Draft;
 use self::run::Run;
@@ -97,6 +99,7 @@ pub(super) fn with_figures(recording: &Recording, figures: &[VariantFigures]) ->
     }
     let lag = replica_lag::longest(&run, &mut draft);
     draft.add(lag);
+    stalls::tell(&run, &mut draft);
     replies::tell(&run, &mut draft);
     replies::tell_aborts(&run, &mut draft);
     memory::tell(&run, &mut draft);

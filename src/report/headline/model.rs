@@ -9,6 +9,8 @@ pub struct Headline {
     pub topic: Topic,
     /// Whether the sentences account for the requests that were due during an outage.
     pub has_due_requests: bool,
+    /// Whether the stalls belong to the answer.
+    pub shows_stalls: bool,
     /// The names of the phases that the answer is about. Empty if it is about the state after the last phase.
     pub phases: Vec<String>,
     /// At most four, the most important first.

@@ -89,6 +89,10 @@ impl<'a> Run<'a> {
 
     /// Returns ` in phase “mix”`, or nothing if the workload has no other phase.
     pub(super) fn in_phase(&self, name: &str) -> String {
+        // The user of `bench` has written no phases.
+        if self.recording.is_plain_bench() {
+            return String::new();
+        }
         in_phase(self.plan, name)
     }
 

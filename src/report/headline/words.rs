@@ -18,7 +18,7 @@ pub(super) fn quoted(name: &str) -> String {
     format!("\u{201c}{name}\u{201d}")
 }
 
-pub(super) fn capitalized(text: &str) -> String {
+pub(crate) fn capitalized(text: &str) -> String {
     // A percentile is written `p99` also at the beginning of a sentence.
     let mut letters = text.chars();
     match (letters.next(), letters.clone().next()) {

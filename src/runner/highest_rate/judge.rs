@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::Conclusion;
-use crate::warnings::{BUSY, CROWDED, OFF};
+use crate::warnings::{CROWDED, OFF};
 use cachebench_model::plan::Side;
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure, Topic};
 use cachebench_model::plan::search::Search;
@@ -15,7 +15,8 @@ use cachebench_model::recording::records::{
     FigureKind, Interval, Latency, PhaseRecord, Repetition, VariantRecord,
 };
 use cachebench_model::recording::search::{Limit, Purpose, SearchRecord, Trial};
-use cachebench_model::recording::starved::fails_too_often;
+use cachebench_model::recording::stalls::Stall;
+use cachebench_model::recording::starved::{BUSY, fails_too_often};
 use cachebench_model::recording::warning::{Kind, Warning};
 use cachebench_model::stats::format;
 use cachebench_verdicts::gate::expectations::verdict;
@@ -80,6 +81,17 @@ impl<'a> Judge<'a> {
         let queued = record.queued as f64 > OFF * record.due as f64;
         let variant = alone(record.clone());
         let is_met = kept_up && self.holds(&variant);
+        let deciding = self.deciding_stalls(&record);
+        let stalls = deciding.iter().filter(|stall| !stall.is_own()).count() as u64;
+        let is_own_fault =
+            stalls == 0 && !deciding.is_empty() && answered_rate > CLEARLY_LESS * rate;
+        let missed =
+            (!is_met).then(
+                || match self.cause(record, answered_rate / rate, kept_up, queued) {
+                    Limit::Server if is_own_fault => Limit::Machine,
+                    cause => cause,
+                },
+            );
         Trial {
             purpose,
             rate,
@@ -90,8 +102,37 @@ impl<'a> Judge<'a> {
                 .filter(|seconds| seconds.is_finite()),
             kept_up,
             queued,
-            missed: (!is_met).then(|| self.cause(record, answered_rate / rate, kept_up, queued)),
+            missed,
+            length_s,
+            stalls: if missed == Some(Limit::Server) {
+                stalls
+            } else {
+                0
+            },
         }
+    }
+
+    /// The stalls that were long enough to miss the objective. There are none if the other requests have missed it too.
+    fn deciding_stalls<'r>(&self, record: &'r PhaseRecord) -> Vec<&'r Stall> {
+        let calm = record
+            .stalls
+            .as_ref()
+            .and_then(|stalls| stalls.latency_without.clone());
+        let is_missed_anyway = calm.is_some_and(|latency| {
+            !self.holds(&alone(PhaseRecord {
+                latency,
+                in_flight: 0,
+                ..record.clone()
+            }))
+        });
+        if is_missed_anyway {
+            return Vec::new();
+        }
+        let limit_s = self.latency.map_or(0.0, |(_, limit_s)| limit_s);
+        let stalls = record.listed_stalls().iter();
+        stalls
+            .filter(|stall| stall.longest_wait_s > limit_s)
+            .collect()
     }
 
     /// The record of a search; without a `conclusion`, it has ended early.
@@ -99,6 +140,7 @@ impl<'a> Judge<'a> {
         &self,
         trials: Vec<Trial>,
         conclusion: Option<Conclusion>,
+        stall: Option<Stall>,
     ) -> SearchRecord {
         SearchRecord {
             objective: self.search.objective_text(),
@@ -111,6 +153,7 @@ impl<'a> Judge<'a> {
             },
             latency_limit_s: self.latency.map(|(_, limit)| limit),
             trials,
+            stall,
         }
     }
 
@@ -150,7 +193,7 @@ impl<'a> Judge<'a> {
     /// `answered` is the share of the rate that was answered. Requests also wait for connections if the server is too slow, so only another trial can blame these.
     fn cause(&self, mut record: PhaseRecord, answered: f64, kept_up: bool, queued: bool) -> Limit {
         let thread_s = record.elapsed_s * record.client_threads.max(1) as f64;
-        let working = (record.client_cpu_s - record.client_spin_s) / thread_s;
+        let working = record.client_busy_share();
         let delayed = record.client_delayed_s / thread_s;
         // A load generator without idle time also lets replies wait while it works.
         let away = if working + delayed > BUSY {

@@ -4,8 +4,9 @@
 //! 2. A long trial confirms the lower end. If it does not, long trials go down in growing steps, and halve the range again.
 //! 3. If requests waited for connections at the upper end, a trial with more of them in flight shows whether that was the limit.
 //!
-//! A pause can make a trial miss the objective, but cannot make one meet it. So one success counts at once, a miss counts after two
-//! trials, and the miss that ends a range is tried a third time later on.
+//! Short trials only choose the rates for long ones, so a miss of theirs counts after two trials, and the miss that ends a range is tried
+//! a third time. If stalls of the server have made any trial miss, a long trial must be long enough to meet them. Such a trial is
+//! repeated only if cachebench or its machine has made it miss.
 
 mod judge;
 #[cfg(test)]
@@ -30,6 +31,11 @@ const NEAR: [f64; 2] = [0.97, 1.03];
 const GAIN: f64 = 1.1;
 /// A search ends after this many trials, also if the speed of the server changes all the time. At most half of them are short ones.
 const TRIALS_MAX: usize = 120;
+/// After this many trials that a busy machine has spoilt, a search stops narrowing its range. After twice as many, it ends.
+const SPOILT_MAX: usize = 5;
+/// A long trial lasts this many times the mean distance between the server's stalls, but at most [`STALLED_TRIAL_MAX_S`].
+const STALL_DISTANCES: f64 = 2.0;
+const STALLED_TRIAL_MAX_S: f64 = 30.0;
 
 /// The trials that a search has made so far.
 #[derive(Clone, Copy)]
@@ -57,15 +63,22 @@ fn rounded(rate: f64) -> f64 {
 }
 
 impl<'a> History<'a> {
+    pub(super) fn new(search: &'a Search, trials: &'a [Trial]) -> Self {
+        Self { search, trials }
+    }
+
     /// The purpose and the rate of the next trial; `None` at the end of the search.
     pub(super) fn next(self) -> Option<(Purpose, f64)> {
         let Some(last) = self.trials.last() else {
             return Some((Purpose::Search, self.search.from));
         };
-        if self.trials.len() >= TRIALS_MAX {
+        if self.trials.len() >= TRIALS_MAX || self.spoilt() >= 2 * SPOILT_MAX {
             return None;
         }
-        if last.missed.is_some() && self.misses(last.purpose, last.rate) < MISSES {
+        if last.missed.is_some()
+            && self.misses(last.purpose, last.rate) < MISSES
+            && self.may_repeat(last)
+        {
             return Some((last.purpose, last.rate));
         }
         match last.purpose {
@@ -75,12 +88,55 @@ impl<'a> History<'a> {
         }
     }
 
+    /// How long a trial must be to meet the stalls of the server; 0 if these have made no trial miss.
+    pub(super) fn length_for_stalls_s(self) -> f64 {
+        // Only the trials up to the first long one with stalls count. Otherwise each could ask for a still longer one.
+        let has_stalls =
+            |purpose| move |trial: &Trial| trial.purpose == purpose && trial.stalls > 0;
+        let first_long = self.trials.iter().position(has_stalls(Purpose::Confirm));
+        let Some(last) =
+            first_long.or_else(|| self.trials.iter().rposition(has_stalls(Purpose::Search)))
+        else {
+            return 0.0;
+        };
+        let seen = &self.trials[..=last];
+        let stalls: u64 = seen.iter().map(|trial| trial.stalls).sum();
+        let distance_s = seen.iter().map(|trial| trial.length_s).sum::<f64>() / stalls as f64;
+        (STALL_DISTANCES * distance_s).min(STALLED_TRIAL_MAX_S)
+    }
+
+    /// Whether `trial` shows that its rate meets the objective.
+    pub(super) fn confirms(self, trial: &Trial) -> bool {
+        trial.purpose == Purpose::Confirm && trial.missed.is_none() && self.is_long_enough(trial)
+    }
+
+    /// The distance of stalls is an estimate, so a trial that was made for a slightly shorter one still counts.
+    fn is_long_enough(self, trial: &Trial) -> bool {
+        trial.length_s >= 0.75 * self.length_for_stalls_s()
+    }
+
+    fn spoilt(self) -> usize {
+        let trials = self.trials.iter();
+        trials
+            .filter(|trial| trial.missed == Some(Limit::Machine))
+            .count()
+    }
+
+    fn may_repeat(self, missed: &Trial) -> bool {
+        let is_excused = missed.purpose == Purpose::Search
+            || missed.missed != Some(Limit::Server)
+            // One stall weighs too much in a trial that is shorter than the distance to the next.
+            || missed.stalls > 0 && !self.is_long_enough(missed);
+        is_excused && self.spoilt() < SPOILT_MAX
+    }
+
     pub(super) fn conclusion(self) -> Conclusion {
         let highest_rate = self.met(Purpose::Confirm).unwrap_or(0.0);
         let missed_rate = self.missed_above(highest_rate, &[Purpose::Search, Purpose::Confirm]);
         let is_faster =
             |one: &Trial| one.missed.is_none() && one.answered_rate > highest_rate * GAIN.sqrt();
         let limit = match missed_rate {
+            None if highest_rate < self.search.to && self.spoilt() >= SPOILT_MAX => Limit::Machine,
             None => Limit::Maximum,
             Some(_) if self.of(Purpose::MoreInFlight).any(is_faster) => Limit::Connections,
             Some(rate) => self.cause(rate, highest_rate),
@@ -94,6 +150,7 @@ impl<'a> History<'a> {
 
     fn search_on(self) -> Option<(Purpose, f64)> {
         let Some(low) = self.met(Purpose::Search) else {
+            (self.spoilt() < SPOILT_MAX).then_some(())?;
             return self.look_elsewhere().map(|rate| (Purpose::Search, rate));
         };
         let next = match self.missed_above(low, &[Purpose::Search]) {
@@ -127,18 +184,35 @@ impl<'a> History<'a> {
         let high = self.missed_above(low.unwrap_or(0.0), &[Purpose::Confirm])?;
         let rate = match low {
             Some(low) => self.narrow(Purpose::Confirm, low, high)?,
-            None if high <= self.lowest_rate() => return None,
-            None => {
-                let steps = self.of(Purpose::Confirm).count() / MISSES;
-                let step = self.search.precision * 2_f64.powi(steps as i32 - 1);
-                rounded(high / (1.0 + step)).max(self.lowest_rate())
-            }
+            None => self.lower_than(high)?,
         };
         Some((Purpose::Confirm, rate))
     }
 
+    /// The next rate while no long trial has met the objective, and `high` is the lowest that has missed it.
+    fn lower_than(self, high: f64) -> Option<f64> {
+        let mut missed: Vec<&Trial> = self
+            .of(Purpose::Confirm)
+            .filter(|trial| trial.missed.is_some())
+            .collect();
+        missed.dedup_by(|a, b| a.rate == b.rate);
+        let is_stalled = |trial: &&Trial| trial.rate == high && trial.stalls > 0;
+        let rate = if missed.iter().any(is_stalled) {
+            // Only a far lower rate can show whether the load itself causes the stalls.
+            let far_lower = (high / STRIDE).min(self.search.from);
+            let has_tried = |trial: &&Trial| trial.stalls > 0 && trial.rate >= 2.0 * high;
+            (!missed.iter().any(has_tried)).then_some(far_lower)?
+        } else if self.spoilt() >= SPOILT_MAX {
+            high / 2.0
+        } else {
+            high / (1.0 + self.search.precision * 2_f64.powi(missed.len() as i32 - 1))
+        };
+        (high > self.lowest_rate()).then(|| rounded(rate).max(self.lowest_rate()))
+    }
+
     /// The next rate in the range from `low`, which has met the objective, to `high`, which has not.
     fn narrow(self, purpose: Purpose, low: f64, high: f64) -> Option<f64> {
+        (self.spoilt() < SPOILT_MAX).then_some(())?;
         let overloaded = self
             .of(purpose)
             .filter(|one| !one.kept_up && one.rate >= high);
@@ -151,7 +225,10 @@ impl<'a> History<'a> {
         let guesses = near.filter(|rate| low * margin < *rate && rate * margin < high);
         let mut candidates = guesses.chain([(low * high).sqrt()]).map(rounded);
         let inside = candidates.find(|rate| low < *rate && *rate < high && high > low * margin);
-        inside.or_else(|| (self.misses(purpose, high) <= MISSES).then_some(high))
+        let is_excused = self
+            .of(purpose)
+            .all(|trial| trial.rate != high || self.may_repeat(trial));
+        inside.or_else(|| (is_excused && self.misses(purpose, high) <= MISSES).then_some(high))
     }
 
     fn with_more_in_flight(self) -> Option<(Purpose, f64)> {
@@ -181,7 +258,10 @@ impl<'a> History<'a> {
 
     /// The highest rate that has met the objective.
     fn met(self, purpose: Purpose) -> Option<f64> {
-        let met = self.of(purpose).filter(|one| one.missed.is_none());
+        let met = self.of(purpose).filter(|trial| match purpose {
+            Purpose::Confirm => self.confirms(trial),
+            Purpose::Search | Purpose::MoreInFlight => trial.missed.is_none(),
+        });
         met.map(|one| one.rate).reduce(f64::max)
     }
 
@@ -191,6 +271,7 @@ impl<'a> History<'a> {
         let missed = |purpose: &Purpose| {
             let low = self.met(*purpose).unwrap_or(0.0).max(low);
             self.of(*purpose)
+                .filter(|trial| trial.missed.is_some())
                 .map(|one| one.rate)
                 .filter(move |rate| *rate > low)
         };

@@ -13,6 +13,7 @@ use crate::last_second::LastSecond;
 use crate::node_figures::NodeFigures;
 use crate::outages;
 use crate::slot_load::SlotLoad;
+use crate::stalls;
 use crate::targets::calibrate_maxmemory::calibrated_start;
 use crate::targets::{ClusterControl, RunningTarget, SharedCore};
 use crate::threads::needs_one_core;
@@ -259,6 +260,7 @@ impl Run<'_> {
             return Ok(());
         };
         let mut record = to_recording::phase(&phase.name, load, self.plan, &driven, seen);
+        stalls::add_to(&mut record, &driven, &state.nodes());
         record.left_out = state.left_out.pop_front().flatten().map(Portion::of);
         record.unix_socket = state.server.uses_socket();
         record.batched =
@@ -474,7 +476,7 @@ pub(super) fn record_slot_load(state: &mut RepetitionState) {
 }
 
 /// Returns the name that workloads use for a node, such as `master 1`, or its address if it was added later.
-fn node_name(cluster: Option<&ClusterControl>, node: &Peer) -> String {
+pub(super) fn node_name(cluster: Option<&ClusterControl>, node: &Peer) -> String {
     let known = cluster.and_then(|cluster| cluster.name(node));
     known.unwrap_or_else(|| node.to_string())
 }

@@ -10,6 +10,7 @@ use crate::targets::RunningTarget;
 use cachebench_application::Application;
 use cachebench_loadgen::TraceReplayExt as _;
 use cachebench_loadgen::replay::{Batching, Databases, TraceReplay};
+use cachebench_loadgen::server_address::Peer;
 use cachebench_loadgen::{KeyHistory, Share, SubscriberShare};
 use cachebench_model::recording::records::Repetition;
 use cachebench_traffic::Births;
@@ -70,6 +71,12 @@ impl RepetitionState {
                 may_evict: self.may_evict,
             });
         }
+    }
+
+    /// The nodes of a cluster, sharded servers, or a master with its replicas, in the order of their indices.
+    pub(super) fn nodes(&self) -> Vec<Peer> {
+        let map = self.server.access().cluster.as_ref();
+        map.map(|map| map.peers()).unwrap_or_default()
     }
 
     /// Returns which workers of a phase run in this process, and when the phase starts in all parts of the run.

@@ -5,12 +5,14 @@ use std::time::Duration;
 use super::RepetitionState;
 use crate::highest_rate::{History, Judge, warning};
 use crate::to_recording::{self, Counters, Seen};
-use crate::{Event, PhaseLength, Run, RunEnd};
+use crate::{Event, PhaseLength, Run, RunEnd, stalls};
 use cachebench_loadgen::PhaseResult;
 use cachebench_model::limits;
 use cachebench_model::plan::search::Search;
 use cachebench_model::plan::{Action, Load, Phase, PhaseEnd, Rate};
+use cachebench_model::recording::records::{Interval, PhaseRecord};
 use cachebench_model::recording::search::{Purpose, Trial};
+use cachebench_model::recording::stalls::{Stall, Stalls};
 use cachebench_model::stats::format;
 
 /// A trial with more requests in flight has this many times as many.
@@ -35,62 +37,74 @@ impl Run<'_> {
         search: &Search,
     ) -> Result<(), RunEnd> {
         let judge = Judge::new(self.plan, search);
-        let (mut trials, mut kept) = (Vec::new(), None::<(Trial, Sent)>);
+        let mut trials = Vec::new();
+        let mut kept = None::<(Trial, Sent)>;
+        let mut longest_stall = None::<Stall>;
         let ended_early = loop {
-            let Some(step) = (History {
-                search,
-                trials: &trials,
-            })
-            .next() else {
+            let history = History::new(search, &trials);
+            let Some(step) = history.next() else {
                 break None;
             };
-            let own = load_of(step, load, search, state.application.is_some());
-            let length = own.until.elapsed().unwrap_or(search.trial);
+            let mut own = load_of(step, load, search, state.application.is_some());
+            let mut length = own.until.elapsed().unwrap_or(search.trial);
+            if step.0 != Purpose::Search && length.as_secs_f64() < history.length_for_stalls_s() {
+                length = Duration::from_secs_f64(history.length_for_stalls_s());
+                own.until = PhaseEnd::Elapsed(length);
+            }
             state.trial = trials.len() as u64 + 1;
             let sent = self.send_trial(state, index, &own, &search.phase, (step.1, length))?;
-            let Sent { driven, seen, .. } = &sent;
-            if driven.fault.is_some() || driven.interrupted {
+            if sent.driven.fault.is_some() || sent.driven.interrupted {
                 break Some(sent);
             }
-            let record = to_recording::phase(&search.phase, &own, self.plan, driven, seen.clone());
-            let timeline = to_recording::timeline(
-                index,
-                &driven.measured.intervals,
-                driven.began_ns,
-                driven.ended_ns,
-            );
+            let (record, timeline) = self.record_trial(state, index, &own, &sent);
+            let stall = record.stalls.as_ref().and_then(Stalls::longest).cloned();
             let trial = judge.trial(step, length, record, &timeline);
+            let deciding = longest_stall
+                .into_iter()
+                .chain(stall.filter(|_| trial.stalls > 0));
+            longest_stall = deciding.max_by(|a, b| a.length_s.total_cmp(&b.length_s));
             trials.push(trial);
-            if kept
-                .as_ref()
-                .is_none_or(|(best, _)| rank(&trial) >= rank(best))
+            let history = History::new(search, &trials);
+            if (kept.as_ref()).is_none_or(|(best, _)| rank(history, &trial) >= rank(history, best))
             {
                 kept = Some((trial, sent));
             }
         };
         state.trial = 0;
-        let conclusion = ended_early.is_none().then(|| {
-            History {
-                search,
-                trials: &trials,
-            }
-            .conclusion()
-        });
-        let Some(Sent {
-            phase,
-            driven,
-            seen,
-        }) = ended_early.or(kept.map(|(_, sent)| sent))
-        else {
+        let conclusion = ended_early
+            .is_none()
+            .then(|| History::new(search, &trials).conclusion());
+        let Some(sent) = ended_early.or(kept.map(|(_, sent)| sent)) else {
             return Ok(());
         };
-        let end = self.keep_phase(state, index, &phase, driven, seen);
+        let end = self.keep_phase(state, index, &sent.phase, sent.driven, sent.seen);
         if let Some(record) = state.repetition.phases.last_mut() {
-            record.search = Some(judge.record(trials, conclusion));
+            record.search = Some(judge.record(trials, conclusion, longest_stall));
         }
         let label = self.label(state.variant);
         self.warn(conclusion.and_then(|one| warning(&label, &search.phase, one)));
         end
+    }
+
+    fn record_trial(
+        &self,
+        state: &RepetitionState,
+        index: usize,
+        load: &Load,
+        sent: &Sent,
+    ) -> (PhaseRecord, Vec<Interval>) {
+        let Sent {
+            phase,
+            driven,
+            seen,
+        } = sent;
+        let mut record = to_recording::phase(&phase.name, load, self.plan, driven, seen.clone());
+        stalls::add_to(&mut record, driven, &state.nodes());
+        let intervals = &driven.measured.intervals;
+        (
+            record,
+            to_recording::timeline(index, intervals, driven.began_ns, driven.ended_ns),
+        )
     }
 
     fn send_trial(
@@ -123,11 +137,14 @@ impl Run<'_> {
     }
 }
 
-/// The trial with the highest rank stands for the phase: the highest confirmed rate, or else the lowest rate.
-fn rank(trial: &Trial) -> f64 {
+/// The trial with the highest rank stands for the phase: the highest confirmed rate, or else the lowest rate that has missed, in a long
+/// trial if there is one.
+fn rank(history: History<'_>, trial: &Trial) -> (u8, f64) {
     match (trial.purpose, trial.missed) {
-        (Purpose::Confirm, None) => trial.rate,
-        _ => -trial.rate,
+        _ if history.confirms(trial) => (3, trial.rate),
+        (Purpose::Confirm, Some(_)) => (2, -trial.rate),
+        (_, Some(_)) => (1, -trial.rate),
+        (_, None) => (0, trial.rate),
     }
 }
 

@@ -26,6 +26,9 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 /// How often a command is sent if the server closes the connection.
 const ATTEMPTS: u32 = 3;
 
+/// The sections of INFO with the memory, the keys and the evictions.
+pub(super) const SAMPLED_SECTIONS: [&str; 4] = ["memory", "stats", "keyspace", "cpu"];
+
 /// An administrative connection. If the connection is lost, the next command opens a new one.
 pub struct Control {
     access: Access,
@@ -265,17 +268,29 @@ impl Control {
     ///
     /// When the server does not reply.
     pub fn sampled_info(&mut self) -> Result<Info, TargetError> {
-        if self.rejects_sections {
-            return self.info();
-        }
-        match self.ask::<String>(&["INFO", "memory", "stats", "keyspace", "cpu"]) {
+        match self.info_sections(&SAMPLED_SECTIONS, &[]) {
             Ok(text) => Ok(self.read(&text)),
-            Err(TargetError::Command { .. }) => {
-                self.rejects_sections = true;
-                self.info()
-            }
+            Err(TargetError::Command { .. }) => Ok(Info::default()),
             Err(error) => Err(error),
         }
+    }
+
+    /// Returns the text of these `sections` of INFO. A server that accepts only one section is asked for `instead`.
+    pub(super) fn info_sections(
+        &mut self,
+        sections: &[&str],
+        instead: &[&str],
+    ) -> Result<String, TargetError> {
+        if !self.rejects_sections {
+            match self.ask(&[&["INFO"], sections].concat()) {
+                // During a long script, the server rejects every command.
+                Err(TargetError::Command { reply, .. }) if !reply.starts_with("BUSY") => {
+                    self.rejects_sections = true
+                }
+                result => return result,
+            }
+        }
+        self.ask(&[&["INFO"], instead].concat())
     }
 
     /// Sends INFO and returns all fields of the reply. The result is empty if the server does not know INFO or does not
@@ -295,7 +310,7 @@ impl Control {
     }
 
     /// Parses an INFO reply and subtracts the lease keys of this process from the key counts.
-    fn read(&self, text: &str) -> Info {
+    pub(super) fn read(&self, text: &str) -> Info {
         let mut info = Info::parse(text);
         for database in held_leases::databases_on(&self.access.peer) {
             info.leave_out_key(database);

@@ -10,6 +10,7 @@ use super::admin_connection::{Control, Info};
 use super::sentinel::is_master;
 use cachebench_loadgen::Access;
 use cachebench_loadgen::AccessExt as _;
+use cachebench_model::server_counters::command_figure;
 
 /// What a server has reported about its configuration file at one time.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -44,18 +45,16 @@ impl ConfigFile {
 
     fn from_statistics(statistics: &Info) -> Self {
         let figure = |command: &str, name: &str| {
-            let mut fields = statistics.text(&format!("cmdstat_{command}")).split(',');
-            let figure = fields.find_map(|field| field.strip_prefix(name)?.parse::<u64>().ok());
-            figure.unwrap_or(0)
+            command_figure(statistics.text(&format!("cmdstat_{command}")), name).unwrap_or(0)
         };
         let done =
-            |command| figure(command, "calls=").saturating_sub(figure(command, "failed_calls="));
+            |command| figure(command, "calls").saturating_sub(figure(command, "failed_calls"));
         // The caller has just sent CONFIG GET or CONFIG SET.
         if done("config|get") + done("config|set") > 0 {
             return Self::Counted {
                 rewrites: done("config|rewrite"),
                 // The number of calls is 1 after every reset, but their duration differs.
-                resets: done("config|resetstat") + figure("config|resetstat", "usec="),
+                resets: done("config|resetstat") + figure("config|resetstat", "usec"),
             };
         }
         match (done("config"), done("exec")) {

@@ -3,6 +3,8 @@
 //! The first samples are 10 ms apart. Whenever there are [`SAMPLES_MAX`] samples, every second one is dropped and the
 //! interval doubles. This limits memory, and the disturbance by samples in a long phase. If the length of the run is
 //! known, sampling starts with the interval that it would end with.
+//!
+//! The same thread polls the counters that explain stalls. If a sample and a poll are due together, one INFO command serves both.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -10,33 +12,66 @@ use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
-use super::admin_connection::{Control, Info};
+use super::admin_connection::{Control, Info, SAMPLED_SECTIONS};
 use super::error::TargetError;
+use super::polls::{Poll, Polls};
 use cachebench_loadgen::Access;
+use cachebench_loadgen::AccessWireExt as _;
+use cachebench_loadgen::MapExt as _;
 use cachebench_loadgen::server_address::Peer;
 use cachebench_model::recording::records::Sample;
-use cachebench_support::system::{resident_bytes, set_idle_priority};
+use cachebench_model::recording::stalls::SLOW_MIN_NS;
+use cachebench_model::server_counters::ServerCounters;
+use cachebench_support::system::{resident_bytes, thread_delay};
 
 /// Time between the first INFO samples if the length of the run is unknown.
 const FIRST_INTERVAL: Duration = Duration::from_millis(10);
 /// Maximum number of INFO samples of a run that are kept.
 const SAMPLES_MAX: usize = 64;
+/// Time between two polls, each of which takes about 0.3 ms of the server's CPU time. Longer intervals of samples are multiples of it.
+const POLL_INTERVAL: Duration = Duration::from_millis(160);
+/// The sections of INFO that a poll reads.
+const POLLED_SECTIONS: [&str; 6] = [
+    "server",
+    "stats",
+    "cpu",
+    "commandstats",
+    "persistence",
+    "debug",
+];
+
+#[derive(Clone, Copy)]
+pub(super) struct Settings {
+    /// Id of the process whose resident memory is read from the system, because INFO updates that value less often.
+    pub(super) process: Option<u32>,
+    /// The times of samples are in seconds since then.
+    pub(super) origin: Instant,
+    /// The run takes at least this long.
+    pub(super) length_min: Duration,
+    pub(super) reads_from_replicas: bool,
+    pub(super) has_virtual_clock: bool,
+}
+
+/// The polls of a server, or the reason why there are none.
+#[derive(Debug)]
+pub(crate) struct Polled {
+    pub(crate) peer: Peer,
+    pub(crate) polls: Result<Polls, &'static str>,
+}
 
 /// A running INFO sampler.
 #[derive(Debug)]
 pub struct Watch {
     /// Dropping this sender ends the sampler's thread.
     stop: Sender<()>,
-    thread: JoinHandle<Watched>,
+    thread: JoinHandle<(Watched, Vec<Polled>)>,
     is_held: Arc<AtomicBool>,
 }
 
 struct Watcher {
     /// Connections to the server, or to all nodes of a cluster.
     nodes: Vec<Node>,
-    /// Id of the process whose resident memory is read from the system, because INFO updates that value less often.
-    process: Option<u32>,
-    origin: Instant,
+    settings: Settings,
     samples: Vec<Sample>,
     interval: Duration,
 }
@@ -46,6 +81,18 @@ struct Node {
     /// The server to which the counters belong.
     peer: Peer,
     counters: Counters,
+    /// Whether the samples include it, which is not so for the replicas of a single master.
+    is_sampled: bool,
+    /// The last one is that of the present server. There are several after a failover.
+    polled: Vec<Polled>,
+    quickest_s: f64,
+}
+
+/// What one INFO command is for.
+#[derive(Clone, Copy)]
+struct Due {
+    sample: bool,
+    poll: bool,
 }
 
 /// The INFO samples of a run.
@@ -78,38 +125,42 @@ struct Counter {
 }
 
 impl Watch {
-    /// Starts a sampler for a run of at least `length_min`. Evictions and other events are counted from now on. The
-    /// times of samples are in seconds since `origin`.
+    /// Starts a sampler. Evictions and other events are counted from now on.
     ///
     /// # Errors
     ///
     /// When the server cannot be reached.
-    pub(super) fn start(
-        access: &Access,
-        process: Option<u32>,
-        origin: Instant,
-        length_min: Duration,
-    ) -> Result<Self, TargetError> {
-        let mut nodes = Vec::new();
-        for node in access.nodes() {
-            let mut control = Control::open(&node)?;
-            let counters = Counters::from(&control.sampled_info()?);
-            let peer = control.peer().clone();
-            nodes.push(Node {
-                control,
-                peer,
-                counters,
-            });
+    pub(super) fn start(access: &Access, settings: Settings) -> Result<Self, TargetError> {
+        let open = |node: &Access| Node::open(node, settings);
+        let mut nodes = access
+            .nodes()
+            .iter()
+            .map(open)
+            .collect::<Result<Vec<_>, _>>()?;
+        if let Some(map) = &access.cluster
+            && let Some(master) = map.master().filter(|_| settings.reads_from_replicas)
+        {
+            for peer in map.peers().into_iter().filter(|peer| *peer != master) {
+                // The load reports a replica that cannot be reached.
+                let replica = open(&Access {
+                    peer,
+                    ..access.alone()
+                })
+                .ok();
+                nodes.extend(replica.map(|node| Node {
+                    is_sampled: false,
+                    ..node
+                }));
+            }
         }
         let mut watcher = Watcher {
             nodes,
-            process,
-            origin,
+            settings,
             samples: Vec::new(),
-            interval: first_interval(length_min),
+            interval: first_interval(settings.length_min),
         };
-        // The thread has the lowest priority, so on a busy machine it may not run before a short load has ended.
-        watcher.sample();
+        // On a busy machine, the thread may not run before a short load has ended.
+        watcher.ask(Due::BOTH);
         let (stop, stopped) = mpsc::channel();
         let is_held = Arc::<AtomicBool>::default();
         let held = Arc::clone(&is_held);
@@ -135,6 +186,10 @@ impl Watch {
     /// Takes a last INFO sample, ends the sampler's thread and returns all samples.
     #[must_use]
     pub fn stop(self) -> Watched {
+        self.stop_with_polls().0
+    }
+
+    pub(crate) fn stop_with_polls(self) -> (Watched, Vec<Polled>) {
         drop(self.stop);
         self.thread.join().unwrap_or_default()
     }
@@ -149,42 +204,76 @@ fn first_interval(length: Duration) -> Duration {
     interval
 }
 
+impl Due {
+    const BOTH: Self = Self {
+        sample: true,
+        poll: true,
+    };
+}
+
 impl Watcher {
     /// Takes samples until `stopped` is closed. Samples are skipped while the server does not answer.
-    fn run(mut self, stopped: &mpsc::Receiver<()>, is_held: &AtomicBool) -> Watched {
-        // The load generator has priority over the sampler.
-        set_idle_priority();
-        while stopped.recv_timeout(self.interval) == Err(RecvTimeoutError::Timeout) {
-            self.thin_out();
+    fn run(mut self, stopped: &mpsc::Receiver<()>, is_held: &AtomicBool) -> (Watched, Vec<Polled>) {
+        let mut elapsed = Duration::ZERO;
+        let mut next_sample = self.interval;
+        let mut next_poll = POLL_INTERVAL;
+        loop {
+            let next = next_sample.min(next_poll);
+            if stopped.recv_timeout(next - elapsed) != Err(RecvTimeoutError::Timeout) {
+                break;
+            }
+            elapsed = next;
+            let due = Due {
+                sample: next_sample == next,
+                poll: next_poll == next,
+            };
+            if due.sample {
+                self.thin_out();
+                next_sample += self.interval;
+            }
+            if due.poll {
+                next_poll += POLL_INTERVAL;
+            }
             if !is_held.load(Ordering::Relaxed) {
-                self.sample();
+                self.ask(due);
             }
         }
-        self.sample();
-        let is_incomplete = |node: &Node| node.counters.is_incomplete;
-        Watched {
-            is_incomplete: self.nodes.iter().any(is_incomplete),
+        self.ask(Due::BOTH);
+        let watched = Watched {
+            is_incomplete: self.nodes.iter().any(|node| node.counters.is_incomplete),
             samples: self.samples,
-        }
+        };
+        (
+            watched,
+            self.nodes
+                .into_iter()
+                .flat_map(|node| node.polled)
+                .collect(),
+        )
     }
 
-    fn sample(&mut self) {
+    fn ask(&mut self, due: Due) {
         // The time of the sample is read before INFO is sent, so that the reply includes everything that happened up to
         // this time.
-        let at_s = self.origin.elapsed().as_secs_f64();
+        let origin = self.settings.origin;
+        let at_s = origin.elapsed().as_secs_f64();
         // `ask` returns `None` for a cluster node that is down, and such nodes are skipped.
-        let answers = self.nodes.iter_mut().filter_map(Node::ask);
+        let answers = self
+            .nodes
+            .iter_mut()
+            .filter_map(|node| node.ask(due, origin));
         let now: Vec<Info> = answers.collect();
         if now.is_empty() {
             return;
         }
         let sum = |name| now.iter().map(|info| info.count(name)).sum::<u64>();
         // Our own process also has the load generator, and `memory-like` says nothing about the process of a real server.
-        let is_unknown = self.process == Some(std::process::id())
+        let is_unknown = self.settings.process == Some(std::process::id())
             || now.iter().any(|info| info.has_field("memory_like"));
         let rss_bytes = match is_unknown {
             true => 0,
             false => self
+                .settings
                 .process
                 .and_then(resident_bytes)
                 .unwrap_or_else(|| sum("used_memory_rss")),
@@ -220,10 +309,98 @@ impl Watcher {
 }
 
 impl Node {
-    /// Reads INFO of this node and updates its counters. Returns `None` if the node is down or does not report its
-    /// memory and evictions.
-    fn ask(&mut self) -> Option<Info> {
-        let info = self.control.sampled_info().ok()?;
+    fn open(access: &Access, settings: Settings) -> Result<Self, TargetError> {
+        let mut control = Control::open(access)?;
+        let info = control.sampled_info()?;
+        let peer = control.peer().clone();
+        let polls = if access.wire().is_memcached() {
+            Err("memcached does not report what it spends its time on")
+        } else if settings.has_virtual_clock {
+            Err("the server runs on a virtual clock")
+        } else if info.is_empty() {
+            Err("the server, or a proxy before it, refuses INFO")
+        } else {
+            let text = control
+                .info_sections(&POLLED_SECTIONS, &["all"])
+                .unwrap_or_default();
+            let has_commands = ServerCounters::parse(&text).has_commands();
+            (has_commands.then(Polls::default))
+                .ok_or("the server, or a proxy before it, has no `INFO commandstats`")
+        };
+        Ok(Self {
+            control,
+            peer: peer.clone(),
+            counters: Counters::from(&info),
+            is_sampled: true,
+            polled: vec![Polled { peer, polls }],
+            quickest_s: f64::INFINITY,
+        })
+    }
+
+    /// Reads INFO of this node and updates its counters. Returns `None` if no sample is due, or if the node is down or does not report
+    /// its memory and evictions.
+    fn ask(&mut self, due: Due, origin: Instant) -> Option<Info> {
+        let is_sample = due.sample && self.is_sampled;
+        let is_poll = due.poll
+            && self
+                .polled
+                .last()
+                .is_some_and(|polled| polled.polls.is_ok());
+        let info = if is_poll {
+            let more: &[&str] = if is_sample { &SAMPLED_SECTIONS } else { &[] };
+            let (text, is_slow) = self.poll(more, origin)?;
+            if is_slow {
+                // A second poll shows where the stall ends, and whether replies are delayed on their way.
+                self.poll(&[], origin);
+            }
+            is_sample.then(|| self.control.read(&text))?
+        } else {
+            is_sample.then(|| self.control.sampled_info().ok())??
+        };
+        self.count(info)
+    }
+
+    /// Returns the text of INFO, which has `more` sections too, and whether the server was slow to answer.
+    fn poll(&mut self, more: &[&str], origin: Instant) -> Option<(String, bool)> {
+        let sections = [&POLLED_SECTIONS, more].concat();
+        let delayed_before = thread_delay().unwrap_or_default();
+        let sent_s = origin.elapsed().as_secs_f64();
+        let text = self.control.info_sections(&sections, &["all"]).ok()?;
+        let answered_s = origin.elapsed().as_secs_f64();
+        let counters = ServerCounters::parse(&text);
+        let poll = Poll {
+            sent_s,
+            answered_s,
+            delayed_s: (thread_delay().unwrap_or_default())
+                .saturating_sub(delayed_before)
+                .as_secs_f64(),
+            server_time_s: counters.time_s,
+        };
+        let peer = self.control.peer();
+        if self
+            .polled
+            .last()
+            .is_some_and(|polled| polled.peer != *peer)
+        {
+            self.polled.push(Polled {
+                peer: peer.clone(),
+                polls: Ok(Polls::default()),
+            });
+        }
+        self.polled
+            .last_mut()?
+            .polls
+            .as_mut()
+            .ok()?
+            .add(poll, counters);
+        self.quickest_s = self.quickest_s.min(poll.round_trip_s());
+        Some((
+            text,
+            poll.round_trip_s() > self.quickest_s + SLOW_MIN_NS as f64 / 1e9,
+        ))
+    }
+
+    fn count(&mut self, info: Info) -> Option<Info> {
         info.reports_memory().then(|| {
             if self.peer != *self.control.peer() {
                 // After a failover, the counters of the new master count from their present values.

@@ -44,6 +44,7 @@ pub mod memory_overhead;
 mod missing_policies;
 mod move_slots;
 mod other_keys;
+pub(crate) mod polls;
 mod probe_keys;
 mod rebalance;
 mod released;
@@ -55,6 +56,7 @@ mod restore_config;
 mod sentinel;
 mod shard_map;
 mod shards;
+pub(crate) mod slowlog;
 mod spawned;
 mod spawned_cluster;
 mod spawned_sentinels;
@@ -77,6 +79,7 @@ pub use free_memory::usable_limit;
 pub(crate) use free_memory::{Shared, Sharing};
 pub use guard::output_buffer::BufferAllowance;
 pub(crate) use guard::{ADMINISTRATION_BYTES, Demand, readers_max};
+pub(crate) use info_sampler::Polled;
 pub use info_sampler::{Watch, Watched};
 pub(crate) use key_list::KeyList;
 pub use lease::Reservation;
@@ -606,13 +609,30 @@ impl RunningTarget {
     ///
     /// When the server cannot be reached.
     pub fn watch(&self, origin: Instant, length_min: Duration) -> Result<Watch, TargetError> {
+        self.watch_with(origin, length_min, false)
+    }
+
+    /// Like [`Self::watch`]. If the load `reads_from_replicas`, those are polled for the causes of stalls too.
+    pub(crate) fn watch_with(
+        &self,
+        origin: Instant,
+        length_min: Duration,
+        reads_from_replicas: bool,
+    ) -> Result<Watch, TargetError> {
         let process = match &self.kind {
             Kind::Spawned(server) => Some(server.process_id()),
             Kind::Cluster(nodes) => nodes.common_process(),
             Kind::Embedded(_) => Some(std::process::id()),
             Kind::External(..) => None,
         };
-        Watch::start(&self.access, process, origin, length_min)
+        let settings = info_sampler::Settings {
+            process,
+            origin,
+            length_min,
+            reads_from_replicas,
+            has_virtual_clock: self.virtual_age().is_some(),
+        };
+        Watch::start(&self.access, settings)
     }
 
     /// Returns how the server ended, such as its exit status, if cachebench started it and it has ended unexpectedly.

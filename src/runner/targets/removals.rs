@@ -3,6 +3,7 @@
 use super::{Control, Info, KeyNumbers, Kind, RunningTarget, TargetError};
 use cachebench_loadgen::memcached::STATS;
 use cachebench_loadgen::{Access, StopFlag, run_for_keys};
+use cachebench_model::server_counters::command_figure;
 use cachebench_traffic::phase::encode::Encoder;
 
 /// The counters of all masters together, since their start.
@@ -57,13 +58,7 @@ impl Removals {
 }
 
 fn calls(info: &Info, command: &str) -> Option<u64> {
-    let counts = info.text(&format!("cmdstat_{command}"));
-    counts
-        .strip_prefix("calls=")?
-        .split(',')
-        .next()?
-        .parse()
-        .ok()
+    command_figure(info.text(&format!("cmdstat_{command}")), "calls")
 }
 
 impl Info {

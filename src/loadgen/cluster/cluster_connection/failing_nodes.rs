@@ -124,12 +124,15 @@ impl ClusterConnection {
             Event::Ready => {
                 self.map.outage().end();
                 let waiting = self.connections.get_mut(node);
-                for (id, before) in waiting
+                for (id, before, held_at) in waiting
                     .map(NodeConnection::take_waiting)
                     .unwrap_or_default()
                 {
+                    // The request has waited for this node since then.
+                    self.watch.now = held_at;
                     self.dispatch(id, node, before);
                 }
+                self.watch.now = Instant::now();
             }
             Event::Lost => {
                 self.close(node, LOST);
@@ -163,9 +166,8 @@ impl ClusterConnection {
     /// Gives the requests that are held back for `node` to the nodes that serve them now.
     #[cold]
     pub(super) fn reroute(&mut self, node: usize) {
-        self.watch.now = Instant::now();
         let waiting = self.connections.get_mut(node);
-        for (id, before) in waiting
+        for (id, before, held_at) in waiting
             .map(NodeConnection::take_waiting)
             .unwrap_or_default()
         {
@@ -176,13 +178,15 @@ impl ClusterConnection {
                 },
                 _ => node,
             };
-            let before = if target == node {
-                before
+            if target == node {
+                self.watch.now = held_at;
+                self.dispatch(id, node, before);
             } else {
-                Before::Nothing
-            };
-            self.dispatch(id, target, before);
+                self.watch.now = Instant::now();
+                self.dispatch(id, target, Before::Nothing);
+            }
         }
+        self.watch.now = Instant::now();
     }
 
     /// Fails the requests for nodes that refuse connections. Call this only in a poll that has no replies to return: the errors follow
@@ -211,7 +215,7 @@ impl ClusterConnection {
         }) else {
             return false;
         };
-        for (id, _) in connection.take_waiting() {
+        for (id, ..) in connection.take_waiting() {
             self.fail(id, UNREACHABLE);
         }
         true

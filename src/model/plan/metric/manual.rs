@@ -12,6 +12,7 @@ mod tests {
     fn heading(topic: Topic) -> &'static str {
         match topic {
             Topic::Requests | Topic::Latency | Topic::Bytes => "Requests",
+            Topic::Stalls => "Stalls",
             Topic::Transactions => "Transactions",
             Topic::Checks => "Operations with a `check`",
             Topic::Connect | Topic::TlsHandshake => "Phases with `reconnect_every`",

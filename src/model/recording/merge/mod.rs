@@ -93,19 +93,21 @@ fn per_second(count: u64, elapsed_s: f64) -> f64 {
 fn add_phase(mine: &mut PhaseRecord, theirs: &PhaseRecord) -> Result<(), Damaged> {
     #[rustfmt::skip]
     let PhaseRecord {
-        started_s, elapsed_s, operations, operations_by_kind, latency_by_kind, connect, tls_handshake, errors, unspecific_error, due,
+        started_s, elapsed_s, operations, operations_by_kind, latency_by_kind, connect, tls_handshake, errors, due,
         in_flight, hits, misses, reads_by_space, bytes, value_bytes, transactions, missing_fields, left_out, refills, moved_keys, replica_lag,
         verified, fan_out, applied, latency, service_time, lateness, queued, client_threads, client_cpu_s, client_spin_s,
         client_delayed_s, client_stall_ns, reconnects, cluster, warm_start,
         // See `add_methods`.
         shared_core: _, unix_socket: _, staggered: _, concurrent: _, batched: _, requests_by_worker: _, coalesced: _,
-        peak_misses: _, peak_errors: _, peak_queries: _, lengths: _, replies: _, blocked: _, outages: _, cpu_quota: _, // See `add_details`.
+        peak_misses: _, peak_errors: _, peak_queries: _, lengths: _, replies: _, blocked: _, outages: _, cpu_quota: _,
+        unspecific_error: _, stalls: _, latency_by_node: _, // See `add_details` and `add_stalls`.
         // These follow from the sums.
         throughput: _, offered_rate: _,
         // The first part of a run has these for all. For separate runs, `leave_out` removes them.
         application: _, server_cpu_s: _, drawn: _, search: _, name: _,
     } = theirs;
     add_details(mine, theirs);
+    add_stalls(mine, theirs)?;
     extend_time(mine, *started_s, *elapsed_s);
     add_latencies(&mut mine.latency_by_kind, latency_by_kind)?;
     add_counts(&mut mine.operations_by_kind, operations_by_kind);
@@ -122,7 +124,6 @@ fn add_phase(mine: &mut PhaseRecord, theirs: &PhaseRecord) -> Result<(), Damaged
         // If one recording lacks the comparison of its counters, the sum is unknown.
         (mine, _) => *mine = None,
     }
-    mine.unspecific_error = (mine.unspecific_error.take()).or_else(|| unspecific_error.clone());
     add(&mut mine.operations, *operations);
     add(&mut mine.due, *due);
     add(&mut mine.in_flight, *in_flight);
@@ -172,6 +173,8 @@ fn add_details(mine: &mut PhaseRecord, theirs: &PhaseRecord) {
         .replies
         .iter()
         .for_each(|one| one.add_to(&mut mine.replies));
+    mine.unspecific_error =
+        (mine.unspecific_error.take()).or_else(|| theirs.unspecific_error.clone());
     add(&mut mine.blocked, theirs.blocked);
     mine.cpu_quota = mine.cpu_quota.or(theirs.cpu_quota);
     if mine.outages.is_some() || theirs.outages.is_some() {
@@ -184,6 +187,23 @@ fn add_details(mine: &mut PhaseRecord, theirs: &PhaseRecord) {
     // All processes see the same collections, so their lengths do not add up.
     let lengths = mine.lengths.into_iter().chain(theirs.lengths);
     mine.lengths = lengths.max_by_key(|lengths| lengths.peak);
+}
+
+/// Call this before the latencies are added.
+fn add_stalls(mine: &mut PhaseRecord, theirs: &PhaseRecord) -> Result<(), Damaged> {
+    add_latencies(&mut mine.latency_by_node, &theirs.latency_by_node)?;
+    let [own_without, their_without] =
+        [&*mine, theirs].map(|phase| phase.latency_without_stalls().cloned());
+    let (Some(own), Some(other)) = (&mut mine.stalls, &theirs.stalls) else {
+        mine.stalls = None;
+        return Ok(());
+    };
+    own.merge(other);
+    let both = own_without
+        .zip(their_without)
+        .filter(|_| !own.list.is_empty());
+    own.latency_without = both.map(|(a, b)| sum(&a, &b)).transpose()?;
+    Ok(())
 }
 
 /// What was special about the measurement of one part holds for the sum.

@@ -1,0 +1,296 @@
+//! What a stall is, and the stalls of a phase.
+//!
+//! A request is slow if it has waited for its reply for [`SLOW_MIN_NS`] and for ten times the median. The wait counts from the actual
+//! send, without the time in which the load generator did not run. Slow requests of one node that are less than [`APART_S`] apart form
+//! a stall. Percentiles would not do, because in a closed loop a stall hits only one request of each connection.
+
+mod cause;
+
+pub use cause::{Blame, Cause, Sender};
+
+use std::ops::Range;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::records::{Latency, PhaseRecord, Recording};
+
+/// Shorter waits are common on any machine.
+pub const SLOW_MIN_NS: u64 = 20_000_000;
+const SLOW_FACTOR: f64 = 10.0;
+/// The limit for slow requests is [`SLOW_MIN_NS`] times one of this many powers of two. The median is known only at the end of a
+/// phase, so the load generator counts for each of these limits.
+pub const OCTAVES: usize = 8;
+/// Redis expires keys in slices that are 100 ms apart, and one wave of them should be one stall.
+pub const APART_S: f64 = 0.15;
+/// The scheduler of a busy machine causes shorter waits, but rarely one of this length.
+pub const LONG_S: f64 = 0.1;
+/// A phase lists this many stalls of the servers, and this many of cachebench itself.
+const LISTED_MAX: usize = 100;
+const OWN_LISTED_MAX: usize = 20;
+
+/// Returns the highest of the [`OCTAVES`] limits that a wait of at least [`SLOW_MIN_NS`] has reached.
+pub fn octave_of(wait_ns: u64) -> usize {
+    ((wait_ns / SLOW_MIN_NS).max(1).ilog2() as usize).min(OCTAVES - 1)
+}
+
+/// The wait from which a request is slow.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct SlowLimit {
+    pub octave: usize,
+}
+
+impl SlowLimit {
+    /// For a server that usually answers within `usual_s`.
+    pub fn above(usual_s: f64) -> Self {
+        let octave = (SLOW_FACTOR * usual_s * 1e9 / SLOW_MIN_NS as f64).log2();
+        Self {
+            octave: (octave.round() as usize).min(OCTAVES - 1),
+        }
+    }
+
+    pub fn of(phase: &PhaseRecord) -> Self {
+        let service_times = phase.service_time.as_ref().unwrap_or(&phase.latency);
+        Self::above(
+            service_times
+                .percentiles_s
+                .get("50")
+                .copied()
+                .unwrap_or(0.0),
+        )
+    }
+
+    pub fn seconds(self) -> f64 {
+        (SLOW_MIN_NS << self.octave) as f64 / 1e9
+    }
+}
+
+/// A time in which requests waited far longer than usual.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct Stall {
+    /// When its first slow request was sent, in seconds since the start of the repetition.
+    pub at_s: f64,
+    /// When its last slow request was answered, in seconds since the start of the repetition.
+    pub ended_s: f64,
+    /// The time in seconds for which slow requests were waiting. The server may have answered in between.
+    pub length_s: f64,
+    /// The longest wait of a single request in seconds.
+    pub longest_wait_s: f64,
+    /// The node that the requests waited for; absent for a single server, and for a stall of cachebench itself.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub node: Option<String>,
+    /// Why the requests waited.
+    #[serde(flatten)]
+    pub blame: Blame,
+}
+
+impl Stall {
+    pub fn is_own(&self) -> bool {
+        self.blame.cause == Cause::Cachebench
+    }
+
+    pub fn overlaps(&self, during_s: &Range<f64>) -> bool {
+        self.at_s < during_s.end && during_s.start < self.ended_s
+    }
+}
+
+/// A number of stalls, and their length together.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct StallTotal {
+    /// Number of stalls.
+    pub count: u64,
+    /// The sum of their lengths in seconds.
+    pub length_s: f64,
+}
+
+impl StallTotal {
+    #[must_use]
+    pub fn plus(self, other: Self) -> Self {
+        Self {
+            count: self.count.saturating_add(other.count),
+            length_s: self.length_s + other.length_s,
+        }
+    }
+
+    pub fn of<'a>(stalls: impl Iterator<Item = &'a Stall>) -> Self {
+        stalls.fold(Self::default(), |sum, stall| Self {
+            count: sum.count + 1,
+            length_s: sum.length_s + stall.length_s,
+        })
+    }
+
+    fn is_empty(&self) -> bool {
+        self.count == 0
+    }
+}
+
+/// The stalls of a phase.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct Stalls {
+    /// The 100 longest stalls of the servers and the 20 longest of cachebench itself, in time order.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub list: Vec<Stall>,
+    /// The stalls of the servers that `list` has no room for.
+    #[serde(skip_serializing_if = "StallTotal::is_empty")]
+    pub unlisted: StallTotal,
+    /// The stalls of cachebench itself that `list` has no room for.
+    #[serde(skip_serializing_if = "StallTotal::is_empty")]
+    pub own_unlisted: StallTotal,
+    /// The latency in those intervals of the timeline that no stall has touched, accurate to 3 %; absent without stalls, and if too
+    /// few requests are left.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub latency_without: Option<Latency>,
+    /// Why the server could not be asked for the causes; absent if it was.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub why_unexplained: Option<String>,
+}
+
+impl Stalls {
+    /// Adds `parts` to the list, and joins the stalls of a node that are close to each other.
+    pub fn add(&mut self, parts: impl IntoIterator<Item = Stall>) {
+        let mut all = std::mem::take(&mut self.list);
+        all.extend(parts);
+        let place = |stall: &Stall| (stall.is_own(), stall.node.clone());
+        all.sort_by(|a, b| place(a).cmp(&place(b)).then(a.at_s.total_cmp(&b.at_s)));
+        all.dedup_by(|next, last| {
+            let is_same = place(next) == place(last) && next.at_s < last.ended_s + APART_S;
+            if is_same {
+                // Two processes that wait at the same time see the same stall.
+                let overlap_s = (last.ended_s.min(next.ended_s) - next.at_s).max(0.0);
+                let longer_s = last.length_s.max(next.length_s);
+                last.length_s = (last.length_s + next.length_s - overlap_s).max(longer_s);
+                last.ended_s = last.ended_s.max(next.ended_s);
+                last.longest_wait_s = last.longest_wait_s.max(next.longest_wait_s);
+                if last.blame.cause == Cause::Unexplained {
+                    last.blame = next.blame.clone();
+                }
+            }
+            is_same
+        });
+        all.sort_by(|a, b| b.length_s.total_cmp(&a.length_s));
+        let (own, of_servers): (Vec<_>, Vec<_>) = all.into_iter().partition(Stall::is_own);
+        for (stalls, room, unlisted) in [
+            (own, OWN_LISTED_MAX, &mut self.own_unlisted),
+            (of_servers, LISTED_MAX, &mut self.unlisted),
+        ] {
+            *unlisted = unlisted.plus(StallTotal::of(stalls.iter().skip(room)));
+            self.list.extend(stalls.into_iter().take(room));
+        }
+        self.list.sort_by(|a, b| a.at_s.total_cmp(&b.at_s));
+    }
+
+    /// Adds the stalls of another process that ran at the same time, except for `latency_without`.
+    pub(super) fn merge(&mut self, other: &Self) {
+        // The unlisted stalls of both are mostly the same ones.
+        if other.unlisted.count > self.unlisted.count {
+            self.unlisted = other.unlisted;
+        }
+        self.own_unlisted = self.own_unlisted.plus(other.own_unlisted);
+        self.add(other.list.iter().cloned());
+    }
+
+    /// The listed stalls that cachebench did not cause itself.
+    pub fn of_servers(&self) -> impl Iterator<Item = &Stall> {
+        self.list.iter().filter(|stall| !stall.is_own())
+    }
+
+    pub fn total(&self) -> StallTotal {
+        StallTotal::of(self.of_servers()).plus(self.unlisted)
+    }
+
+    pub fn own_total(&self) -> StallTotal {
+        StallTotal::of(self.list.iter().filter(|stall| stall.is_own())).plus(self.own_unlisted)
+    }
+
+    /// The longest stall that cachebench did not cause itself.
+    pub fn longest(&self) -> Option<&Stall> {
+        self.of_servers()
+            .max_by(|a, b| a.length_s.total_cmp(&b.length_s))
+    }
+}
+
+impl PhaseRecord {
+    pub fn listed_stalls(&self) -> &[Stall] {
+        self.stalls.as_ref().map_or(&[], |stalls| &stalls.list)
+    }
+
+    /// The latency outside the stalls; `None` if too few requests are left.
+    pub fn latency_without_stalls(&self) -> Option<&Latency> {
+        match self.listed_stalls() {
+            [] => Some(&self.latency),
+            _ => self.stalls.as_ref()?.latency_without.as_ref(),
+        }
+    }
+
+    /// The listed stalls, and the one that a search has met in another trial.
+    pub fn all_stalls_mut(&mut self) -> impl Iterator<Item = &mut Stall> {
+        let listed = self.stalls.iter_mut().flat_map(|stalls| &mut stalls.list);
+        listed.chain(self.search.iter_mut().flat_map(|search| &mut search.stall))
+    }
+}
+
+impl Recording {
+    /// Lets files and reports have the names of the clients that have caused stalls.
+    pub fn show_client_names(&mut self) {
+        let variants = self.variants.iter_mut();
+        let repetitions = variants.flat_map(|variant| &mut variant.repetitions);
+        let phases = repetitions.flat_map(|repetition| &mut repetition.phases);
+        for stall in phases.flat_map(PhaseRecord::all_stalls_mut) {
+            stall.blame.client = stall.blame.hidden_client.take();
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::recording::fixture::stall;
+
+    fn in_ms(stalls: &Stalls) -> Vec<[u64; 3]> {
+        let times = |stall: &Stall| [stall.at_s, stall.ended_s, stall.length_s];
+        let list = stalls.list.iter().map(times);
+        list.map(|times| times.map(|seconds| (seconds * 1e3).round() as u64))
+            .collect()
+    }
+
+    #[test]
+    fn a_distant_server_has_a_higher_limit() {
+        let limits_s = [0.0, 0.002, 0.03, 50.0].map(|usual_s| SlowLimit::above(usual_s).seconds());
+        assert_eq!(limits_s, [0.02, 0.02, 0.32, 2.56]);
+    }
+
+    #[test]
+    fn close_waits_for_the_same_node_are_one_stall() {
+        let elsewhere = Stall {
+            node: Some("other".to_owned()),
+            ..stall(1.05..1.1)
+        };
+        let mut stalls = Stalls::default();
+        stalls.add([
+            stall(1.1..1.125),
+            stall(1.0..1.025),
+            stall(2.0..2.2),
+            elsewhere,
+        ]);
+        // Another process has seen the last one too.
+        stalls.add([stall(2.01..2.21)]);
+        assert_eq!(
+            in_ms(&stalls),
+            [[1000, 1125, 50], [1050, 1100, 50], [2000, 2210, 210]]
+        );
+    }
+
+    #[test]
+    fn the_totals_include_the_stalls_that_the_list_has_no_room_for() {
+        let mut stalls = Stalls::default();
+        let length_s = |second: u32| if second == 249 { 0.5 } else { 0.25 };
+        stalls.add(
+            (0..250).map(|second| stall(f64::from(second)..f64::from(second) + length_s(second))),
+        );
+        assert_eq!(stalls.list.len(), LISTED_MAX);
+        assert_eq!(stalls.total().count, 250);
+        assert_eq!(stalls.total().length_s, 62.75);
+        assert_eq!(stalls.longest().map(|stall| stall.at_s), Some(249.0));
+    }
+}

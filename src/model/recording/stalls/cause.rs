@@ -1,0 +1,157 @@
+//! The causes of stalls, in words and with advice.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// Files contain these names.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Cause {
+    Command,
+    Expiry,
+    Eviction,
+    Fork,
+    Aof,
+    Pause,
+    /// Many quick commands, or many new connections.
+    Flood,
+    Network,
+    /// The server used no CPU time. From outside, a frozen server and a network that passes nothing look the same.
+    Silence,
+    /// An event of the workload, such as a killed master.
+    Event,
+    Cachebench,
+    /// Also a cause of a later version.
+    #[default]
+    #[serde(other)]
+    Unexplained,
+}
+
+/// Who has sent a command.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Sender {
+    /// The load of this run.
+    Load,
+    /// Another client of the server.
+    Other,
+}
+
+/// The cause of a stall with its details. It never has the arguments of a command.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Blame {
+    /// `command`, `expiry`, `eviction`, `fork`, `aof`, `pause`, `flood`, `network`, `silence` (a frozen server, or a network that passes
+    /// nothing), `event`, `cachebench` or `unexplained`. Later versions may add causes.
+    #[schemars(with = "String")]
+    pub cause: Cause,
+    /// The name of the command, or the purpose of the fork; absent if there is none, or if it is unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub detail: Option<String>,
+    /// Who has sent the command; absent if that is unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sender: Option<Sender>,
+    /// The name or the address of the other client; present only with `--show-names`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub client: Option<String>,
+    /// It identifies another application, so it becomes `client` only on request.
+    #[serde(skip)]
+    pub hidden_client: Option<String>,
+}
+
+impl From<Cause> for Blame {
+    fn from(cause: Cause) -> Self {
+        Self {
+            cause,
+            ..Self::default()
+        }
+    }
+}
+
+impl Blame {
+    /// Returns text such as `KEYS from another client`.
+    pub fn told(&self) -> String {
+        let from = match (&self.client, self.sender) {
+            (Some(client), _) => format!(" from client {client}"),
+            (None, Some(Sender::Other)) => " from another client".to_owned(),
+            (None, Some(Sender::Load)) => " from this load".to_owned(),
+            (None, None) => String::new(),
+        };
+        let detail = self.detail.as_deref().unwrap_or_default();
+        match self.cause {
+            Cause::Command if from.is_empty() => format!("slow {detail}"),
+            Cause::Command | Cause::Pause => format!("{detail}{from}"),
+            Cause::Flood => format!("flood of {detail}{from}"),
+            Cause::Fork if detail.is_empty() => "fork".to_owned(),
+            Cause::Fork => format!("fork for {detail}"),
+            Cause::Expiry => "expiry of keys".to_owned(),
+            Cause::Eviction => "eviction of keys".to_owned(),
+            Cause::Aof => "write to the AOF".to_owned(),
+            Cause::Network => "delay in the network".to_owned(),
+            Cause::Silence => "server frozen, or network silent".to_owned(),
+            Cause::Event => "event of the workload".to_owned(),
+            Cause::Cachebench => "cachebench itself was delayed".to_owned(),
+            Cause::Unexplained => "unexplained".to_owned(),
+        }
+    }
+
+    /// Says what the user can do, in sentences without the last period. An event needs no advice.
+    pub fn advice(&self) -> Option<String> {
+        let text = match self.cause {
+            Cause::Command => return Some(self.advice_on_command()),
+            Cause::Event => return None,
+            Cause::Expiry => {
+                "many keys expired at once. Add a random part to their TTLs; for large keys, set `lazyfree-lazy-expire yes`"
+            }
+            Cause::Eviction => {
+                "the server evicted many or large keys at once. Set `lazyfree-lazy-eviction yes`, and lower `maxmemory` only in small steps"
+            }
+            Cause::Fork => {
+                "a fork takes longer the more memory the server has. Let a replica do the saving, or divide the keys among more servers"
+            }
+            Cause::Aof => {
+                "the server waited for its append-only file. Use `appendfsync everysec`, a faster disk or smaller values"
+            }
+            Cause::Pause => {
+                "tools for failovers and upgrades pause clients. Let them use a shorter pause, or one for writes only"
+            }
+            Cause::Flood if self.sender == Some(Sender::Load) => {
+                "this load sent more than the server could answer. Lower its rate or its `pipeline`"
+            }
+            Cause::Flood => {
+                "the server had a burst of other work. Find its sender with CLIENT LIST, and limit its rate or its pipeline"
+            }
+            Cause::Network => {
+                "the server answered at once, but its replies arrived late. Check the network and any proxy on the way"
+            }
+            Cause::Silence => {
+                "the server used no CPU time. Look for a suspended process or VM, CPU throttling, swapping, a slow disk or lost packets"
+            }
+            Cause::Cachebench => {
+                "cachebench's own delays say nothing about the server. Give it a CPU core of its own"
+            }
+            Cause::Unexplained => {
+                "the server's counters show no cause. Look at its log and its machine, or set `latency-monitor-threshold` and ask LATENCY DOCTOR"
+            }
+        };
+        Some(text.to_owned())
+    }
+
+    fn advice_on_command(&self) -> String {
+        let command = self.detail.as_deref().unwrap_or_default();
+        let cure = match command {
+            "KEYS" => "Use SCAN instead",
+            "DEL" => "Use UNLINK instead",
+            "SAVE" => "Use BGSAVE instead",
+            "FLUSHALL" | "FLUSHDB" => "Add the option ASYNC",
+            "HGETALL" => "Use HSCAN instead",
+            "SMEMBERS" => "Use SSCAN instead",
+            _ => "Give it less work per call",
+        };
+        let whose = if self.sender == Some(Sender::Load) || self.client.is_some() {
+            ""
+        } else {
+            "; SLOWLOG GET or --show-names tells who sent it"
+        };
+        format!("all clients wait while {command} runs. {cure}{whose}")
+    }
+}

@@ -1,0 +1,201 @@
+//! What stalls and slow nodes have done to the speed in an answer.
+
+use super::draft::Draft;
+use super::model::{Rating, Series, Topic};
+use super::ranking::Entry;
+use super::run::{Run, Variant};
+use super::words::{counted, list};
+use crate::node_latency::NodeLatency;
+use crate::stalls::PhaseStalls;
+use cachebench_model::plan::metric::PhaseMeasure;
+use cachebench_model::recording::metric::Scope;
+use cachebench_model::recording::stalls::Cause;
+use cachebench_model::stats::format;
+
+/// Stalls matter if they take this share of the time, or raise p99 by this factor.
+const SHARE_MIN: f64 = 0.01;
+const FACTOR_MIN: f64 = 2.0;
+
+const P99: PhaseMeasure = PhaseMeasure::LatencyPercentile(99.0);
+
+pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
+    let is_about_speed = draft.topic == Topic::Speed || run.plan.expects_speed();
+    let cites_p99 = |phase: &str| {
+        draft
+            .series
+            .iter()
+            .any(|series| series.phase == phase && series.name == P99.title())
+    };
+    // The table of several variants has their p99, also where the answer is about their keys.
+    let is_cited = |phase: &str| {
+        is_about_speed || !run.is_compared && draft.topic != Topic::Survival && cites_p99(phase)
+    };
+    let mut phases = PhaseStalls::all(run.recording);
+    phases.retain(|stalls| is_cited(&stalls.phase));
+    let mut nodes = NodeLatency::all(run.recording);
+    nodes.retain(|node| is_cited(&node.phase) && run.plan.events.is_empty());
+    let unplanned = phases
+        .iter()
+        .filter(|stalls| stalls.unplanned().next().is_some());
+    draft.shows_stalls = is_about_speed && unplanned.clone().next().is_some();
+    let worst = unplanned.max_by(|a, b| share(a).total_cmp(&share(b)));
+    let mut told = worst
+        .filter(|_| !draft.has_told_stalls)
+        .and_then(|stalls| of_servers(run, stalls, draft));
+    if told.is_none() && is_about_speed {
+        told = phases
+            .iter()
+            .find_map(|stalls| of_cachebench(run, stalls, draft));
+    }
+    draft.shows_stalls |= told.is_some();
+    draft.say(told);
+    let slow = slow_nodes(run, &nodes, draft);
+    draft.say(slow);
+}
+
+fn share(stalls: &PhaseStalls) -> f64 {
+    stalls.total.length_s / stalls.elapsed_s
+}
+
+fn variant<'a>(run: &Run<'a>, label: &str) -> Option<Variant<'a>> {
+    run.variants
+        .iter()
+        .copied()
+        .find(|variant| variant.label == label)
+}
+
+/// Adds a figure of one variant to the table, and returns its text.
+pub(super) fn cite(
+    draft: &mut Draft,
+    variant: Variant<'_>,
+    [phase, part, name]: [&str; 3],
+    text: String,
+) -> String {
+    let head = Series {
+        name: name.to_owned(),
+        phase: phase.to_owned(),
+        part: part.to_owned(),
+        ..Series::default()
+    };
+    draft.cite_as(
+        head,
+        &[Entry {
+            variant,
+            value: 0.0,
+        }],
+        |_| text.clone(),
+    );
+    text
+}
+
+/// Returns p99 without the stalls, if they have clearly raised it.
+fn lower_p99(variant: Variant<'_>, stalls: &PhaseStalls, draft: &mut Draft) -> Option<String> {
+    let p99_s = variant.value(Scope::phase(&stalls.phase).metric(P99))?;
+    let without_s = stalls
+        .p99_without_s
+        .filter(|without_s| FACTOR_MIN * without_s <= p99_s)?;
+    Some(cite(
+        draft,
+        variant,
+        [&stalls.phase, "", "p99 without stalls"],
+        format::seconds(without_s),
+    ))
+}
+
+fn of_servers(run: &Run<'_>, stalls: &PhaseStalls, draft: &mut Draft) -> Option<String> {
+    let variant = variant(run, &stalls.variant)?;
+    let lower = lower_p99(variant, stalls, draft);
+    if lower.is_none() && share(stalls) < SHARE_MIN {
+        return None;
+    }
+    let place = format!(
+        "{}{}",
+        run.in_phase(&stalls.phase),
+        run.with(&[variant.label])
+    );
+    let in_all = if variant.record.repetitions.len() > 1 {
+        " in all repetitions"
+    } else {
+        ""
+    };
+    let name = format!("stalls{in_all}");
+    let count = cite(
+        draft,
+        variant,
+        [&stalls.phase, "", &name],
+        format::count(stalls.total.count),
+    );
+    draft.figure(
+        &name,
+        count,
+        run.is_compared.then_some(variant.label),
+        Rating::Bad,
+    );
+    let counted = counted(stalls.total.count as f64, "stall");
+    let effect = match lower {
+        Some(p99) if stalls.own_total.count > 0 => {
+            format!("Without {counted}{place} and cachebench's own delays, p99 would be {p99}.")
+        }
+        Some(p99) => format!("Without {counted}{place}, p99 would be {p99}."),
+        None => {
+            let length = cite(
+                draft,
+                variant,
+                [&stalls.phase, "", "stalled"],
+                format::seconds(stalls.total.length_s),
+            );
+            let is_closed_loop = variant.phase(&stalls.phase)?.offered_rate.is_none();
+            let hidden = if is_closed_loop && stalls.p99_without_s.is_some() {
+                "; p99 hides that, because waiting clients send nothing"
+            } else {
+                ""
+            };
+            format!("Requests waited for {length} in {counted}{place}{hidden}.")
+        }
+    };
+    Some(format!("{effect} {}", stalls.cause()?))
+}
+
+/// A busy machine has its own sentence.
+fn of_cachebench(run: &Run<'_>, stalls: &PhaseStalls, draft: &mut Draft) -> Option<String> {
+    let variant = variant(run, &stalls.variant)?;
+    let mut causes = stalls.list.iter().map(|listed| listed.stall.blame.cause);
+    (draft.starved.is_none() && !run.is_compared && causes.all(|cause| cause == Cause::Cachebench))
+        .then_some(())?;
+    let p99 = lower_p99(variant, stalls, draft)?;
+    Some(format!(
+        "Without cachebench's own delays{}, p99 would be {p99}.",
+        run.in_phase(&stalls.phase)
+    ))
+}
+
+/// Names the slow nodes of the phase that has the slowest one.
+fn slow_nodes(run: &Run<'_>, nodes: &[NodeLatency], draft: &mut Draft) -> Option<String> {
+    let by_p99 = |a: &&NodeLatency, b: &&NodeLatency| a.latency.p99_s.total_cmp(&b.latency.p99_s);
+    let slowest = nodes.iter().filter(|node| node.is_slow).max_by(by_p99)?;
+    let beside = nodes
+        .iter()
+        .filter(|node| node.variant == slowest.variant && node.phase == slowest.phase);
+    let (slow, others): (Vec<_>, Vec<_>) = beside.partition(|node| node.is_slow);
+    let next = others.into_iter().max_by(by_p99)?;
+    let variant = variant(run, &slowest.variant)?;
+    let [p99, other_p99] =
+        [(slowest, slowest.node.as_str()), (next, "other nodes")].map(|(node, part)| {
+            cite(
+                draft,
+                variant,
+                [&node.phase, part, "p99"],
+                format::seconds(node.latency.p99_s),
+            )
+        });
+    let names: Vec<&str> = slow.iter().map(|node| node.node.as_str()).collect();
+    let (subject, most) = match names.len() {
+        1 => (format!("Node {} was", slowest.node), ""),
+        _ => (format!("Nodes {} were", list(&names)), "up to "),
+    };
+    Some(format!(
+        "{subject} slow{}{}: p99 was {most}{p99} there, and at most {other_p99} on the others.",
+        run.in_phase(&slowest.phase),
+        run.with(&[variant.label])
+    ))
+}

@@ -1,0 +1,118 @@
+//! Records the stalls of a phase and the latency of each node. After the last phase, [`explain`] finds the causes.
+
+mod causes;
+mod explain;
+mod senders;
+mod window;
+
+pub(crate) use explain::{explain, name_nodes};
+
+use std::collections::BTreeMap;
+
+use hdrhistogram::Histogram;
+
+use cachebench_loadgen::PhaseResult;
+use cachebench_loadgen::counters::MeasuredExt as _;
+use cachebench_loadgen::server_address::Peer;
+use cachebench_loadgen::stalls::{Place, Span};
+use cachebench_loadgen::timeline::{Interval, IntervalExt as _};
+use cachebench_model::recording::records::{Latency, PhaseRecord};
+use cachebench_model::recording::stalls::{Cause, SlowLimit, Stall, Stalls};
+
+/// Fewer requests have no p99.
+const REQUESTS_MIN: u64 = 100;
+/// A node is judged by this quantile of its own latency, so that a distant one is slow, but not in one endless stall. Its median would be
+/// too high if it stalls half of the time.
+const USUAL_OF_NODE: f64 = 0.1;
+
+/// Adds what the load generator has seen to `record`. `nodes` are those of the slot map.
+pub(crate) fn add_to(record: &mut PhaseRecord, driven: &PhaseResult, nodes: &[Peer]) {
+    let Some(waits) = &driven.measured.totals().waits else {
+        return;
+    };
+    let name = |node: usize| Some(nodes.get(node)?.to_string());
+    let of_node = |node: usize| waits.by_node.get(node)?.as_ref();
+    let latencies =
+        (0..nodes.len()).filter_map(|node| Some((name(node)?, Latency::of(of_node(node)?))));
+    record.latency_by_node = latencies.collect::<BTreeMap<_, _>>();
+    let mut is_touched = vec![false; driven.measured.intervals.list.len()];
+    let mut parts = Vec::new();
+    for place in waits.places() {
+        let (node, usual_ns) = match place {
+            Place::Node(node) => (
+                name(node),
+                of_node(node).map(|times| times.value_at_quantile(USUAL_OF_NODE)),
+            ),
+            Place::Cachebench | Place::Server => (None, None),
+        };
+        let limit = SlowLimit::of(record).max(SlowLimit::above(usual_ns.unwrap_or(0) as f64 / 1e9));
+        let spans = waits.spans(place, limit);
+        let mut has_delayed = vec![place != Place::Cachebench; spans.len()];
+        for ((from_ns, to_ns, interval), is_touched) in lives(driven).zip(&mut is_touched) {
+            let first = spans.partition_point(|span| span.to_ns < from_ns);
+            let end = spans.partition_point(|span| span.from_ns < to_ns);
+            // cachebench may be absent while nothing is due.
+            if place != Place::Cachebench || interval.max_ns as f64 / 1e9 >= limit.seconds() {
+                *is_touched |= first < end;
+                has_delayed
+                    .iter_mut()
+                    .take(end)
+                    .skip(first)
+                    .for_each(|has| *has = true);
+            }
+        }
+        let delaying = spans
+            .iter()
+            .zip(has_delayed)
+            .filter(|(_, has_delayed)| *has_delayed);
+        parts.extend(delaying.map(|(span, _)| stall(span, place, node.clone())));
+    }
+    let mut stalls = Stalls::default();
+    if !parts.is_empty() {
+        stalls.add(parts);
+        stalls.latency_without = untouched(&driven.measured.intervals.list, &is_touched);
+    }
+    record.stalls = Some(stalls);
+}
+
+/// Returns each interval of the timeline, with the time from when its slowest request may have been due until its end. That includes the
+/// requests which have queued up behind a stall.
+fn lives(driven: &PhaseResult) -> impl Iterator<Item = (u64, u64, &Interval)> {
+    let intervals = &driven.measured.intervals;
+    (0..).zip(&intervals.list).map(|(number, interval)| {
+        let at_ns = driven.began_ns + number * intervals.width_ns;
+        (
+            at_ns.saturating_sub(interval.max_ns),
+            at_ns + intervals.width_ns,
+            interval,
+        )
+    })
+}
+
+fn stall(span: &Span, place: Place, node: Option<String>) -> Stall {
+    let cause = if place == Place::Cachebench {
+        Cause::Cachebench
+    } else {
+        Cause::Unexplained
+    };
+    Stall {
+        at_s: span.from_ns as f64 / 1e9,
+        ended_s: span.to_ns as f64 / 1e9,
+        length_s: (span.to_ns - span.from_ns) as f64 / 1e9,
+        longest_wait_s: span.longest_wait_ns as f64 / 1e9,
+        node,
+        blame: cause.into(),
+    }
+}
+
+fn untouched(intervals: &[Interval], is_touched: &[bool]) -> Option<Latency> {
+    let mut histogram = Histogram::new_with_bounds(1, 100_000_000_000, 2).ok()?;
+    for (interval, _) in intervals
+        .iter()
+        .zip(is_touched)
+        .filter(|(_, is_touched)| !**is_touched)
+    {
+        interval.add_latencies_to(&mut histogram);
+    }
+    (histogram.len() >= REQUESTS_MIN).then(|| Latency::of(&histogram))
+}
