@@ -27,6 +27,7 @@
 # `scripts/bench.sh replay` instead measures the errors of replays against applications on three real servers, for docs/methods.md.
 # `plan` and `start` measure those of plans on Redis, in the steady state and at the start of a sale, for docs/methods.md.
 # `warm`, `half` and `watch` measure those of `simulate` for a capture, for docs/methods.md.
+# `stalls` measures how often the cause of a stall is named, for docs/methods.md.
 #
 # Further peers are taken from PATH, or from CACHEBENCH_MEMTIER (memtier_benchmark), CACHEBENCH_CACHECANNON (its program valkey-lab),
 # CACHEBENCH_REDIS_BENCHMARK, CACHEBENCH_VALKEY_BENCHMARK, CACHEBENCH_CACHESIM and CACHEBENCH_MRC_PROFILER.
@@ -34,6 +35,15 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 scripts/peers.sh
+if [[ ${1-} == stalls ]]; then
+    cargo build --quiet --locked --release
+    for options in "--server "{redis-server,target/peers/bin/{redis8,valkey}-server} --closed --cluster; do
+        echo "== $options"
+        # shellcheck disable=SC2086 # An option and its value are two words.
+        CB=target/release/cachebench tests/applications/score_stalls.py $options || [[ $? == 1 ]]
+    done
+    exit
+fi
 case ${1-} in
 replay) scorings=(redis:applications redis8:applications valkey:applications redis:further) ;;
 plan) scorings=(redis:applications redis:further redis:held_out) ;;

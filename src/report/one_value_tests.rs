@@ -23,6 +23,7 @@ use cachebench_model::recording::fixture;
 use cachebench_model::recording::peaks::{Lengths, Peak};
 use cachebench_model::recording::records::*;
 use cachebench_model::recording::replies::Replies;
+use cachebench_model::recording::stalls::{Cause, Stall, Stalls};
 use cachebench_verdicts::gate;
 use cachebench_workload::objectives::{any_metric, objective};
 
@@ -46,6 +47,18 @@ fn recorded(nanoseconds: impl Iterator<Item = u64>) -> Latency {
     let mut histogram = Histogram::new(3).unwrap();
     nanoseconds.for_each(|one| histogram.record(one).unwrap());
     Latency::of(&histogram)
+}
+
+/// `k` stalls of `k` eighths of a second, and a longer one of cachebench itself.
+fn stalls(k: u64) -> Stalls {
+    let at = |second: u64| fixture::stall(second as f64..second as f64 + k as f64 / 8.0);
+    let own = Stall {
+        blame: Cause::Cachebench.into(),
+        ..fixture::stall(20.0..25.0)
+    };
+    let mut stalls = Stalls::default();
+    stalls.add((0..k).map(at).chain([own]));
+    stalls
 }
 
 fn application(k: u64) -> ApplicationRecord {
@@ -106,6 +119,7 @@ fn counts(k: u64) -> PhaseRecord {
             peak: 40 * k,
             last: 4 * k,
         }),
+        stalls: Some(stalls(k)),
         moved_keys: Some(Portion { some: k, all: 10 }),
         replica_lag: Some(Lag::new(
             Duration::from_millis(k),
@@ -288,6 +302,9 @@ fn totals() -> Vec<(String, f64)> {
         ("mix.peak_queries", 15.0),
         ("mix.peak_length", 240.0),
         ("mix.final_length", 12.0),
+        ("mix.stalls", 3.0),
+        ("mix.stalls.max", 0.75),
+        ("mix.stalls.total", 41.0 / 24.0),
         ("mix.byte_miss_ratio", 0.2),
         ("mix.transactions", 150.0),
         ("mix.aborts", 15.0),

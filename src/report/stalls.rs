@@ -1,5 +1,8 @@
 //! The stalls of a run, with their causes and what to do about them.
 
+#[cfg(test)]
+mod tests;
+
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -222,10 +225,10 @@ fn table<'a>(recording: &Recording, rows: &[Row<'a>]) -> TableOf<Row<'a>> {
         )
         .column("stall at", |row| format!("{:.1} s", row.listed.in_phase_s))
         .column("length", |row| format::seconds(row.listed.stall.length_s))
-        .column_if(has_nodes, Column::words("node"), |row| {
+        .column_if(has_nodes, Column::prose("node"), |row| {
             row.listed.stall.node.clone().unwrap_or_default()
         })
-        .column(Column::words("cause"), |row| row.listed.text.clone())
+        .column(Column::prose("cause"), |row| row.listed.text.clone())
 }
 
 /// One hint for each cause, with that of the longest stall first.

@@ -60,6 +60,7 @@ mod secrets;
 mod serve;
 mod simulation;
 mod smallest_size;
+mod stalls;
 mod tool;
 mod topology;
 mod trace_as_workload;

@@ -54,6 +54,7 @@ LONGEST_LINE traces/trace/decompress.rs trace | length of a line
 XZ_DICTIONARY_MAX traces/trace/decompress.rs trace | dictionary of an xz file
 NODES_MAX loadgen/cluster/slot_map.rs cluster | nodes that the load generator knows
 REDIRECTIONS_MAX loadgen/cluster/redirect.rs cluster | redirections of a request
+LISTED_MAX model/recording/stalls.rs phase | listed stalls of the servers
 SIZE_MAX_BYTES stored/read.rs recording | size of `recording.json`
 SIZE_MAX runner/parts/place.rs `run --part` | parts
 KEYS_MAX simulator/error.rs `simulate` | keys of a workload

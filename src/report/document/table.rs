@@ -43,6 +43,8 @@ pub(crate) enum RowStyle {
 pub(crate) struct Column {
     pub(super) title: Text,
     pub(super) has_words: bool,
+    /// Whether the terminal aligns it left too.
+    pub(super) is_prose: bool,
     pub(super) importance: Importance,
     pub(super) notes_title: Option<&'static str>,
     meaning: Option<&'static str>,
@@ -71,6 +73,14 @@ impl Column {
         Self {
             has_words: true,
             ..Self::figures(title)
+        }
+    }
+
+    /// A column with long texts, which the terminal aligns left too.
+    pub(crate) fn prose(title: impl Into<Text>) -> Self {
+        Self {
+            is_prose: true,
+            ..Self::words(title)
         }
     }
 

@@ -393,7 +393,21 @@ fn cells(table: &Table, least: Importance) -> Vec<Vec<String>> {
         let notes = noted().map(|(index, _)| at(index, |cell| cell.note.as_ref()));
         line(texts.collect(), notes.collect())
     });
-    std::iter::once(header).chain(rows).collect()
+    let mut rows: Vec<Vec<String>> = std::iter::once(header).chain(rows).collect();
+    for (place, _) in shown()
+        .enumerate()
+        .filter(|(_, (_, column))| column.is_prose)
+    {
+        let longest = rows
+            .iter()
+            .map(|row| length(&row[place]))
+            .max()
+            .unwrap_or(0);
+        for row in &mut rows {
+            row[place] = format!("{:longest$}", row[place]);
+        }
+    }
+    rows
 }
 
 /// Formats a table. The first row is the header. The first column contains names and is aligned left, all others are

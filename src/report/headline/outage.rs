@@ -245,11 +245,17 @@ pub(super) fn tell_unplanned(run: &Run<'_>, draft: &mut Draft) {
             )
         }
     };
-    let place = match run.plan.loads().count() {
-        1 => "the load".to_owned(),
-        _ => format!("phase {}", quoted(phase)),
+    let is_bench = run.recording.is_plain_bench();
+    let place = if is_bench || run.plan.loads().count() == 1 {
+        "the load".to_owned()
+    } else {
+        format!("phase {}", quoted(phase))
     };
-    if let Some(due) = longest.requests {
+    // The first screen of `bench` has the stall in a table instead.
+    if let Some(due) = longest
+        .requests
+        .filter(|_| !is_bench || longest.kind != OutageKind::Silence)
+    {
         draft.has_due_requests = true;
         draft.begin_with(format!("{}.", due.told("meanwhile")));
     }

@@ -30,6 +30,8 @@ fn limited((purpose, rate): (Purpose, f64), capacity: f64) -> Trial {
         kept_up: rate <= capacity,
         queued: false,
         missed: (rate > capacity).then_some(Limit::Server),
+        length_s: if purpose == Purpose::Search { 1.0 } else { 5.0 },
+        stalls: 0,
     }
 }
 
@@ -82,23 +84,105 @@ fn the_interval_encloses_every_limit_after_few_trials() {
 }
 
 #[test]
-fn a_pause_over_any_one_or_two_trials_changes_nothing() {
+fn a_pause_of_the_machine_over_any_one_or_two_trials_changes_nothing() {
     for limit in [300.0, 3000.0, 4100.0, 77_777.0] {
         for (first, count) in (0..30).flat_map(|first| [(first, 1), (first, 2)]) {
             let paused = first..first + count;
             let server = |number, step: (Purpose, f64)| {
-                limited(
-                    step,
-                    if paused.contains(&number) {
-                        step.1 / 3.0
-                    } else {
-                        limit
-                    },
-                )
+                if !paused.contains(&number) {
+                    return limited(step, limit);
+                }
+                Trial {
+                    missed: Some(Limit::Machine),
+                    ..limited(step, step.1 / 3.0)
+                }
             };
             must_enclose(search(&settings(), server).0, limit);
         }
     }
+}
+
+/// Searches on a server that stalls at these times of its load, which makes a trial of less than `harmless_s` miss the objective.
+fn with_stalls(times_s: &[f64], harmless_s: f64) -> (Conclusion, Vec<Trial>) {
+    let settings = Search {
+        to: 16_000.0,
+        ..settings()
+    };
+    let mut trials = Vec::new();
+    let mut now_s = 0.0;
+    while let Some(step) = History::new(&settings, &trials).next() {
+        let mut trial = limited(step, 1e6);
+        if step.0 != Purpose::Search {
+            trial.length_s = History::new(&settings, &trials)
+                .length_for_stalls_s()
+                .max(2.0);
+        }
+        let during_s = now_s..now_s + trial.length_s;
+        let stalls = times_s
+            .iter()
+            .filter(|at_s| during_s.contains(at_s))
+            .count();
+        if trial.length_s < harmless_s * stalls as f64 {
+            trial.stalls = stalls as u64;
+            trial.missed = Some(Limit::Server);
+        }
+        now_s = during_s.end;
+        trials.push(trial);
+    }
+    (History::new(&settings, &trials).conclusion(), trials)
+}
+
+#[test]
+fn no_trial_is_repeated_until_it_falls_between_two_stalls() {
+    for first_s in [0.5, 1.5, 2.5, 3.5, 4.5] {
+        let times_s: Vec<f64> = (0..100)
+            .map(|number| first_s + 5.0 * f64::from(number))
+            .collect();
+        let (conclusion, trials) = with_stalls(&times_s, 30.0);
+        assert_eq!(
+            (conclusion.highest_rate, conclusion.limit),
+            (0.0, Limit::Server),
+            "{trials:?}"
+        );
+        let length_s: f64 = trials.iter().map(|trial| trial.length_s).sum();
+        assert!(length_s < 50.0, "{trials:?}");
+    }
+}
+
+#[test]
+fn a_single_stall_only_lengthens_the_final_trial() {
+    let (conclusion, trials) = with_stalls(&[5.5], 10.0);
+    assert_eq!(conclusion.highest_rate, 16_000.0);
+    assert_eq!(trials.last().unwrap().length_s, 14.0);
+}
+
+#[test]
+fn a_long_trial_that_the_server_has_missed_is_not_repeated() {
+    let (_, trials) = search(&settings(), |_, step| {
+        limited(
+            step,
+            if step.0 == Purpose::Confirm {
+                3000.0
+            } else {
+                5000.0
+            },
+        )
+    });
+    let long = trials
+        .iter()
+        .filter(|trial| trial.purpose == Purpose::Confirm);
+    let rates: Vec<f64> = long.map(|trial| trial.rate).collect();
+    assert!(rates.windows(2).all(|pair| pair[0] != pair[1]), "{rates:?}");
+}
+
+#[test]
+fn a_search_on_a_machine_that_is_too_busy_ends_early() {
+    let (conclusion, trials) = search(&settings(), |number, step| Trial {
+        missed: (number % 3 != 0).then_some(Limit::Machine),
+        ..limited(step, 1e6)
+    });
+    assert_eq!(conclusion.limit, Limit::Machine);
+    assert!(trials.len() <= 12, "{trials:?}");
 }
 
 #[test]

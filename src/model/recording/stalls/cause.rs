@@ -145,6 +145,7 @@ impl Blame {
             "FLUSHALL" | "FLUSHDB" => "Add the option ASYNC",
             "HGETALL" => "Use HSCAN instead",
             "SMEMBERS" => "Use SSCAN instead",
+            "DEBUG" => "Do not use it on a server with load",
             _ => "Give it less work per call",
         };
         let whose = if self.sender == Some(Sender::Load) || self.client.is_some() {
