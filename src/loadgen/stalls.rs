@@ -128,6 +128,8 @@ pub(super) struct StallWatch {
     absences: VecDeque<Range<u64>>,
     /// The longest wait for a server so far, also if it was not slow.
     pub(super) longest_wait_ns: u64,
+    /// Since when the server has been silent, if requests have timed out meanwhile.
+    timed_out_ns: Option<u64>,
     pub(super) waits: Waits,
 }
 
@@ -138,6 +140,7 @@ impl StallWatch {
             longest_turn_ns: 0,
             absences: VecDeque::new(),
             longest_wait_ns: 0,
+            timed_out_ns: None,
             waits: Waits::default(),
         }
     }
@@ -192,6 +195,19 @@ impl StallWatch {
     pub(super) fn note_wait(&mut self, place: Place, during_ns: Range<u64>) {
         if during_ns.end.saturating_sub(during_ns.start) > self.longest_wait_ns.min(SLOW_MIN_NS) {
             self.note_long_wait(place, during_ns);
+        }
+    }
+
+    /// Notes that a request was given up, with no reply from its server since `since_ns`. The stall goes on until [`Self::end_silence`].
+    pub(super) fn note_timeout(&mut self, since_ns: u64) {
+        self.timed_out_ns.get_or_insert(since_ns);
+    }
+
+    /// Call this with each reply, and at the end of the phase.
+    #[inline]
+    pub(super) fn end_silence(&mut self, now_ns: u64) {
+        if let Some(since_ns) = self.timed_out_ns.take() {
+            self.note_wait(Place::Server, since_ns..now_ns);
         }
     }
 
@@ -275,6 +291,16 @@ mod tests {
         assert_eq!(spans_ms(&waits, Place::Server, 0.0), [(50, 400)]);
         let waits = watched(101..300, &[0..1, 50..300]).waits;
         assert_eq!(spans_ms(&waits, Place::Server, 0.0), [(50, 100)]);
+    }
+
+    #[test]
+    fn a_stall_outlasts_the_requests_that_time_out() {
+        let mut watch = watched(0..0, &[0..1, 100..600]);
+        watch.note_timeout(100 * MS);
+        watch.note_timeout(900 * MS);
+        watch.end_silence(2100 * MS);
+        watch.end_silence(3000 * MS);
+        assert_eq!(spans_ms(&watch.waits, Place::Server, 0.0), [(100, 2100)]);
     }
 
     #[test]

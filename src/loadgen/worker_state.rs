@@ -289,6 +289,7 @@ impl State {
                     let come = come.and_then(closed).map_err(LoadError::Disconnected)?;
                     let now_ns = now();
                     self.stalls.turn(now_ns);
+                    self.stalls.end_silence(now_ns);
                     connection.note_replies(&mut self.stalls, self.origin, now_ns);
                     let bytes = self.input.get(..come).unwrap_or_default();
                     self.engine
@@ -436,6 +437,9 @@ impl State {
                 oldest.sent_ns
             };
             self.outages.note_failure(since_ns, now_ns);
+            if timed_out_ns != u64::MAX && connection.cluster().is_none() {
+                self.stalls.note_timeout(since_ns.max(self.replied_ns));
+            }
         }
         // A server may close an idle connection; this is not an error.
         if !connection.pending.is_empty() || !fault.is_transient() {
@@ -519,6 +523,7 @@ impl State {
     fn abandon_pending(&mut self, now_ns: u64) -> (u64, u64) {
         let mut counts = (0, 0);
         self.engine.tally.begin_batch(now_ns);
+        self.stalls.end_silence(now_ns);
         for connection in self.connections.iter_mut().flatten() {
             connection.note_waits(&mut self.stalls, self.origin, now_ns);
             put_all_back(connection);

@@ -15,6 +15,8 @@ const LEVELS: [char; 9] = [' ', '▁', '▂', '▃', '▄', '▅', '▆', '▇',
 /// A process with one busy thread shows a little more than one core, because of its background threads.
 const ONE_CORE_MAX: f64 = 1.1;
 
+type Percentile = fn(LatencyFigures) -> f64;
+
 /// Gives the report of a plain `bench` its title and its sections. They take the place of the answer's table in the terminal.
 pub(super) fn added_to(mut report: Document, recording: &Recording, figures: &Figures) -> Document {
     let plan = &recording.plan;
@@ -93,7 +95,7 @@ fn commands(load: &LoadFigures) -> TableOf<Row> {
         .column("requests/s", |(_, rate, _)| {
             Cell::or_missing(rate.map(format::short))
         });
-    let columns: [(_, fn(LatencyFigures) -> f64); 4] = [
+    let columns: [(_, Percentile); 4] = [
         ("p50", |latency| latency.p50_s),
         ("p99", |latency| latency.p99_s),
         ("p99.9", |latency| latency.p999_s),

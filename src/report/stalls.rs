@@ -150,25 +150,25 @@ pub(super) fn section(recording: &Recording, is_on_screen: bool) -> Section {
         .flat_map(|phase| phase.list.iter().map(move |listed| Row { phase, listed }));
     let rows: Vec<Row<'_>> = rows.collect();
     let shown = most_telling(&rows);
-    let all: u64 = phases
-        .iter()
-        .map(|phase| phase.total.plus(phase.own_total).count)
-        .fold(0, u64::saturating_add);
+    let all = phases.iter().map(|phase| phase.total.count);
+    let all = all.fold(0, u64::saturating_add);
+    let of_servers = |rows: &[Row<'_>]| {
+        let rows = rows.iter().filter(|row| !row.listed.stall.is_own());
+        rows.count() as u64
+    };
     let mut section = Section::new("Stalls")
         .caption(CAPTION)
         .with(table(recording, &shown));
-    if all > shown.len() as u64 {
+    if all > of_servers(&shown) {
         let more = format!(
             "{} of {} stalls; the report lists more.",
-            shown.len(),
+            of_servers(&shown),
             format::count(all)
         );
-        section = section
-            .brief(Block::Sentence(Tone::Quiet, more.into()))
-            .folded(
-                format!("{} of {} stalls", rows.len(), format::count(all)),
-                table(recording, &rows),
-            );
+        section = section.brief(Block::Sentence(Tone::Quiet, more.into()));
+    }
+    if rows.len() > shown.len() {
+        section = section.folded("More stalls".to_owned(), table(recording, &rows));
     }
     section
         .with_all(hints(&shown))
@@ -253,7 +253,10 @@ fn hints(rows: &[Row<'_>]) -> Vec<Block> {
             .as_ref()
             .filter(|_| row.listed.stall.blame.cause == Cause::Unexplained);
         let hint = match why {
-            Some(why) => Some(("note", format!("the stalls have no cause, because {why}."))),
+            Some(why) => Some((
+                "note",
+                format!("a cause could not be looked for, because {why}."),
+            )),
             None => row
                 .listed
                 .advice

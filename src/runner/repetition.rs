@@ -364,7 +364,9 @@ impl Run<'_> {
             &polled,
             &mut state.repetition,
         );
+        // Users know their own servers by their addresses.
         let cluster = state.server.cluster_control();
+        let cluster = cluster.filter(|_| !self.plan.target.is_external());
         let nodes = state.nodes();
         stalls::name_nodes(&mut state.repetition, &nodes, &|node| {
             node_name(cluster.as_ref(), node)

@@ -78,7 +78,7 @@ fn without_info_a_stall_is_found_and_a_note_says_why_it_has_no_cause() {
     let ending = stalled(&server, &Place::with(WORKLOAD), &target);
     must_say(
         &ending,
-        "the stalls have no cause, because the server, or a proxy before it, refuses INFO",
+        "a cause could not be looked for, because the server, or a proxy before it, refuses INFO",
     );
 }
 

@@ -11,6 +11,7 @@ use cachebench_model::ClusterLoadExt as _;
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure};
 use cachebench_model::plan::{ClusterAction, ClusterNode, Phase};
 use cachebench_model::recording::metric::Scope;
+use cachebench_model::recording::outages::OutageKind;
 use cachebench_model::recording::records::{EventRecord, RecoveryRecord};
 use cachebench_model::stats::format;
 

@@ -1,5 +1,6 @@
 //! What stalls and slow nodes have done to the speed in an answer.
 
+use super::capitalized;
 use super::draft::Draft;
 use super::model::{Rating, Series, Topic};
 use super::ranking::Entry;
@@ -15,6 +16,8 @@ use cachebench_model::stats::format;
 /// Stalls matter if they take this share of the time, or raise p99 by this factor.
 const SHARE_MIN: f64 = 0.01;
 const FACTOR_MIN: f64 = 2.0;
+/// The table of the answer has this many slow nodes, and the slowest one.
+const SLOW_ROWS_MAX: usize = 3;
 
 const P99: PhaseMeasure = PhaseMeasure::LatencyPercentile(99.0);
 
@@ -179,19 +182,30 @@ fn slow_nodes(run: &Run<'_>, nodes: &[NodeLatency], draft: &mut Draft) -> Option
     let (slow, others): (Vec<_>, Vec<_>) = beside.partition(|node| node.is_slow);
     let next = others.into_iter().max_by(by_p99)?;
     let variant = variant(run, &slowest.variant)?;
-    let [p99, other_p99] =
-        [(slowest, slowest.node.as_str()), (next, "other nodes")].map(|(node, part)| {
-            cite(
-                draft,
-                variant,
-                [&node.phase, part, "p99"],
-                format::seconds(node.latency.p99_s),
-            )
-        });
+    let mut cite_p99 = |node: &NodeLatency, part: &str| {
+        let text = format::seconds(node.latency.p99_s);
+        cite(draft, variant, [&node.phase, part, "p99"], text)
+    };
+    for node in slow.iter().take(SLOW_ROWS_MAX) {
+        cite_p99(node, &node.node);
+    }
+    let p99 = cite_p99(slowest, &slowest.node);
+    let other_p99 = cite_p99(
+        next,
+        if slow.len() > SLOW_ROWS_MAX {
+            "fast nodes"
+        } else {
+            "other nodes"
+        },
+    );
     let names: Vec<&str> = slow.iter().map(|node| node.node.as_str()).collect();
-    let (subject, most) = match names.len() {
-        1 => (format!("Node {} was", slowest.node), ""),
-        _ => (format!("Nodes {} were", list(&names)), "up to "),
+    // A name such as `master 1` needs no noun.
+    let is_address = !slowest.node.contains(' ');
+    let (subject, most) = match (names.len(), is_address) {
+        (1, true) => (format!("Node {} was", slowest.node), ""),
+        (1, false) => (format!("{} was", capitalized(&slowest.node)), ""),
+        (_, true) => (format!("Nodes {} were", list(&names)), "up to "),
+        (_, false) => (format!("{} were", capitalized(&list(&names))), "up to "),
     };
     Some(format!(
         "{subject} slow{}{}: p99 was {most}{p99} there, and at most {other_p99} on the others.",

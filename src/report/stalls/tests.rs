@@ -134,7 +134,7 @@ fn one_note_says_why_stalls_have_no_cause() {
         .why_unexplained = Some("INFO is refused".to_owned());
     assert_eq!(
         screen(&recording)
-            .matches("have no cause, because INFO is refused")
+            .matches("not be looked for, because INFO is refused")
             .count(),
         1
     );

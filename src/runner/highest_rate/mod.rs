@@ -288,6 +288,13 @@ impl<'a> History<'a> {
     /// if it has answered hardly more than `highest_rate` when it got clearly more.
     fn cause(self, rate: f64, highest_rate: f64) -> Limit {
         let trials = || self.of(Purpose::Search).chain(self.of(Purpose::Confirm));
+        let is_stalled = |trial: &Trial| trial.rate == rate && trial.stalls > 0;
+        if self
+            .of(Purpose::Confirm)
+            .any(|trial| is_stalled(trial) && self.is_long_enough(trial))
+        {
+            return Limit::Server;
+        }
         // That no rate meets the objective rests on the trials of all rates, since a higher one can succeed where the lowest does not.
         if highest_rate == 0.0 && trials().any(|trial| trial.missed == Some(Limit::Machine)) {
             return Limit::Machine;

@@ -150,6 +150,21 @@ fn no_trial_is_repeated_until_it_falls_between_two_stalls() {
 }
 
 #[test]
+fn a_busy_machine_at_high_rates_does_not_excuse_the_stalls_at_low_ones() {
+    let times_s: Vec<f64> = (0..100)
+        .map(|number| 5.0 * f64::from(number) + 2.5)
+        .collect();
+    let (_, mut trials) = with_stalls(&times_s, 30.0);
+    let spoilt = Trial {
+        missed: Some(Limit::Machine),
+        ..limited((Purpose::Search, 32_000.0), 1e6)
+    };
+    trials.insert(0, spoilt);
+    let conclusion = History::new(&settings(), &trials).conclusion();
+    assert_eq!(conclusion.limit, Limit::Server);
+}
+
+#[test]
 fn a_single_stall_only_lengthens_the_final_trial() {
     let (conclusion, trials) = with_stalls(&[5.5], 10.0);
     assert_eq!(conclusion.highest_rate, 16_000.0);

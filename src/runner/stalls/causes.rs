@@ -22,6 +22,10 @@ const AOF_BYTES_PER_S: f64 = 20e6;
 const JUMP: f64 = 10.0;
 /// The time of these commands is that of their fork.
 const FORKING: [&str; 4] = ["bgsave", "bgrewriteaof", "psync", "sync"];
+/// These wait for a timer, a disk or another server, and keep all clients waiting meanwhile.
+const SLEEPING: [&str; 5] = ["debug", "save", "flushall", "migrate", "config|rewrite"];
+/// These let only their own connection wait.
+const WAITING: [&str; 2] = ["wait", "waitaof"];
 const PAUSING: [&str; 2] = ["client|pause", "failover"];
 
 pub(super) const CONNECTIONS: &str = "new connections";
@@ -46,6 +50,12 @@ pub(super) fn find<'a>(window: &Window<'a>, clues: &Clues<'_>) -> Option<Finding
         .or_else(|| without_work(window, clues))
 }
 
+/// Whether a slow command has taken much less time than the stall, so that something else must have caused the rest.
+pub(super) fn is_partial(window: &Window<'_>, name: &str) -> bool {
+    let time_s = window.growth(&Counter::CommandTime(name.to_owned()));
+    !WAITING.contains(&name) && time_s < (1.0 - COVERED_MIN) * window.stall.length_s
+}
+
 /// The activity whose timer covers most of the stall.
 fn by_timer<'a>(window: &Window<'a>, clues: &Clues<'_>) -> Option<Finding<'a>> {
     let needed_s = COVERED_MIN * window.stall.length_s;
@@ -66,19 +76,21 @@ fn by_timer<'a>(window: &Window<'a>, clues: &Clues<'_>) -> Option<Finding<'a>> {
             .filter(|excess_s| *excess_s >= needed_s)?;
         Some((excess_s, of_timer(window, counter, clues)?))
     });
+    // The time of EXEC includes that of its commands, which tell more.
+    let is_inner = |(_, (_, name)): &(f64, Finding<'_>)| *name != Some("exec");
     timers
-        .max_by(|a, b| a.0.total_cmp(&b.0))
+        .max_by(|a, b| is_inner(a).cmp(&is_inner(b)).then(a.0.total_cmp(&b.0)))
         .map(|(_, finding)| finding)
 }
 
-/// Timers count the time of day, also while the server is frozen. So one that runs all the time needs CPU time beside it.
+/// Timers count the time of day, also while the server is frozen. So they need CPU time beside them.
 fn of_timer<'a>(window: &Window<'a>, timer: &'a Counter, clues: &Clues<'_>) -> Option<Finding<'a>> {
     match timer {
         Counter::CommandTime(name) if FORKING.contains(&name.as_str()) => None,
         Counter::CommandTime(name) => {
             let is_rare = window.usual(timer) == 0.0 && !(clues.is_sent)(name) && name != "info";
-            // DEBUG SLEEP takes no CPU time.
-            (is_rare || name == "debug" || window.has_worked()).then_some(())?;
+            let is_busy = window.has_worked() || is_rare && !window.was_idle();
+            (is_busy || SLEEPING.contains(&name.as_str())).then_some(())?;
             Some((slow_or_many(window, name, clues)?, Some(name)))
         }
         Counter::ExpiryTime => {
@@ -163,5 +175,15 @@ fn without_work<'a>(window: &Window<'a>, clues: &Clues<'_>) -> Option<Finding<'a
     if !window.has_worked() && window.late_replies(clues.absent_s) >= 2 {
         return Some((Cause::Network, None));
     }
-    (window.was_idle() && window.stall.longest_wait_s >= LONG_S).then_some((Cause::Silence, None))
+    let is_awaited = |name: &&str| {
+        (clues.is_sent)(name) && window.growth(&Counter::Calls((*name).to_owned())) > 0.0
+    };
+    if let Some(name) = WAITING.into_iter().find(is_awaited)
+        && !window.has_slow_poll()
+    {
+        return Some((Cause::Command, Some(name)));
+    }
+    let is_silent = window.has_slow_poll() || !window.has_poll_within();
+    (is_silent && window.was_idle() && window.stall.longest_wait_s >= LONG_S)
+        .then_some((Cause::Silence, None))
 }

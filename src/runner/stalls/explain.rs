@@ -149,7 +149,7 @@ impl Evidence<'_> {
         }
         let is_its =
             |server: &&Server<'_>| is_single || stall.node == Some(server.polled.peer.to_string());
-        let mut why = Err("its node has joined during the run, and was not polled");
+        let mut why = Err("the node was not polled, since it had no connection at the start");
         for server in self.servers.iter().filter(is_its) {
             let polls = server.polled.polls.as_ref().map_err(|why| *why)?;
             let is_calm = |during_s: &Range<f64>| is_calm(during_s, stall, phase);
@@ -196,6 +196,7 @@ impl Evidence<'_> {
             return Some(blame);
         }
         let calls = if cause == Cause::Command {
+            blame.is_partial = causes::is_partial(window, name);
             logged(name)
         } else {
             Vec::new()

@@ -11,6 +11,7 @@ use cachebench_model::server_counters::Counter;
 const CALM_STEPS: usize = 31;
 /// If the polls around a stall are further away than this, the counters may show something else.
 const MARGIN_MAX_S: f64 = 2.0;
+const SLOW_MIN_S: f64 = SLOW_MIN_NS as f64 / 1e9;
 
 pub(super) struct Window<'a> {
     pub(super) stall: &'a Stall,
@@ -151,6 +152,18 @@ impl<'a> Window<'a> {
                 .is_some_and(|(_, most_s)| most_s < self.stall.length_s / 5.0)
     }
 
+    pub(super) fn has_slow_poll(&self) -> bool {
+        let mut steps = self.steps.iter();
+        steps.any(|step| step.after.round_trip_s() >= SLOW_MIN_S)
+    }
+
+    /// Whether a poll was sent at a time when a silent server would have made it slow.
+    pub(super) fn has_poll_within(&self) -> bool {
+        let within_s = self.stall.at_s..self.stall.ended_s - SLOW_MIN_S;
+        let mut steps = self.steps.iter();
+        steps.any(|step| within_s.contains(&step.after.sent_s))
+    }
+
     /// The clock of the server minus that of the repetition. The reply with the quickest way back shows it best.
     pub(super) fn clock_offset_s(&self) -> Option<f64> {
         let polls = self
@@ -175,8 +188,6 @@ impl<'a> Window<'a> {
             let way_s = (poll.server_time_s? - offset_s).max(poll.sent_s)..poll.answered_s;
             Some(way_s.end - way_s.start - poll.delayed_s - absent_s(&way_s))
         });
-        ways_s
-            .filter(|way_s| *way_s >= SLOW_MIN_NS as f64 / 1e9)
-            .count()
+        ways_s.filter(|way_s| *way_s >= SLOW_MIN_S).count()
     }
 }

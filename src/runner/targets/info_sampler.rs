@@ -81,7 +81,7 @@ struct Node {
     /// The server to which the counters belong.
     peer: Peer,
     counters: Counters,
-    /// Whether the samples include it, which is not so for the replicas of a single master.
+    /// Whether the samples include it, which is not so for replicas.
     is_sampled: bool,
     /// The last one is that of the present server. There are several after a failover.
     polled: Vec<Polled>,
@@ -137,10 +137,15 @@ impl Watch {
             .iter()
             .map(open)
             .collect::<Result<Vec<_>, _>>()?;
-        if let Some(map) = &access.cluster
-            && let Some(master) = map.master().filter(|_| settings.reads_from_replicas)
+        if let Some(map) = access
+            .cluster
+            .as_ref()
+            .filter(|_| settings.reads_from_replicas)
         {
-            for peer in map.peers().into_iter().filter(|peer| *peer != master) {
+            for (peer, _) in map.replica_list() {
+                if nodes.iter().any(|node| node.peer == peer) {
+                    continue;
+                }
                 // The load reports a replica that cannot be reached.
                 let replica = open(&Access {
                     peer,

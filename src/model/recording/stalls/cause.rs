@@ -53,6 +53,9 @@ pub struct Blame {
     /// The name or the address of the other client; present only with `--show-names`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub client: Option<String>,
+    /// Whether the command explains less than two thirds of the stall; absent if not.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_partial: bool,
     /// It identifies another application, so it becomes `client` only on request.
     #[serde(skip)]
     pub hidden_client: Option<String>,
@@ -77,9 +80,10 @@ impl Blame {
             (None, None) => String::new(),
         };
         let detail = self.detail.as_deref().unwrap_or_default();
+        let partly = if self.is_partial { "partly " } else { "" };
         match self.cause {
-            Cause::Command if from.is_empty() => format!("slow {detail}"),
-            Cause::Command | Cause::Pause => format!("{detail}{from}"),
+            Cause::Command if from.is_empty() => format!("{partly}slow {detail}"),
+            Cause::Command | Cause::Pause => format!("{partly}{detail}{from}"),
             Cause::Flood => format!("flood of {detail}{from}"),
             Cause::Fork if detail.is_empty() => "fork".to_owned(),
             Cause::Fork => format!("fork for {detail}"),
@@ -100,7 +104,7 @@ impl Blame {
             Cause::Command => return Some(self.advice_on_command()),
             Cause::Event => return None,
             Cause::Expiry => {
-                "many keys expired at once. Add a random part to their TTLs; for large keys, set `lazyfree-lazy-expire yes`"
+                "many keys expired at once, or a large one. Add a random part to their TTLs; for large keys, set `lazyfree-lazy-expire yes`"
             }
             Cause::Eviction => {
                 "the server evicted many or large keys at once. Set `lazyfree-lazy-eviction yes`, and lower `maxmemory` only in small steps"
@@ -139,6 +143,11 @@ impl Blame {
     fn advice_on_command(&self) -> String {
         let command = self.detail.as_deref().unwrap_or_default();
         let cure = match command {
+            "WAIT" | "WAITAOF" => {
+                return format!(
+                    "{command} waits for replicas or the disk. Check that they exist and keep up"
+                );
+            }
             "KEYS" => "Use SCAN instead",
             "DEL" => "Use UNLINK instead",
             "SAVE" => "Use BGSAVE instead",
@@ -151,7 +160,7 @@ impl Blame {
         let whose = if self.sender == Some(Sender::Load) || self.client.is_some() {
             ""
         } else {
-            "; SLOWLOG GET or --show-names tells who sent it"
+            "; SLOWLOG GET or --show-names may tell who sent it"
         };
         format!("all clients wait while {command} runs. {cure}{whose}")
     }

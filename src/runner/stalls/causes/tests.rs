@@ -15,6 +15,7 @@ struct Case {
     is_closed_loop: bool,
     /// The time for each reply of the polls around the stall.
     way_back_s: f64,
+    answers_polls: bool,
 }
 
 impl Case {
@@ -46,7 +47,7 @@ impl Case {
     fn found(self) -> Option<(Cause, Option<String>)> {
         let mut polls = Polls::default();
         for sent_s in (0..30).map(|number| f64::from(number) * 0.16) {
-            let is_stalled = (2.0..2.2).contains(&sent_s);
+            let is_stalled = (2.0..2.2).contains(&sent_s) && !self.answers_polls;
             let executed_s = if is_stalled { 2.2 } else { sent_s };
             let way_back_s = if (2.0..2.3).contains(&sent_s) {
                 self.way_back_s
@@ -65,7 +66,7 @@ impl Case {
         let window = Window::around(&stall, &polls, &|during_s| !stall.overlaps(during_s)).unwrap();
         let clues = Clues {
             absent_s: &|_| 0.0,
-            is_sent: &|name| name == "get",
+            is_sent: &|name| matches!(name, "get" | "wait"),
             logged_s: &|_| 0.0,
         };
         find(&window, &clues).map(|(cause, detail)| (cause, detail.map(str::to_owned)))
@@ -112,8 +113,20 @@ fn a_slow_command_is_named_also_if_the_load_sends_its_kind() {
 }
 
 #[test]
-fn a_freeze_within_a_command_of_the_load_is_not_blamed_on_it() {
-    with_command("get", 1, 200_000, 0.0).must_be(Some((Cause::Silence, None)));
+fn a_freeze_within_a_command_is_not_blamed_on_it() {
+    for name in ["get", "keys"] {
+        with_command(name, 1, 200_000, 0.0).must_be(Some((Cause::Silence, None)));
+    }
+}
+
+#[test]
+fn a_server_that_answers_the_polls_is_not_frozen() {
+    let answering = |name| Case {
+        answers_polls: true,
+        ..with_command(name, 1, 5, 0.0)
+    };
+    answering("ping").must_be(None);
+    answering("wait").must_be(Some((Cause::Command, Some("wait"))));
 }
 
 #[test]
