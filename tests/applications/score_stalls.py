@@ -22,7 +22,16 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
-from servers import HOST, PATIENCE_S, Connection, RigError, connect_when_ready, encode, free_port, running
+from servers import (
+    HOST,
+    PATIENCE_S,
+    Connection,
+    RigError,
+    connect_when_ready,
+    encode,
+    free_port,
+    running,
+)
 
 WORKLOAD = """
 keys: 300

@@ -69,12 +69,16 @@ pub struct Trial {
     pub queued: bool,
     /// Why the trial missed the objective; absent if it met it.
     pub missed: Option<Limit>,
-    /// For how long requests were scheduled, in seconds; 0 in recordings without this field.
-    #[serde(default)]
+    /// For how long requests were scheduled, in seconds; absent in earlier recordings.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub length_s: f64,
-    /// Number of the server's stalls, if they have made the trial miss the objective; otherwise 0.
-    #[serde(default)]
+    /// Number of the server's stalls, if they have made the trial miss the objective; otherwise absent.
+    #[serde(default, skip_serializing_if = "is_default")]
     pub stalls: u64,
+}
+
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
 }
 
 /// Why a search makes a trial.

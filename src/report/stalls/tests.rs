@@ -1,3 +1,5 @@
+//! Tests what the screen says about stalls, slow nodes and `bench`.
+
 use hdrhistogram::Histogram;
 
 use crate::document::one_screen::{self, Screen};

@@ -1,3 +1,5 @@
+//! Tests the causes on counters that are made up, so that the true cause is known.
+
 use super::*;
 use crate::targets::polls::{Poll, Polls};
 use cachebench_model::recording::fixture::stall;
@@ -125,8 +127,9 @@ fn a_server_that_answers_the_polls_is_not_frozen() {
         answers_polls: true,
         ..with_command(name, 1, 5, 0.0)
     };
-    answering("ping").must_be(None);
-    answering("wait").must_be(Some((Cause::Command, Some("wait"))));
+    assert_eq!(answering("ping").found(), None);
+    let waiting = (Cause::Command, Some("wait".to_owned()));
+    assert_eq!(answering("wait").found(), Some(waiting));
 }
 
 #[test]
