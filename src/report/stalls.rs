@@ -16,7 +16,7 @@ use cachebench_model::stats::format;
 /// The terminal has this many rows, and a page this many before its folded table.
 const ROWS_MAX: usize = 4;
 
-const CAPTION: &str = "A stall is a time in which requests waited for at least 20 ms, and for ten times the median. Times count from the start \
+const CAPTION: &str = "A stall is a time in which requests waited for at least 20 ms, and for ten times the usual latency. Times count from the start \
     of the phase. The causes come from the server's INFO and SLOWLOG.";
 
 /// The stalls of one phase in all repetitions of a variant.

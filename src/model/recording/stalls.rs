@@ -1,7 +1,7 @@
 //! What a stall is, and the stalls of a phase.
 //!
-//! A request is slow if it has waited for its reply for [`SLOW_MIN_NS`] and for ten times the median. The wait counts from the actual
-//! send, without the time in which the load generator did not run. Slow requests of one node that are less than [`APART_S`] apart form
+//! A request is slow if it has waited for its reply for [`SLOW_MIN_NS`] and for ten times the usual latency. The wait counts from the
+//! actual send, without the time in which the load generator did not run. Slow requests of one node that are less than [`APART_S`] apart form
 //! a stall. Percentiles would not do, because in a closed loop a stall hits only one request of each connection.
 
 mod cause;
@@ -10,6 +10,7 @@ pub use cause::{Blame, Cause, Sender};
 
 use std::ops::Range;
 
+use hdrhistogram::Histogram;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -18,7 +19,9 @@ use super::records::{Latency, PhaseRecord, Recording};
 /// Shorter waits are common on any machine.
 pub const SLOW_MIN_NS: u64 = 20_000_000;
 const SLOW_FACTOR: f64 = 10.0;
-/// The limit for slow requests is [`SLOW_MIN_NS`] times one of this many powers of two. The median is known only at the end of a
+/// The usual latency. The median would be that of the stall in a short phase which is stalled most of the time.
+const USUAL_QUANTILE: f64 = 0.1;
+/// The limit for slow requests is [`SLOW_MIN_NS`] times one of this many powers of two. The usual latency is known only at the end of a
 /// phase, so the load generator counts for each of these limits.
 pub const OCTAVES: usize = 8;
 /// Redis expires keys in slices that are 100 ms apart, and one wave of them should be one stall.
@@ -51,13 +54,14 @@ impl SlowLimit {
 
     pub fn of(phase: &PhaseRecord) -> Self {
         let service_times = phase.service_time.as_ref().unwrap_or(&phase.latency);
-        Self::above(
-            service_times
-                .percentiles_s
-                .get("50")
-                .copied()
-                .unwrap_or(0.0),
-        )
+        service_times
+            .histogram()
+            .map_or(Self::above(0.0), |times| Self::of_times(&times))
+    }
+
+    /// For a server with these service times in nanoseconds.
+    pub fn of_times(times: &Histogram<u64>) -> Self {
+        Self::above(times.value_at_quantile(USUAL_QUANTILE) as f64 / 1e9)
     }
 
     pub fn seconds(self) -> f64 {
@@ -258,6 +262,14 @@ mod tests {
     fn a_distant_server_has_a_higher_limit() {
         let limits_s = [0.0, 0.002, 0.03, 50.0].map(|usual_s| SlowLimit::above(usual_s).seconds());
         assert_eq!(limits_s, [0.02, 0.02, 0.32, 2.56]);
+    }
+
+    #[test]
+    fn a_stall_that_most_requests_have_met_does_not_raise_the_limit() {
+        let mut times = Histogram::new(2).unwrap();
+        times.record_n(100_000, 20).unwrap();
+        times.record_n(500_000_000, 80).unwrap();
+        assert_eq!(SlowLimit::of_times(&times).seconds(), 0.02);
     }
 
     #[test]

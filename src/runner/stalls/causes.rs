@@ -183,7 +183,9 @@ fn without_work<'a>(window: &Window<'a>, clues: &Clues<'_>) -> Option<Finding<'a
     {
         return Some((Cause::Command, Some(name)));
     }
-    let is_silent = window.has_slow_poll() || !window.has_poll_within();
+    // Without a timer for the AOF, a wait for its disk looks the same.
+    let may_sync = !window.has_aof_time && window.growth(&Counter::AofBytes) > 0.0;
+    let is_silent = !may_sync && (window.has_slow_poll() || !window.has_poll_within());
     (is_silent && window.was_idle() && window.stall.longest_wait_s >= LONG_S)
         .then_some((Cause::Silence, None))
 }

@@ -21,9 +21,6 @@ use cachebench_model::recording::stalls::{Cause, SlowLimit, Stall, Stalls};
 
 /// Fewer requests have no p99.
 const REQUESTS_MIN: u64 = 100;
-/// A node is judged by this quantile of its own latency, so that a distant one is slow, but not in one endless stall. Its median would be
-/// too high if it stalls half of the time.
-const USUAL_OF_NODE: f64 = 0.1;
 
 /// Adds what the load generator has seen to `record`. `nodes` are those of the slot map.
 pub(crate) fn add_to(record: &mut PhaseRecord, driven: &PhaseResult, nodes: &[Peer]) {
@@ -37,15 +34,14 @@ pub(crate) fn add_to(record: &mut PhaseRecord, driven: &PhaseResult, nodes: &[Pe
     record.latency_by_node = latencies.collect::<BTreeMap<_, _>>();
     let mut is_touched = vec![false; driven.measured.intervals.list.len()];
     let mut parts = Vec::new();
+    let of_phase = SlowLimit::of(record);
     for place in waits.places() {
-        let (node, usual_ns) = match place {
-            Place::Node(node) => (
-                name(node),
-                of_node(node).map(|times| times.value_at_quantile(USUAL_OF_NODE)),
-            ),
+        // A node is judged by its own latency, so that a distant one is slow, but not in one endless stall.
+        let (node, limit) = match place {
+            Place::Node(node) => (name(node), of_node(node).map(SlowLimit::of_times)),
             Place::Cachebench | Place::Server => (None, None),
         };
-        let limit = SlowLimit::of(record).max(SlowLimit::above(usual_ns.unwrap_or(0) as f64 / 1e9));
+        let limit = limit.map_or(of_phase, |limit| limit.max(of_phase));
         let spans = waits.spans(place, limit);
         let mut has_delayed = vec![place != Place::Cachebench; spans.len()];
         for ((from_ns, to_ns, interval), is_touched) in lives(driven).zip(&mut is_touched) {

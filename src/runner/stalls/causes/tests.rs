@@ -133,6 +133,15 @@ fn a_server_that_answers_the_polls_is_not_frozen() {
 }
 
 #[test]
+fn an_idle_server_with_an_aof_but_no_timer_for_it_is_not_called_frozen() {
+    let appending = Case {
+        fields: &[("aof_current_size", 5000)],
+        ..Case::default()
+    };
+    appending.must_be(None);
+}
+
+#[test]
 fn steady_expiry_and_eviction_explain_nothing() {
     Case::default().must_be(Some((Cause::Silence, None)));
     working(&[]).must_be(None);
