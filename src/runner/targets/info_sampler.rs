@@ -22,13 +22,13 @@ use cachebench_loadgen::server_address::Peer;
 use cachebench_model::recording::records::Sample;
 use cachebench_model::recording::stalls::SLOW_MIN_NS;
 use cachebench_model::server_counters::ServerCounters;
-use cachebench_support::system::{resident_bytes, thread_delay};
+use cachebench_support::system::{resident_bytes, set_idle_priority, thread_delay};
 
 /// Time between the first INFO samples if the length of the run is unknown.
 const FIRST_INTERVAL: Duration = Duration::from_millis(10);
 /// Maximum number of INFO samples of a run that are kept.
 const SAMPLES_MAX: usize = 64;
-/// Time between two polls, each of which takes about 0.3 ms of the server's CPU time. Longer intervals of samples are multiples of it.
+/// Time between two polls, each of which takes about 0.35 ms of the server's CPU time. Longer intervals of samples are multiples of it.
 const POLL_INTERVAL: Duration = Duration::from_millis(160);
 /// The sections of INFO that a poll reads.
 const POLLED_SECTIONS: [&str; 6] = [
@@ -219,6 +219,10 @@ impl Due {
 impl Watcher {
     /// Takes samples until `stopped` is closed. Samples are skipped while the server does not answer.
     fn run(mut self, stopped: &mpsc::Receiver<()>, is_held: &AtomicBool) -> (Watched, Vec<Polled>) {
+        // Without polls, no sample is urgent, and the server and the load may share one core.
+        if self.settings.has_virtual_clock {
+            set_idle_priority();
+        }
         let mut elapsed = Duration::ZERO;
         let mut next_sample = self.interval;
         let mut next_poll = POLL_INTERVAL;

@@ -117,6 +117,14 @@ fn scheduler_time(thread: &Path, column: usize) -> Option<Duration> {
     Some(Duration::from_nanos(nanoseconds))
 }
 
+/// Lets the calling thread run only when its core is otherwise idle (`SCHED_IDLE`, see sched(7)). On a busy core it still gets about
+/// 0.3 % of the time. If the system refuses, the thread keeps its priority, and measurements are slightly less accurate.
+pub fn set_idle_priority() {
+    let parameters = libc::sched_param { sched_priority: 0 };
+    // SAFETY: sched_setscheduler reads one `sched_param` from `parameters` and does not keep the pointer.
+    unsafe { libc::sched_setscheduler(0, libc::SCHED_IDLE, &raw const parameters) };
+}
+
 /// Turns transparent huge pages off for this process. A load generator needs so little memory that they would multiply it.
 pub fn decline_huge_pages() {
     // If the system refuses, the process only takes more memory.

@@ -82,6 +82,12 @@ pub fn thread_delay() -> Option<Duration> {
     None
 }
 
+/// Lets other threads go first. The lowest class, `background`, would also delay the thread's timers by up to 100 ms.
+pub fn set_idle_priority() {
+    // SAFETY: the call takes only numbers. If it fails, the thread keeps its priority.
+    unsafe { libc::pthread_set_qos_class_self_np(libc::qos_class_t::QOS_CLASS_UTILITY, 0) };
+}
+
 /// macOS has no transparent huge pages.
 pub fn decline_huge_pages() {}
 

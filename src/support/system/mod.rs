@@ -21,7 +21,7 @@ pub(crate) use os::{Tether, process_cpu_time};
 pub use os::{
     Timer, allowed_cores, container_memory_bytes, current_core, decline_huge_pages,
     listening_ports, memory_bytes, open_files_advice, processor, resident_bytes, run_on,
-    sleep_precisely, thread_delay,
+    set_idle_priority, sleep_precisely, thread_delay,
 };
 
 /// Returns the name of this machine.
