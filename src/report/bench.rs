@@ -177,6 +177,12 @@ fn cpu(recording: &Recording, record: &PhaseRecord) -> String {
         (Some(true), true) => " Both were at their limit.",
         (Some(true), false) => " The server was the limit.",
         (_, true) => " cachebench was the limit; try --threads.",
+        _ if own
+            + record.client_delayed_s / record.elapsed_s / record.client_threads.max(1) as f64
+            > BUSY =>
+        {
+            " cachebench waited for a core; give it one of its own."
+        }
         (Some(false), false) => " Neither was the limit; try more clients (-c) or a pipeline (-P).",
         (None, false) => "",
     };

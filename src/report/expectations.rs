@@ -6,7 +6,7 @@ use cachebench_model::plan::Unit;
 use cachebench_model::plan::metric::{AnyMetric, RunMeasure, Topic};
 use cachebench_model::plan::{Comparison, Expectation};
 use cachebench_model::recording::merge::leaves_out;
-use cachebench_model::recording::records::{Recording, Verdict};
+use cachebench_model::recording::records::{Outcome, Recording, Verdict};
 use cachebench_verdicts::gate::expectations::{holds, open_range};
 use cachebench_verdicts::gate::{batched_latency, failed_latency};
 
@@ -158,6 +158,12 @@ fn why_not_measured(
     };
     if expectation.is_some_and(|one| one.metrics().any(is_resident)) {
         return "because resident memory is known only of a real process that reports it, as with `--target spawn:redis-server`".to_owned();
+    }
+    let is_about_stalls = |metric: AnyMetric| metric.definition().topic == Topic::Stalls;
+    if recording.outcome == Outcome::Complete
+        && expectation.is_some_and(|expectation| expectation.metrics().any(is_about_stalls))
+    {
+        return "because stalls are not looked for with blocking commands or an application, and earlier releases did not record them".to_owned();
     }
     let phase = expectation.and_then(phase_of_recovery);
     let phase = phase.and_then(|index| recording.plan.phases.get(index));

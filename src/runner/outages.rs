@@ -53,10 +53,15 @@ pub(super) fn of_phase(
             gap.kind == OutageKind::Silence && gap.has_ended && length_s < limit.seconds();
         let is_planned = events.iter().any(|event| event.at_s <= during_s.end);
         if !is_usual && !is_planned {
+            let mut outage = outage(&during_s, gap.has_ended, gap.kind);
+            // A closed loop has sent those in the last moment before it.
+            if let (None, Some(requests)) = (record.offered_rate, &mut outage.requests) {
+                requests.in_time = 0;
+            }
             outages.push(Outage {
                 old_rate_s: old_rate(&successes, during_s.start, length_s)
                     .filter(|_| gap.has_ended),
-                ..outage(&during_s, gap.has_ended, gap.kind)
+                ..outage
             });
         }
     }

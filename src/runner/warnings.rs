@@ -252,11 +252,10 @@ fn lateness_advice(record: &PhaseRecord) -> String {
 fn queued(record: &PhaseRecord) -> Option<String> {
     let share = record.queued as f64 / record.due.max(1) as f64;
     // More clients would not help the requests that have queued up behind a stall.
-    let calm = record
-        .stalls
-        .as_ref()
-        .and_then(|stalls| stalls.latency_without.as_ref());
-    let in_stalls = calm.map_or(0, |calm| record.latency.count.saturating_sub(calm.count));
+    let in_stalls = match record.latency_without_stalls() {
+        Some(calm) => record.latency.count.saturating_sub(calm.count),
+        None => record.queued,
+    };
     let is_common = record.queued.saturating_sub(in_stalls) as f64 > OFF * record.due as f64;
     let (cause, cure) = match record.left_out {
         Some(_) => (

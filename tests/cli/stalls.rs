@@ -109,3 +109,32 @@ fn of_sharded_servers_the_stalled_one_is_named() {
         [node.as_str()]
     );
 }
+
+#[test]
+fn reads_wait_for_a_replica_that_stalls() {
+    let delay = ["--repl-diskless-sync-delay", "0"];
+    let Some(master) = Server::start(Kind::Redis, &delay) else {
+        return;
+    };
+    let port = master.port.to_string();
+    let options = [
+        "--enable-debug-command",
+        "yes",
+        "--replicaof",
+        "127.0.0.1",
+        &port,
+    ];
+    let replica = Server::start(Kind::Redis, &options).unwrap();
+    wait_until("the replica is online", || {
+        master
+            .ask::<String>("INFO replication")
+            .contains("state=online")
+    });
+    let place = Place::with(&WORKLOAD.replace("clients: 2", "clients: 2, read_from: replicas"));
+    let ending = stalled(&replica, &place, &master.url());
+    must_say(
+        &ending,
+        &format!("127.0.0.1:{} DEBUG from another client", replica.port),
+    );
+    assert_eq!(master.info("keyspace_hits"), 0);
+}

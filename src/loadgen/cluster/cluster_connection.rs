@@ -466,7 +466,7 @@ impl ClusterConnection {
             !self
                 .connections
                 .get(**node)
-                .is_some_and(NodeConnection::is_failing)
+                .is_some_and(NodeConnection::is_lost)
         };
         in_turn.find(can_be_reached).copied().unwrap_or(master)
     }

@@ -187,6 +187,12 @@ impl NodeConnection {
         self.is_up() && !self.is_silent
     }
 
+    /// Whether the node is failing, and not only silent on a connection that is still open.
+    #[inline]
+    pub(super) fn is_lost(&self) -> bool {
+        self.is_failing() && !self.is_up()
+    }
+
     /// Whether a request would have to wait, because the node is silent or its last connection has failed.
     #[inline]
     pub(super) fn is_failing(&self) -> bool {

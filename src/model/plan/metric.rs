@@ -222,11 +222,11 @@ catalogue! {
         /// The highest number of scheduled requests per second that meets the objective in `rate: { highest: … }`; 0 if none does.
         "highest_rate" as "highest rate" => HighestRate, Rate, Higher, Mean, Speed, Requests;
         /// The number of stalls, in which requests waited for a server far longer than usual. Those of cachebench itself do not count.
-        "stalls" => Stalls, Count, Lower, Mean, Speed, Stalls;
+        "stalls" => Stalls, Count, Lower, Max, Speed, Stalls;
         /// The length of the longest stall; 0 without any.
         "stalls.max" as "longest stall" => LongestStall, Seconds, Lower, Max, Speed, Stalls;
         /// The lengths of all stalls together.
-        "stalls.total" as "time in stalls" => StalledTime, Seconds, Lower, Mean, Speed, Stalls;
+        "stalls.total" as "time in stalls" => StalledTime, Seconds, Lower, Max, Speed, Stalls;
         /// The number of commands to the cache server that failed or timed out, so that the application continued without the cache.
         "cache_errors" => CacheErrors, Count, Lower, Mean, Errors, Application;
         /// The highest number of page queries that the database answered in one second of the phase.

@@ -122,6 +122,7 @@ impl<'a> Judge<'a> {
             !self.holds(&alone(PhaseRecord {
                 latency,
                 in_flight: 0,
+                stalls: Some(Default::default()),
                 ..record.clone()
             }))
         });

@@ -166,12 +166,19 @@ impl ClusterConnection {
     /// Gives the requests that are held back for `node` to the nodes that serve them now.
     #[cold]
     pub(super) fn reroute(&mut self, node: usize) {
+        // Real clients wait for a replica that stalls. Reading elsewhere would hide the stall from the latency.
+        let keeps_reads = self.readers.iter().flatten().any(|reader| *reader == node)
+            && self
+                .connections
+                .get(node)
+                .is_some_and(|connection| !connection.is_lost());
         let waiting = self.connections.get_mut(node);
         for (id, before, held_at) in waiting
             .map(NodeConnection::take_waiting)
             .unwrap_or_default()
         {
             let target = match self.pending_request(id).map(|request| *request) {
+                Some(request) if request.may_use_replica && keeps_reads => node,
                 Some(request) if !request.is_bound => match request.slot {
                     Some(slot) => self.map.owner(slot),
                     None => self.any_node(node),

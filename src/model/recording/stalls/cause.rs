@@ -128,13 +128,13 @@ impl Blame {
                 "the server answered at once, but its replies arrived late. Check the network and any proxy on the way"
             }
             Cause::Silence => {
-                "the server used no CPU time. Look for a suspended process or VM, CPU throttling, swapping, a slow disk or lost packets"
+                "the server used no CPU time. Look for a suspended process, proxy or VM, CPU throttling, swapping, a slow disk or lost packets"
             }
             Cause::Cachebench => {
                 "cachebench's own delays say nothing about the server. Give it a CPU core of its own"
             }
             Cause::Unexplained => {
-                "the server's counters show no cause. Look at its log and its machine, or set `latency-monitor-threshold` and ask LATENCY DOCTOR"
+                "the server's counters show no cause. Look at its log and its machine, or on Redis, set `latency-monitor-threshold` and ask LATENCY DOCTOR"
             }
         };
         Some(text.to_owned())
