@@ -153,7 +153,12 @@ impl Evidence<'_> {
         for server in self.servers.iter().filter(is_its) {
             let polls = server.polled.polls.as_ref().map_err(|why| *why)?;
             let is_calm = |during_s: &Range<f64>| is_calm(during_s, stall, phase);
-            if let Some(window) = Window::around(stall, polls, &is_calm) {
+            if let Some(mut window) = Window::around(stall, polls, &is_calm) {
+                // A server on this machine has waited for cores as the load generator has.
+                let ready_s = phase.client_cpu_s + phase.client_delayed_s;
+                if self.plan.target.is_local() && ready_s > 0.0 {
+                    window.core_share = phase.client_cpu_s / ready_s;
+                }
                 return Ok(self.in_window(server, &window, phase));
             }
             why = Ok(None);

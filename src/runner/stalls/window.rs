@@ -20,6 +20,8 @@ pub(super) struct Window<'a> {
     pub(super) calm: Vec<&'a Step>,
     /// The step before the first one.
     earlier: Option<&'a Step>,
+    /// The share of a core that a working server can expect. It is below 1 on a busy machine.
+    pub(super) core_share: f64,
     has_cpu_time: bool,
     pub(super) has_aof_time: bool,
     growth: BTreeMap<&'a Counter, f64>,
@@ -68,6 +70,7 @@ impl<'a> Window<'a> {
                 .map(|(_, step)| step)
                 .collect(),
             earlier: first.checked_sub(1).and_then(|index| all.get(index)),
+            core_share: 1.0,
             has_cpu_time: polls.has(&Counter::CpuTime),
             has_aof_time: polls.has(&Counter::AofTime),
             growth,
@@ -149,7 +152,7 @@ impl<'a> Window<'a> {
         idle_s >= 0.8 * self.stall.length_s
             && self
                 .extra_cpu_s()
-                .is_some_and(|(_, most_s)| most_s < self.stall.length_s / 5.0)
+                .is_some_and(|(_, most_s)| most_s < self.core_share * self.stall.length_s / 5.0)
     }
 
     pub(super) fn has_slow_poll(&self) -> bool {

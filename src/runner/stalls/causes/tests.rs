@@ -18,6 +18,8 @@ struct Case {
     /// The time for each reply of the polls around the stall.
     way_back_s: f64,
     answers_polls: bool,
+    /// The share of a core that other programs take.
+    taken_share: f64,
 }
 
 impl Case {
@@ -65,7 +67,9 @@ impl Case {
             polls.add(poll, ServerCounters::parse(&self.info(executed_s)));
         }
         let stall = stall(2.0..2.2);
-        let window = Window::around(&stall, &polls, &|during_s| !stall.overlaps(during_s)).unwrap();
+        let mut window =
+            Window::around(&stall, &polls, &|during_s| !stall.overlaps(during_s)).unwrap();
+        window.core_share = 1.0 - self.taken_share;
         let clues = Clues {
             absent_s: &|_| 0.0,
             is_sent: &|name| matches!(name, "get" | "wait"),
@@ -119,6 +123,17 @@ fn a_freeze_within_a_command_is_not_blamed_on_it() {
     for name in ["get", "keys"] {
         with_command(name, 1, 200_000, 0.0).must_be(Some((Cause::Silence, None)));
     }
+}
+
+#[test]
+fn a_server_that_gets_little_cpu_time_on_a_busy_machine_is_not_frozen() {
+    let starved = |case: Case| Case {
+        taken_share: 0.85,
+        ..case
+    };
+    starved(with_command("keys", 1, 200_000, 0.03)).must_be(Some((Cause::Command, Some("keys"))));
+    starved(with_command("ping", 0, 0, 0.03)).must_be(None);
+    starved(Case::default()).must_be(Some((Cause::Silence, None)));
 }
 
 #[test]
