@@ -24,6 +24,7 @@ seed: 42                        # (default) the same seed gives the same request
 #   target: memcached://host:11211                an external memcached; ?protocol=meta, text or binary names its protocol
 # With settings:
 #   target: { spawn: { program: valkey-server, maxmemory-samples: 10 } }
+#   target: { spawn: { program: ./proxy, args: [--port, '{port}'], env: { LOG: warn } } }   also {port2}, {folder}, {config}
 #   target: { spawn: { program: memcached, threads: 1, lru_maintainer: false } }   its options are the directives
 #   target: { spawn: { program: valkey-server, masters: 3, replicas: 1 } }     a cluster of this program
 #   target: { embedded-cluster: { masters: 3, replicas: 1, cluster-node-timeout: 5000 } }   (default: no replicas)

@@ -24,7 +24,7 @@ use cachebench_workload::{Overrides, load_with_support, unused};
 #[derive(Debug, clap::Args)]
 pub(super) struct WorkloadArgs {
     /// Server to use instead of the workload's `target`: embedded (cachebench's own server), embedded-cluster,
-    /// spawn:PROGRAM (starts a program such as redis-server), redis://[user:password@]host[:port][/database],
+    /// spawn:PROGRAM (starts a program such as redis-server), "spawn:PROGRAM --port {port}", redis://[user:password@]host[:port][/database],
     /// rediss://…[?ca=FILE] (TLS), unix:///path, host:port, redis://A,B,C (sharded by the client),
     /// redis+sentinel://A,B/NAME or memcached://host:port
     #[arg(long, value_name = "TARGET")]

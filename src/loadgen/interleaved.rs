@@ -18,7 +18,7 @@ use tokio::runtime::{Builder, LocalOptions, LocalRuntime};
 use tokio::task::yield_now;
 use tokio::time::timeout;
 
-use super::counters::{Counts, Measured};
+use super::counters::{Counts, Measured, MeasuredKind};
 use super::error::LoadError;
 use super::job::Job;
 use super::key_history::KeyHistory;
@@ -42,6 +42,8 @@ pub struct InterleavedLoad {
     beside: Vec<Vec<Beside>>,
     /// Total duration of each server's time slices in nanoseconds, since the results were last taken.
     active_ns: Vec<u64>,
+    /// For each server, the operations in the results that were last taken.
+    by_operation: Vec<Vec<MeasuredKind>>,
     /// Random numbers for the order of the servers.
     draws: Stream,
     /// Whether the thread polls while it waits for replies.
@@ -189,10 +191,15 @@ impl InterleavedLoad {
         for load in self.beside.iter_mut().flatten() {
             load.state.reset_counters()?;
         }
-        let sides = self.sides.iter_mut().zip(&mut self.active_ns);
-        sides
-            .map(|(side, active_ns)| Ok(turn(side.reset_counters()?, std::mem::take(active_ns))))
-            .collect()
+        self.by_operation.clear();
+        let mut results = Vec::new();
+        for (side, active_ns) in self.sides.iter_mut().zip(&mut self.active_ns) {
+            let mut measured = side.reset_counters()?;
+            self.by_operation
+                .push(std::mem::take(&mut measured.by_operation));
+            results.push(turn(measured, std::mem::take(active_ns)));
+        }
+        Ok(results)
     }
 }
 
@@ -223,6 +230,7 @@ where
             active_ns: vec![0; sides.len()],
             beside: sides.iter().map(|_| Vec::new()).collect(),
             sides,
+            by_operation: Vec::new(),
             draws,
             busy_polls: Polling::beside(1, 1).has_a_core(),
             cores: Vec::new(),
@@ -279,6 +287,11 @@ where
     fn share_the_machine(&mut self) {
         self.busy_polls = false;
         self.cores = system::allowed_cores();
+    }
+
+    /// Returns for each server the operations in the results that were last taken.
+    fn take_operations(&mut self) -> Vec<Vec<MeasuredKind>> {
+        std::mem::take(&mut self.by_operation)
     }
 
     /// Returns the longest wait for each server in nanoseconds since this method was last called, without the time in which this thread

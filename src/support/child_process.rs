@@ -1,4 +1,4 @@
-//! A server process that cachebench has started. It is killed when cachebench ends.
+//! A server process that cachebench has started. It is killed when cachebench ends, with all that it has started.
 
 use std::io;
 use std::process::{Child, Command};
@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::system::{self, Tether};
+use crate::system::{ProcessTree, Tether};
 
 /// Number of checks whether a server has exited after it has closed its connections. Together they take one second, or
 /// more on a machine that stands still for a moment, so that the server has time too.
@@ -28,6 +28,7 @@ pub struct Process {
     child: Child,
     /// The signal that ends the process.
     signal: Signal,
+    tree: ProcessTree,
     _tether: Tether,
 }
 
@@ -40,43 +41,51 @@ impl Process {
 
     /// Like [`Self::start`], but `signal` asks the process to end. It is killed only if it does not.
     pub fn start_with_signal(mut command: Command, signal: Signal) -> io::Result<Self> {
-        let _tether = Tether::attach(&mut command, signal)?;
+        let tether = Tether::attach(&mut command, signal)?;
         let child = spawn(command)?;
         Ok(Self {
+            tree: tether.tree_of(child.id()),
             child,
             signal,
-            _tether,
+            _tether: tether,
         })
     }
 
     /// Stops the process from running, or lets it run again if `is_paused` is false. Does nothing if it has ended.
     pub fn set_paused(&mut self, is_paused: bool) {
-        if self.ended().is_none() {
-            self.send(if is_paused {
-                Signal::STOP
-            } else {
-                Signal::CONT
-            });
+        self.send_to_all(if is_paused {
+            Signal::STOP
+        } else {
+            Signal::CONT
+        });
+    }
+
+    /// Returns whether any process was still running.
+    fn send_to_all(&self, signal: Signal) -> bool {
+        let members = self.tree.members();
+        for member in members
+            .iter()
+            .filter_map(|member| Pid::from_raw(member.cast_signed()))
+        {
+            let _ = kill_process(member, signal);
         }
+        !members.is_empty()
     }
 
-    /// Sends a signal to the process. Call this only if the process has not been waited for, so that its id is still
-    /// its own.
-    fn send(&self, signal: Signal) {
-        let _ = kill_process(Pid::from_child(&self.child), signal);
-    }
-
-    /// Ends the process and waits for its exit.
+    /// Ends the process and all that it has started, and waits for their exit.
     pub fn stop(&mut self) {
-        if self.signal != Signal::KILL && self.ended().is_none() {
-            self.send(self.signal);
+        if self.signal != Signal::KILL && matches!(self.child.try_wait(), Ok(None)) {
+            let _ = kill_process(Pid::from_child(&self.child), self.signal);
             let deadline = Instant::now() + STOP_LIMIT;
             while self.ended().is_none() && Instant::now() < deadline {
                 thread::sleep(LOOK);
             }
         }
+        self.send_to_all(Signal::KILL);
         let _ = self.child.kill();
         let _ = self.child.wait();
+        // A restart needs their ports.
+        wait_for_exit(|| (!self.send_to_all(Signal::KILL)).then_some(()));
     }
 
     /// Repeats `connect` until it succeeds. Returns why the server cannot be used if it has ended, if it takes too long, or if
@@ -102,23 +111,15 @@ impl Process {
         }
     }
 
-    /// Returns how the process ended, such as `exit status: 1`, or `None` if it is still running.
+    /// Returns how the process ended, such as `exit status: 1`, or `None` if it is still running. A script that has left a server in the
+    /// background and succeeded counts as running.
     pub fn ended(&mut self) -> Option<String> {
-        self.child
-            .try_wait()
-            .ok()
-            .flatten()
-            .map(|status| status.to_string())
+        let status = self.child.try_wait().ok()??;
+        (!status.success() || self.tree.members().is_empty()).then(|| status.to_string())
     }
 
-    /// Returns the CPU time of the process in seconds.
-    pub fn cpu_s(&self) -> Option<f64> {
-        system::process_cpu_time(self.id()).map(|time| time.as_secs_f64())
-    }
-
-    /// Returns the id of the server's process.
-    pub fn id(&self) -> u32 {
-        self.child.id()
+    pub fn tree(&self) -> ProcessTree {
+        self.tree
     }
 }
 
@@ -177,6 +178,26 @@ fn run_starter() -> io::Result<Sender<Order>> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_time_and_the_memory_of_a_script_include_those_of_its_children() {
+        let work = "i=0; while [ $i -lt 50000 ]; do i=$((i + 1)); done; echo; exec sleep 600";
+        for script in ["sh -c \"$0\"; true", "sh -c \"$0\" &"] {
+            let mut command = Command::new("sh");
+            command
+                .args(["-c", script, work])
+                .stdout(std::process::Stdio::piped());
+            let mut process = Process::start(command).unwrap();
+            let mut output = process.child.stdout.take().unwrap();
+            io::Read::read_exact(&mut output, &mut [0]).unwrap();
+            assert_eq!(process.ended(), None);
+            // The script itself needs about a millisecond.
+            assert!(process.tree().cpu_time().unwrap() > Duration::from_millis(10));
+            assert!(process.tree().resident_bytes().unwrap() > 0);
+            process.stop();
+            assert!(process.tree().members().is_empty());
+        }
+    }
 
     #[test]
     fn a_process_outlives_the_thread_that_asked_for_it() {

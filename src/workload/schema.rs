@@ -86,7 +86,7 @@ mod tests {
     /// `tests/cli/promises/` gates these workloads against baselines of the releases.
     #[test]
     fn the_gated_workloads_use_every_released_key_of_the_embedded_server() {
-        const FOR_OTHER_SERVERS: &str = "allow ca certificate client_name cluster directives endpoint match password_env postgres \
+        const FOR_OTHER_SERVERS: &str = "allow args ca certificate client_name cluster directives endpoint env match password_env postgres \
             program protocol query scale sentinels server_name spawn tls up_to url";
         fn remove_used(value: &Value, unused: &mut BTreeSet<String>) {
             for (key, inner) in value.as_object().into_iter().flatten() {

@@ -887,6 +887,12 @@ settings! {
     SpawnSettings "spawn_settings", "a map with `program` and directives" {
         /// The name of a program on PATH, or its path: `redis-server`, `valkey-server`, `./build/my-server`.
         program: Program, missing "`program` is missing; write it, as in spawn: { program: redis-server }";
+        /// Its arguments. `{port}` stands for the port at which it must listen, `{port2}` for another free port, `{folder}` for its
+        /// temporary folder, and `{config}` for a redis.conf with the port and the directives. Without `{port}` and `{config}`, it gets that
+        /// file before its first option.
+        args: Arguments;
+        /// Variables to add to its environment. Their values can have the same placeholders.
+        env: Entries<String>;
         /// The number of masters of a cluster. They share the hash slots evenly. The default is 3 if there are `replicas`.
         masters: Count, in limits::MASTERS;
         /// The number of replicas of each master of a cluster. The default is 0 if there are `masters`, and 1 with `sentinels`.
@@ -1190,6 +1196,38 @@ impl FromYaml for Commands {
         json!({
             "description": "A command template, or a list of them that are sent together without waiting for replies.",
             "anyOf": [definitions.of::<String>(), definitions.of::<Vec<String>>()]
+        })
+    }
+}
+
+/// The arguments of a program.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Arguments(pub(super) Vec<String>);
+
+impl FromYaml for Arguments {
+    const NAME: &'static str = "arguments";
+
+    fn from_yaml(node: &Node, problems: &ProblemList) -> Option<Self> {
+        let Content::List(items) = &node.content else {
+            let words = shlex::split(&String::from_yaml(node, problems)?).map(Self);
+            return words
+                .or_else(|| unexpected(node, "arguments whose quotes are all closed", problems));
+        };
+        let word = |item: &Node| match item.content {
+            Content::Map(_) => unexpected(
+                item,
+                "a text; a placeholder needs quotes, as in '{port}'",
+                problems,
+            ),
+            _ => String::from_yaml(item, problems),
+        };
+        Some(Self(items.iter().filter_map(word).collect()))
+    }
+
+    fn schema(definitions: &mut Definitions) -> Value {
+        json!({
+            "description": "A list of arguments, or one text that is split as a shell does.",
+            "anyOf": [definitions.of::<String>(), { "type": "array", "items": { "type": ["string", "number", "boolean"] } }]
         })
     }
 }

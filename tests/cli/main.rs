@@ -60,6 +60,7 @@ mod secrets;
 mod serve;
 mod simulation;
 mod smallest_size;
+mod spawning;
 mod stalls;
 mod tool;
 mod topology;

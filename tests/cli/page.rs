@@ -69,7 +69,7 @@ const PAGES: [(&str, &str); 8] = [
     ),
     (
         "gated/gate.html",
-        "gate small.yaml --quiet --baseline embedded --candidate embedded --out gated --slice 1ms --pair 4ms --warm-up 3ms --time-limit 10s --metric throughput --metric mean --objective errors>0",
+        "gate small.yaml --quiet --baseline embedded --candidate embedded --out gated --slice 1ms --pair 4ms --warm-up 3ms --time-limit 10s --metric throughput --metric mean --tolerance throughput=99% --tolerance mean=1s",
     ),
 ];
 
@@ -78,10 +78,8 @@ fn cachebench(folder: &Path, line: &str) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_cachebench"));
     let command = command.current_dir(folder).args(line.split(' '));
     let output = command.env_remove("GITHUB_STEP_SUMMARY").output().unwrap();
-    // The verdict of an A/B test this short is up to the machine, so an objective makes the gate fail in any case.
-    let expected = if line.starts_with("gate") { 3 } else { 0 };
     let said = String::from_utf8_lossy(&output.stderr);
-    assert_eq!(output.status.code(), Some(expected), "{line}: {said}");
+    assert_eq!(output.status.code(), Some(0), "{line}: {said}");
 }
 
 fn write_pages(folder: &Path) {

@@ -6,19 +6,19 @@ use std::time::Duration;
 use super::length;
 use crate::command_line::workload_args::WorkloadArgs;
 use crate::command_line::{password, terminal};
-use cachebench_model::plan::{Action, Plan};
+use cachebench_model::plan::Plan;
 use cachebench_model::stats::format;
 use cachebench_report::gate::ab::word;
+use cachebench_report::headline::measured_phases;
 use cachebench_runner::TimingExt as _;
-use cachebench_runner::ab_test::{AbProgress, AbTest, Runner, Timing, measure_with};
+use cachebench_runner::ab_test::{AbProgress, Suite, Test, Timing, Whole, measure_suite};
 use cachebench_runner::{RunError, StopFlag};
 use cachebench_support::input::BadInput;
 use cachebench_support::words;
 use cachebench_traces::Traces;
 use cachebench_verdicts::AbMetricExt as _;
 use cachebench_verdicts::RulesExt as _;
-use cachebench_verdicts::gate::AbResult;
-use cachebench_verdicts::gate::ab::whole::WholeRuns;
+use cachebench_verdicts::gate::ab::suite::{AbSuite, Untimed};
 use cachebench_verdicts::gate::ab::{AbMetric, Judgement, Rules};
 use cachebench_verdicts::gate::{comparable, figures};
 use cachebench_workload::tolerance;
@@ -28,22 +28,21 @@ const HEADING: &str = "A/B test (these need --candidate)";
 /// The options of the A/B test.
 #[derive(Debug, clap::Args)]
 pub(super) struct AbArguments {
-    /// Compare the speed of this phase, including phases that run in parallel with it [default: the last phase that sends
-    /// requests]
+    /// Compare the speed of this phase, while those in parallel with it run too; may be repeated [default: all phases except warm-ups and
+    /// those that only fill the cache]
     #[arg(long, value_name = "PHASE", requires = "candidate", help_heading = HEADING)]
-    phase: Option<String>,
-    /// With --candidate, the variant of the workload's `compare` to use, for example allkeys-lru [default: all run, and the speed of
-    /// the first is compared]
+    phase: Vec<String>,
+    /// Compare the speed of this variant of the workload's `compare`, for example allkeys-lru; may be repeated [default: all]
     #[arg(long, alias = "cell", value_name = "LABEL", requires = "candidate", help_heading = HEADING)]
-    variant: Option<String>,
+    variant: Vec<String>,
     /// Change a setting of the workload file for the baseline only, written as for --set; may be repeated
     #[arg(long, value_name = "PATH=VALUE", requires = "candidate", help_heading = HEADING)]
     baseline_set: Vec<String>,
     /// Change a setting of the workload file for the candidate only, written as for --set; may be repeated
     #[arg(long, value_name = "PATH=VALUE", requires = "candidate", help_heading = HEADING)]
     candidate_set: Vec<String>,
-    /// Judge only this metric of the A/B test: hit_ratio, throughput, mean, p50, p99, stall, cpu_per_request or memory; may be
-    /// repeated [default: all]
+    /// Judge only this metric of the A/B test: hit_ratio, throughput, mean, p50, p99, stall, cpu_per_request, memory or
+    /// resident_memory; may be repeated [default: all]
     #[arg(long, value_name = "METRIC", value_parser = metric, requires = "candidate", help_heading = HEADING)]
     metric: Vec<AbMetric>,
     /// Maximum duration of the A/B test, which stops earlier once the verdict is clear. At most half of this time is spent on
@@ -54,11 +53,11 @@ pub(super) struct AbArguments {
     /// longer [default: 5ms]
     #[arg(long, value_name = "TIME", value_parser = length, requires = "candidate", help_heading = HEADING)]
     slice: Option<Duration>,
-    /// Duration of one pair of measurements (baseline and candidate); a test takes 30 to 120 pairs [default: 250ms, or 1/240 of
-    /// --time-limit]
+    /// Duration of one pair of measurements (baseline and candidate); a test takes 30 to 120 pairs [default: 125ms, or 1/240 of
+    /// each test's share of --time-limit]
     #[arg(long, value_name = "TIME", value_parser = length, requires = "candidate", help_heading = HEADING)]
     pair: Option<Duration>,
-    /// Warm-up time after every start of the servers; it is not measured [default: 500ms, or 1/120 of --time-limit]
+    /// Warm-up time after every start of the servers; it is not measured [default: twice the default of --pair]
     #[arg(long, value_name = "TIME", value_parser = length, requires = "candidate", help_heading = HEADING)]
     warm_up: Option<Duration>,
 }
@@ -67,8 +66,10 @@ pub(super) struct AbArguments {
 pub(super) struct Pair {
     pub(super) baseline: Plan,
     pub(super) candidate: Plan,
-    variant: usize,
-    phase: usize,
+    tests: Vec<Test>,
+    are_phases_chosen: bool,
+    /// The phases and variants that are in no test.
+    left_out: Vec<Untimed>,
     timing: Timing,
     time_limit: Option<Duration>,
     pub(super) rules: Rules,
@@ -143,16 +144,23 @@ impl AbArguments {
                            redis://127.0.0.1:7001";
             return Err(BadInput(message.to_owned()).into());
         }
-        let (mut variant, phase) = (self.variant_of(&baseline)?, self.phase_of(&baseline)?);
+        let (mut variants, mut left_out) = self.variants_of(&baseline)?;
         // With `expect`, all variants must run in spite of --variant, or their expectations would go unchecked.
-        if self.variant.is_some() && candidate.expect.is_empty() {
-            (baseline, candidate, variant) = (
-                baseline.only_variant(variant),
-                candidate.only_variant(variant),
-                0,
-            );
+        if let ([only], false) = (variants.as_slice(), self.variant.is_empty())
+            && candidate.expect.is_empty()
+        {
+            baseline = baseline.only_variant(*only);
+            candidate = candidate.only_variant(*only);
+            variants = vec![0];
         }
-        let usual = self.time_limit.map_or_else(Timing::default, Timing::within);
+        let phases = self.phases_of(&baseline, &mut left_out)?;
+        let tests: Vec<Test> = (variants.iter())
+            .flat_map(|&variant| phases.iter().map(move |&phase| Test { variant, phase }))
+            .collect();
+        let share = self
+            .time_limit
+            .map(|limit| limit / tests.len().max(1) as u32);
+        let usual = share.map_or_else(Timing::default, Timing::within);
         let timing = Timing {
             slice: self.slice.unwrap_or(usual.slice),
             pair: self.pair.unwrap_or(usual.pair),
@@ -161,8 +169,9 @@ impl AbArguments {
         Ok(Pair {
             baseline,
             candidate,
-            variant,
-            phase,
+            tests,
+            are_phases_chosen: !self.phase.is_empty(),
+            left_out,
             timing,
             time_limit: self.time_limit,
             rules: Rules::judging(self.metric.clone()),
@@ -196,101 +205,138 @@ impl AbArguments {
         Ok(())
     }
 
-    fn variant_of(&self, plan: &Plan) -> anyhow::Result<usize> {
+    /// Returns the indices of the timed variants, and the others.
+    fn variants_of(&self, plan: &Plan) -> Result<(Vec<usize>, Vec<Untimed>), BadInput> {
         let labels: Vec<&str> = plan
             .variants
             .iter()
             .map(|variant| variant.label.as_str())
             .collect();
-        index_of("--variant", "variant", self.variant.as_deref(), &labels)
-            .map(|found| found.unwrap_or(0))
+        let mut timed = indices_of("variant", &self.variant, &labels)?;
+        if timed.is_empty() {
+            timed = (0..labels.len()).collect();
+        }
+        let others = labels
+            .iter()
+            .enumerate()
+            .filter(|(index, _)| !timed.contains(index));
+        let others = others
+            .map(|(_, label)| left_out(label, "not named by --variant"))
+            .collect();
+        Ok((timed, others))
     }
 
-    fn phase_of(&self, plan: &Plan) -> anyhow::Result<usize> {
-        let loads = |index: &usize| {
-            plan.phases
-                .get(*index)
-                .is_some_and(|phase| matches!(phase.action, Action::Load(_)))
-        };
+    /// Returns the indices of the timed phases, and adds the other loads to `untimed`.
+    fn phases_of(&self, plan: &Plan, untimed: &mut Vec<Untimed>) -> Result<Vec<usize>, BadInput> {
         let names: Vec<&str> = plan
             .phases
             .iter()
             .map(|phase| phase.name.as_str())
             .collect();
-        let last = (0..names.len()).rev().find(loads).unwrap_or(0);
-        index_of("--phase", "phase", self.phase.as_deref(), &names)
-            .map(|found| found.unwrap_or(last))
+        let loads = || {
+            plan.phases
+                .iter()
+                .enumerate()
+                .filter(|(_, phase)| phase.load().is_some())
+        };
+        let mut timed = indices_of("phase", &self.phase, &names)?;
+        let mut reason = "not named by --phase";
+        if timed.is_empty() {
+            let measured = measured_phases(plan);
+            let is_measured = |name: &str| measured.iter().any(|phase| phase.name == name);
+            timed = loads()
+                .filter(|(_, phase)| is_measured(&phase.name))
+                .map(|(index, _)| index)
+                .collect();
+            reason = "taken to prepare the cache; --phase times any phase";
+        }
+        if timed.is_empty() {
+            timed.push(loads().next_back().map_or(0, |(index, _)| index));
+        }
+        let others = loads().filter(|(index, _)| !timed.contains(index));
+        untimed.extend(others.map(|(_, phase)| left_out(&phase.name, reason)));
+        Ok(timed)
     }
 }
 
-/// Returns the index of the phase or variant that the user has named on the command line, or `None` if the option is
-/// not given.
-fn index_of(
-    option: &str,
-    kind: &str,
-    asked: Option<&str>,
-    names: &[&str],
-) -> anyhow::Result<Option<usize>> {
-    let Some(asked) = asked else {
-        return Ok(None);
-    };
-    match names.iter().position(|name| *name == asked) {
-        Some(place) => Ok(Some(place)),
-        None => Err(BadInput(format!("{option}: {}", words::unknown(kind, asked, names))).into()),
+fn left_out(name: &str, reason: &str) -> Untimed {
+    Untimed {
+        name: name.to_owned(),
+        reason: reason.to_owned(),
+        is_missing: false,
     }
 }
 
-/// Runs the A/B test until each metric has a verdict or the maximum number of pairs is reached.
+/// Returns the indices of the phases or variants that the user has named with the option `--KIND`, in the order of the workload.
+fn indices_of(kind: &str, asked: &[String], names: &[&str]) -> Result<Vec<usize>, BadInput> {
+    if let Some(unknown) = asked.iter().find(|name| !names.contains(&name.as_str())) {
+        return Err(BadInput(format!(
+            "--{kind}: {}",
+            words::unknown(kind, unknown, names)
+        )));
+    }
+    let named = names
+        .iter()
+        .enumerate()
+        .filter(|(_, name)| asked.iter().any(|asked| asked == *name));
+    Ok(named.map(|(index, _)| index).collect())
+}
+
+/// Runs the A/B tests until the verdict is certain or the maximum number of pairs is reached.
 pub(super) fn drive(
     pair: &Pair,
     traces: &Traces,
-    whole: (&mut Runner<'_>, &mut WholeRuns),
+    whole: Whole<'_, '_>,
     is_quiet: bool,
     interrupt: &StopFlag,
-) -> Result<AbResult, RunError> {
-    let subject = AbTest {
+) -> Result<AbSuite, RunError> {
+    let suite = Suite {
         baseline: &pair.baseline,
         candidate: &pair.candidate,
         traces,
-        variant: pair.variant,
-        phase: pair.phase,
+        tests: &pair.tests,
+        are_phases_chosen: pair.are_phases_chosen,
         timing: pair.timing,
     };
-    let result = measure_with(
-        &subject,
+    let tell = |name: &str, progress: AbProgress<'_>, judgement: Option<&Judgement>| {
+        if !is_quiet {
+            show_progress(name, progress, judgement);
+        }
+    };
+    let result = measure_suite(
+        &suite,
         (&pair.rules, pair.time_limit),
-        &mut |progress, judgement| show_progress(progress, judgement, is_quiet),
+        &tell,
         whole,
         interrupt,
     );
     if !is_quiet && terminal::is_interactive() {
         terminal::show(&[]);
     }
-    result
+    let mut result = result?;
+    result.untimed.extend_from_slice(&pair.left_out);
+    Ok(result)
 }
 
-fn show_progress(progress: AbProgress<'_>, judgement: Option<&Judgement>, is_quiet: bool) {
-    match progress {
-        _ if is_quiet => {}
+fn show_progress(test: &str, progress: AbProgress<'_>, judgement: Option<&Judgement>) {
+    let text = match progress {
         AbProgress::Looked(_) => {
-            terminal::note(&judgement.map(format_interim_result).unwrap_or_default())
+            let result = judgement.map(format_interim_result).unwrap_or_default();
+            return terminal::note(&format!("{test}: {result}"));
         }
-        _ if !terminal::is_interactive() => {}
-        AbProgress::Launching { launch } => {
-            terminal::show(&[format!("preparing the servers (round {})", launch + 1)]);
-        }
+        _ if !terminal::is_interactive() => return,
+        AbProgress::Launching { launch } => format!("preparing the servers (round {})", launch + 1),
         AbProgress::Replaying { requests } => {
-            let requests = format::count(requests);
-            terminal::show(&[format!(
-                "replaying the trace: {requests} requests sent to each server"
-            )]);
+            format!(
+                "replaying the trace: {} requests sent to each server",
+                format::count(requests)
+            )
         }
         AbProgress::Measured { pairs, wanted } => {
-            terminal::show(&[format!(
-                "measured {pairs} of {wanted} pairs (baseline and candidate)"
-            )]);
+            format!("measured {pairs} of {wanted} pairs (baseline and candidate)")
         }
-    }
+    };
+    terminal::show(&[format!("{test}: {text}")]);
 }
 
 /// Formats an interim result of the A/B test: `after 30 pairs of measurements, candidate compared with

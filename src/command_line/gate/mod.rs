@@ -27,17 +27,19 @@ use cachebench_model::plan::{Expectation, Plan};
 use cachebench_model::recording::provenance::Provenance;
 use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_report::gate::{Basis, Explained, GateFigures, Parts, Passage, STOP_IF_CHECK};
+use cachebench_runner::ab_test::Whole;
 use cachebench_runner::{RunError, StopFlag, own_data};
 use cachebench_stored::read;
 use cachebench_support::input::BadInput;
 use cachebench_traces::Traces;
 use cachebench_verdicts::RulesExt as _;
 use cachebench_verdicts::gate;
+use cachebench_verdicts::gate::ab::suite::AbSuite;
 use cachebench_verdicts::gate::ab::whole::WholeRuns;
 use cachebench_verdicts::gate::comparable;
 use cachebench_verdicts::gate::comparable::Aspect;
 use cachebench_verdicts::gate::traces::leeway::Leeway;
-use cachebench_verdicts::gate::{AbResult, exact, figures};
+use cachebench_verdicts::gate::{exact, figures};
 use cachebench_workload::tolerance::Allowance;
 use cachebench_workload::{objectives, unused};
 
@@ -55,7 +57,7 @@ pub(super) struct Arguments {
     baseline: Vec<String>,
     /// A target to compare with the baseline in an interleaved A/B test, written as for --target
     ///
-    /// The whole workload runs on each target, for hit ratios, survivors and failures. For speed, both then get the load of one phase
+    /// The whole workload runs on each target, for hit ratios, survivors and failures. For speed, both then get the load of each phase
     /// as fast as they can answer it.
     #[arg(
         long,
@@ -82,7 +84,7 @@ pub(super) struct Arguments {
     show_names: bool,
     #[command(flatten)]
     turns: ab::AbArguments,
-    /// Exit with 4 instead of 0 if a check is inconclusive
+    /// Exit with 4 instead of 0 if a check is inconclusive, also if a busy machine is the reason
     #[arg(long)]
     strict: bool,
     /// Folder for the results [default: reports/NAME-TIME; for existing results or two traces, no files are written]
@@ -111,7 +113,7 @@ enum Subject {
 #[derive(Default)]
 struct GateResult {
     recording: Option<Recording>,
-    contested: Option<AbResult>,
+    contested: Option<AbSuite>,
     whole_runs: Option<WholeRuns>,
     rerun: Option<baseline::Rerun>,
     notes: Vec<String>,
@@ -215,7 +217,7 @@ fn judge(arguments: &Arguments, figures: &mut Option<GateFigures>) -> anyhow::Re
         plans: plans.as_ref(),
         ..Basis::default()
     };
-    let result = match run_checks(arguments, subject) {
+    let result = match run_checks(arguments, subject, &basis) {
         Ok(result) => result,
         Err(RunError::NotAllowed(why)) => return Err(BadInput(why).into()),
         Err(error @ RunError::Interrupted) => {
@@ -328,6 +330,7 @@ fn subject(arguments: &Arguments) -> anyhow::Result<Subject> {
         .turns
         .pair(&arguments.changes, file, (baseline, candidate))?;
     pair.tolerate(&arguments.tolerance)?;
+    pair.rules.set_strict(arguments.strict);
     let objectives = objectives(&arguments.objective, &pair.candidate)?;
     objectives::add_objectives(&mut pair.candidate, &objectives).map_err(BadInput)?;
     Ok(Subject::Pair(Box::new(pair)))
@@ -507,7 +510,11 @@ fn require_a_check(
     Err(BadInput(format!("there is nothing to check: {why}")).into())
 }
 
-fn run_checks(arguments: &Arguments, subject: Subject) -> Result<GateResult, RunError> {
+fn run_checks(
+    arguments: &Arguments,
+    subject: Subject,
+    basis: &Basis<'_>,
+) -> Result<GateResult, RunError> {
     let interrupt = match subject {
         Subject::Stored(..) => StopFlag::new(),
         Subject::Run(_) | Subject::Repeated(..) | Subject::Pair(_) => signals::on_signals(),
@@ -549,13 +556,12 @@ fn run_checks(arguments: &Arguments, subject: Subject) -> Result<GateResult, Run
         }),
         Subject::Pair(pair) => {
             let mut runs = WholeRuns::default();
-            let contested = ab::drive(
-                &pair,
-                traces,
-                (&mut run, &mut runs),
-                arguments.quiet,
-                &interrupt,
-            );
+            let whole = Whole {
+                runner: &mut run,
+                runs: &mut runs,
+                have_failed: &|runs| have_failed(runs, basis),
+            };
+            let contested = ab::drive(&pair, traces, whole, arguments.quiet, &interrupt);
             // A run that the time limit has ended is an inconclusive check, and no interrupted gate.
             let is_kept =
                 |run: &Recording| run.outcome != Outcome::Interrupted || interrupt.is_stopped();
@@ -571,10 +577,19 @@ fn run_checks(arguments: &Arguments, subject: Subject) -> Result<GateResult, Run
     }
 }
 
+fn have_failed(runs: &WholeRuns, basis: &Basis<'_>) -> bool {
+    let result = GateResult {
+        recording: runs.candidate.clone(),
+        whole_runs: Some(runs.clone()),
+        ..GateResult::default()
+    };
+    verdict(&result, None, basis).figures.verdict == Passage::Failed
+}
+
 impl GateResult {
     /// Adds the result of the A/B test. If the test failed before its first measurement, the recording of the run
     /// before the test is still kept.
-    fn add(&mut self, contested: Result<AbResult, RunError>) -> Result<(), RunError> {
+    fn add(&mut self, contested: Result<AbSuite, RunError>) -> Result<(), RunError> {
         match contested {
             Ok(contested) => self.contested = Some(contested),
             Err(error) if self.recording.is_none() => return Err(error),
@@ -591,13 +606,7 @@ impl GateResult {
     }
 }
 
-fn write_verdict(
-    arguments: &Arguments,
-    result: &GateResult,
-    baseline: Option<&Recording>,
-    basis: &Basis<'_>,
-    figures: &mut Option<GateFigures>,
-) -> anyhow::Result<Exit> {
+fn verdict(result: &GateResult, baseline: Option<&Recording>, basis: &Basis<'_>) -> Explained {
     let (exact, notes) = match (baseline, &result.recording) {
         (Some(baseline), Some(recording)) => {
             baseline::compare([baseline, recording], basis, result.rerun.as_ref())
@@ -612,7 +621,8 @@ fn write_verdict(
         baseline,
         exact: &exact,
         has_tolerance: !basis.allowances.is_empty(),
-        contest: result.contested.as_ref().map(|one| &one.contested),
+        contest: (result.contested.as_ref().and_then(AbSuite::primary))
+            .map(|test| &test.result.contested),
         stopped: result.stopped.as_ref(),
     };
     let mut verdict = Explained::of(
@@ -627,6 +637,17 @@ fn write_verdict(
         .figures
         .notes
         .extend(result.notes.iter().cloned().chain(notes));
+    verdict
+}
+
+fn write_verdict(
+    arguments: &Arguments,
+    result: &GateResult,
+    baseline: Option<&Recording>,
+    basis: &Basis<'_>,
+    figures: &mut Option<GateFigures>,
+) -> anyhow::Result<Exit> {
+    let mut verdict = verdict(result, baseline, basis);
     if verdict.figures.workload.is_empty() {
         verdict.figures.workload = arguments
             .subject

@@ -224,6 +224,17 @@ impl FanOut {
 }
 
 impl Load {
+    /// Whether the load writes each of its keys once, as fast as it can.
+    pub fn saves_each_key(&self) -> bool {
+        let each_once = PhaseEnd::Count(self.keys.end.saturating_sub(self.keys.start));
+        self.writes()
+            && !self.reads()
+            && self.recorded.is_none()
+            && self.order == KeyDistribution::Sequential
+            && self.pace == Rate::Closed
+            && self.until == each_once
+    }
+
     /// Whether a replay may write a key after its miss although the trace shows no such write.
     pub fn fills(&self) -> bool {
         self.operations

@@ -13,6 +13,7 @@ const WITH_PASSWORDS: [&str; 6] = ["ACL", "AUTH", "CONFIG", "HELLO", "MIGRATE", 
 impl Plan {
     /// Has the passwords of the plan masked in all messages from now on.
     pub fn remember_passwords(&self) {
+        self.spawn_command.remember_passwords();
         let of_variants = self.variants.iter().flat_map(|one| &one.directives);
         for Directive { name, value } in of_variants.chain(&self.directives) {
             mask::remember_in_directive(name, value);

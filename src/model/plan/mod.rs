@@ -32,6 +32,7 @@ mod scaling;
 pub mod search;
 pub mod servers;
 mod settings;
+mod spawn_command;
 mod staggering;
 mod survival_csv;
 pub(crate) mod target;
@@ -84,6 +85,7 @@ pub use operation::{
 pub use phase_options::{CommandOptions, Handling, PhaseOptions, TransactionCommand, chain};
 pub use scaling::Scaling;
 pub use settings::{Plan, RateSource};
+pub use spawn_command::SpawnCommand;
 pub use survival_csv::SurvivalCsv;
 pub use target::MEMORY_LIKE;
 pub use target::{

@@ -13,8 +13,8 @@ use super::metric::{AnyMetric, FigureKind};
 use super::outside_files::OutsideFile;
 use super::{
     Application, Capacity, Client, ClockKind, Directive, Event, ExistingKeys, Expectation,
-    KeySpace, KeyTraffic, Phase, Scaling, Servers, Survival, SurvivalCsv, Target, Threads,
-    Timeouts, ValueOptions, Values, Variant,
+    KeySpace, KeyTraffic, Phase, Scaling, Servers, SpawnCommand, Survival, SurvivalCsv, Target,
+    Threads, Timeouts, ValueOptions, Values, Variant,
 };
 
 /// Everything that a run needs to know about its workload.
@@ -74,6 +74,8 @@ pub struct Plan {
     pub rate_source: RateSource,
     /// How the servers work together that cachebench starts. An [`Endpoint`](super::Endpoint) says that itself.
     pub servers: Servers,
+    /// It is empty unless cachebench starts a program with arguments or an environment.
+    pub spawn_command: SpawnCommand,
     /// The permission `evict` on a server that was already running.
     pub allows_evict: bool,
     /// The permission `overwrite` there.
@@ -142,7 +144,7 @@ impl Plan {
             key_traffic, existing_keys, value_options, unknown_settings,
             // Differences in these are of other kinds, and each variant is compared by its own plan.
             seed: _, client: _, target: _, servers: _, is_on_replica: _, directives: _, nominal_rate: _, rate_source: _,
-            variants: _, compared: _,
+            variants: _, compared: _, spawn_command: _,
             // Their effect is in the keys and the phases.
             scaling: _, chosen_prefix: _, found_keys: _, has_traces_with_replies: _, outside_files: _, has_early_elements: _,
             // These change no request of a phase.
@@ -210,7 +212,7 @@ impl Plan {
             name: _, question: _, seed: _, nominal_rate: _, rate_source: _, timeouts: _, client: _, application: _, directives: _,
             capacity: _, capacity_tolerance: _, keys: _, values: _, settle: _, events: _, read_back: _, survival: _, variants: _,
             repeat: _, expect: _, stop_if: _, servers: _, allows_evict: _, allows_overwrite: _, chosen_prefix: _, clean_up: _, scaling: _,
-            allows_scripts: _, allows_modules: _,
+            allows_scripts: _, allows_modules: _, spawn_command: _,
             key_traffic: _, existing_keys: _, has_traces_with_replies: _, key_statistics: _, survival_csv: _, answer: _,
             ignored_settings: _, warnings: _, unknown_settings: _, has_early_elements: _,
         } = &mut self;
@@ -233,7 +235,7 @@ impl Plan {
     pub fn masked(mut self) -> Self {
         #[rustfmt::skip]
         let Self {
-            target, application, directives, phases, variants, found_keys, compared, outside_files,
+            target, application, directives, phases, variants, found_keys, compared, outside_files, spawn_command,
             // These hold no password, and no name of a user's key.
             name: _, question: _, seed: _, nominal_rate: _, rate_source: _, timeouts: _, threads: _, client: _, capacity: _,
             capacity_tolerance: _, keys: _, values: _, settle: _, events: _, read_back: _, survival: _, repeat: _, expect: _, stop_if: _,
@@ -243,6 +245,7 @@ impl Plan {
             answer: _, ignored_settings: _, warnings: _, unknown_settings: _, has_early_elements: _,
         } = &mut self;
         mask_target(target);
+        spawn_command.mask();
         mask_directives(directives);
         mask_application(application);
         for Variant {

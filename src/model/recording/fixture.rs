@@ -499,6 +499,7 @@ fn flood_plan(variants: &[VariantRecord]) -> Plan {
         clean_up: Default::default(),
         value_options: Default::default(),
         survival_csv: SurvivalCsv::Plain,
+        spawn_command: Default::default(),
         allows_evict: false,
         allows_overwrite: false,
         allows_scripts: false,

@@ -1,8 +1,8 @@
 //! The checks and the section of an A/B test in the result of a gate.
 
-use super::first_line::{Change, Rank};
+use super::ab_summary::worst;
 use super::sections::{mark, with_checks};
-use super::{Check, GateFigures, Kind, Passage};
+use super::{Check, GateFigures, Kind, Passage, ab_tests};
 use crate::document::{
     Block, Cell, Column, MISSING, Section, TableOf, Text, Tone, detail, quoted, strong,
 };
@@ -10,52 +10,91 @@ use cachebench_model::stats::format;
 use cachebench_verdicts::AbMetricExt as _;
 use cachebench_verdicts::FindingExt as _;
 use cachebench_verdicts::JudgementExt as _;
-use cachebench_verdicts::gate::ab::{AbMetric, Finding, Judgement};
+use cachebench_verdicts::gate::Contested;
+use cachebench_verdicts::gate::ab::suite::{AbSuite, TimedTest};
+use cachebench_verdicts::gate::ab::{AbMetric, CommandFinding, Finding, Judgement};
 use cachebench_verdicts::gate::ab_decision::Verdict;
-use cachebench_verdicts::gate::{AbResult, Contested};
 use cachebench_workload::AmountExt as _;
 
 impl GateFigures {
-    pub(super) fn ab_test(&self, result: &AbResult) -> Section {
-        let judgement = &result.judgement;
-        let findings = &judgement.candidate;
-        let has_values = findings.iter().any(|one| one.values.is_some());
-        let value = |one: &Finding, side: usize| {
-            values(one)
-                .and_then(|both| both.get(side).cloned())
-                .unwrap_or_default()
-        };
-        let table = TableOf::new(findings)
-            .column("", |one| {
-                Cell::from(one.metric.title()).mark(Some(mark(passage(judgement.of(one)))))
+    pub(super) fn ab_test(&self, suite: &AbSuite) -> Section {
+        let mut section = Section::headed(Kind::Comparison.name());
+        if let Some(worst) = worst(suite).filter(|test| !test.result.samples.is_empty()) {
+            let judgement = &worst.result.judgement;
+            let doubt = |finding: &Finding| {
+                Some(format!(
+                    "{}: {}",
+                    finding.metric.title(),
+                    doubt(judgement, finding)?
+                ))
+            };
+            let mut table = metrics(judgement);
+            if suite.tests.len() == 1 {
+                table =
+                    table.stays_on_screen(|finding| super::urgency(passage(judgement.of(finding))));
+            }
+            section = section
+                .with_all(ab_tests::table(suite))
+                .with(Block::Sentence(
+                    Tone::Quiet,
+                    method(&worst.result.contested),
+                ))
+                .with(table)
+                .brief(Block::list(
+                    Tone::Plain,
+                    judgement.candidate.iter().filter_map(doubt),
+                ));
+            for test in suite
+                .tests
+                .iter()
+                .filter(|test| test.name != worst.name && !test.result.samples.is_empty())
+            {
+                section = section.folded(
+                    format!("All metrics of {}", test.name),
+                    metrics(&test.result.judgement),
+                );
+            }
+        }
+        let in_tables: Vec<String> = (suite.tests.iter())
+            .filter(|test| !test.result.samples.is_empty())
+            .flat_map(|test| {
+                test.result
+                    .judgement
+                    .candidate
+                    .iter()
+                    .map(|finding| check_name(suite, test, finding.metric.title()))
             })
-            .column_if(has_values, "baseline", |one| value(one, 0))
-            .column_if(has_values, "candidate", |one| value(one, 1))
-            .column("change", |one| format::change(one.change))
-            .column("interval", |one| {
-                interval(one).unwrap_or(MISSING.to_owned())
-            })
-            .column("accepted", |one| tolerance(one))
-            .stays_on_screen(|one| super::urgency(passage(judgement.of(one))))
-            .column(Column::words("verdict"), |one| {
-                Cell::from(strong(word(judgement, one))).remarks(doubt(judgement, one))
-            });
-        let doubt = |one: &Finding| {
-            Some(format!(
-                "{}: {}",
-                one.metric.title(),
-                doubt(judgement, one)?
-            ))
-        };
-        let section = Section::headed(Kind::Comparison.name())
-            .with(Block::Sentence(Tone::Quiet, method(&result.contested)))
-            .with(table)
-            .brief(Block::list(Tone::Plain, findings.iter().filter_map(doubt)));
-        let is_in_table =
-            |check: &Check| findings.iter().any(|one| check.name == one.metric.title());
+            .collect();
         let others = self.of_kind(Kind::Comparison);
-        with_checks(section, others.filter(|check| !is_in_table(check)))
+        with_checks(
+            section,
+            others.filter(|check| !in_tables.contains(&check.name)),
+        )
     }
+}
+
+fn metrics(judgement: &Judgement) -> TableOf<&Finding> {
+    let findings = &judgement.candidate;
+    let has_values = findings.iter().any(|one| one.values.is_some());
+    let value = |one: &Finding, side: usize| {
+        values(one)
+            .and_then(|both| both.get(side).cloned())
+            .unwrap_or_default()
+    };
+    TableOf::new(findings)
+        .column("", |one| {
+            Cell::from(one.metric.title()).mark(Some(mark(passage(judgement.of(one)))))
+        })
+        .column_if(has_values, "baseline", |one| value(one, 0))
+        .column_if(has_values, "candidate", |one| value(one, 1))
+        .column("change", |one| format::change(one.change))
+        .column("interval", |one| {
+            interval(one).unwrap_or(MISSING.to_owned())
+        })
+        .column("accepted", |one| tolerance(one))
+        .column(Column::words("verdict"), |one| {
+            Cell::from(strong(word(judgement, one))).remarks(doubt(judgement, one))
+        })
 }
 
 fn method(contest: &Contested) -> Text {
@@ -75,86 +114,135 @@ fn method(contest: &Contested) -> Text {
         ))
 }
 
-pub(super) fn checks(result: &AbResult) -> Vec<Check> {
-    let judgement = &result.judgement;
-    let check = |name: &str, outcome, detail| Check {
+/// The checks of the primary test have the plain names that scripts know.
+pub(super) fn check_name(suite: &AbSuite, test: &TimedTest, title: &str) -> String {
+    match suite.primary() {
+        Some(primary) if primary.name == test.name => title.to_owned(),
+        _ => format!("{}: {title}", test.name),
+    }
+}
+
+/// Returns text such as `p50 latency of get`.
+pub(super) fn command_title(command: &CommandFinding, finding: &Finding) -> String {
+    match finding.metric {
+        AbMetric::CpuPerRequest => format!("server time of {}", command.name),
+        metric => format!("{} of {}", metric.title(), command.name),
+    }
+}
+
+/// Returns the findings about single commands that fail `test`.
+pub(super) fn worse_commands(
+    test: &TimedTest,
+) -> impl Iterator<Item = (&CommandFinding, &Finding)> {
+    let commands = test.result.judgement.commands().iter();
+    let findings =
+        commands.flat_map(|command| command.findings().map(move |finding| (command, finding)));
+    findings.filter(|(_, finding)| finding.verdict == Verdict::Worse)
+}
+
+/// The names of the inconclusive checks that a busy machine excuses.
+pub(super) fn not_judged(suite: &AbSuite) -> impl Iterator<Item = String> {
+    suite.tests.iter().flat_map(move |test| {
+        let metrics = test.result.judgement.not_judged().iter();
+        metrics.map(move |metric| check_name(suite, test, metric.title()))
+    })
+}
+
+pub(super) fn checks(suite: &AbSuite) -> Vec<Check> {
+    let mut checks = Vec::new();
+    for test in &suite.tests {
+        let is_timed = suite
+            .untimed
+            .iter()
+            .all(|untimed| untimed.name != test.name);
+        for (title, outcome, detail) in checks_of(test, is_timed) {
+            let name = check_name(suite, test, &title);
+            let place = if name == title && suite.tests.len() > 1 {
+                format!(" (in {})", test.name)
+            } else {
+                String::new()
+            };
+            checks.push(comparison(name, outcome, detail + &place));
+        }
+    }
+    let missing = suite.untimed.iter().filter(|untimed| untimed.is_missing);
+    checks.extend(missing.map(|untimed| {
+        comparison(
+            format!("speed of {}", untimed.name),
+            Passage::CannotTell,
+            format!("not timed, because {}", untimed.reason),
+        )
+    }));
+    checks
+}
+
+fn comparison(name: String, outcome: Passage, detail: String) -> Check {
+    Check {
         kind: Kind::Comparison,
-        name: name.to_owned(),
+        name,
         outcome,
         detail,
-    };
-    let measured = |one: &Finding| {
-        let from_to = values(one).map(|[before, now]| format!("from {before} to {now}"));
-        let parts = [
-            Some(format!(
-                "{}: {}{}",
-                word(judgement, one),
-                format::change(one.change),
-                interval(one).map_or(String::new(), |ends| format!(" ({ends})"))
-            )),
-            from_to,
-            Some(format!("changes up to {} are accepted", tolerance(one))),
-            doubt(judgement, one),
-        ];
-        let parts: Vec<String> = parts.into_iter().flatten().collect();
-        check(
-            one.metric.title(),
-            passage(judgement.of(one)),
-            parts.join("; "),
+    }
+}
+
+fn described(word: &str, finding: &Finding, doubt: Option<String>) -> String {
+    let parts = [
+        Some(format!(
+            "{word}: {}{}",
+            format::change(finding.change),
+            interval(finding).map_or(String::new(), |ends| format!(" ({ends})"))
+        )),
+        values(finding).map(|[before, now]| format!("from {before} to {now}")),
+        Some(format!("changes up to {} are accepted", tolerance(finding))),
+        doubt,
+    ];
+    parts.into_iter().flatten().collect::<Vec<_>>().join("; ")
+}
+
+/// Returns the title, the outcome and the detail of each check.
+fn checks_of(test: &TimedTest, is_timed: bool) -> Vec<(String, Passage, String)> {
+    let (result, judgement) = (&test.result, &test.result.judgement);
+    let measured = judgement.candidate.iter().map(|finding| {
+        let detail = described(word(judgement, finding), finding, doubt(judgement, finding));
+        (
+            finding.metric.title().to_owned(),
+            passage(judgement.of(finding)),
+            detail,
         )
-    };
-    let missing = |metric: &AbMetric| {
+    });
+    let commands = worse_commands(test).map(|(command, finding)| {
+        (
+            command_title(command, finding),
+            Passage::Failed,
+            described("worse", finding, None),
+        )
+    });
+    let missing = judgement.missing.iter().map(|metric| {
         let why = match metric {
-            _ if result.is_one_server => {
-                "baseline and candidate are the same server; start a second one"
-            }
+            _ if result.is_one_server => "baseline and candidate are the same server; start a second one",
             AbMetric::HitRatio => "the phase reads too few keys; choose another one with --phase",
-            _ => {
-                "a server does not report it in INFO; allow this user to send INFO, or judge other metrics"
-            }
+            AbMetric::ResidentMemory => "it is unknown, or was unequal before the gate; let cachebench start both servers with `spawn:`",
+            _ => "a server does not report it in INFO; allow this user to send INFO, or judge other metrics",
         };
-        check(
-            metric.title(),
-            Passage::CannotTell,
-            format!("not measured, because {why}"),
-        )
-    };
-    let mut checks: Vec<Check> = judgement.candidate.iter().map(measured).collect();
-    checks.extend(judgement.missing.iter().map(missing));
-    if checks.is_empty() {
-        let cure = match result.is_out_of_time {
-            true => "raise --time-limit",
-            false => "run the gate again and let it finish",
+        (metric.title().to_owned(), Passage::CannotTell, format!("not measured, because {why}"))
+    });
+    let mut checks: Vec<_> = measured.chain(commands).chain(missing).collect();
+    if checks.is_empty() && is_timed && judgement.wants_more() {
+        let cure = if result.is_out_of_time {
+            "raise --time-limit"
+        } else {
+            "run the gate again and let it finish"
         };
         let detail = format!(
-            "the A/B test ended after {} pairs of measurements, which are too few for a verdict; {cure}",
-            judgement.pairs
+            "the A/B test ended after {} of measurements, too few for a verdict; {cure}",
+            cachebench_support::words::counted(judgement.pairs as u64, "pair")
         );
-        checks.push(check("pairs", Passage::CannotTell, detail));
+        checks.push(("pairs".to_owned(), Passage::CannotTell, detail));
     }
     checks
 }
 
-pub(super) fn changes(result: &AbResult) -> impl Iterator<Item = Change> {
-    result.judgement.candidate.iter().filter_map(|one| {
-        let change = Change::of(
-            one.metric.title().to_owned(),
-            one.values?,
-            values(one)?,
-            match one.metric {
-                AbMetric::HitRatio => Rank::HitRatio,
-                AbMetric::CpuPerRequest | AbMetric::Stall => Rank::Cause,
-                _ => Rank::Symptom,
-            },
-        );
-        Some(match result.judgement.of(one) {
-            Verdict::CannotTell => change.in_doubt(),
-            _ => change,
-        })
-    })
-}
-
-fn passage(verdict: Verdict) -> Passage {
+pub(super) fn passage(verdict: Verdict) -> Passage {
     match verdict {
         Verdict::Worse => Passage::Failed,
         Verdict::Same | Verdict::Better => Passage::Passed,
@@ -170,6 +258,9 @@ pub fn word(judgement: &Judgement, one: &Finding) -> &'static str {
         Verdict::Same if ends.all(|end| end.abs() <= one.floor()) => "no change",
         Verdict::Same => "not worse",
         Verdict::Better => "better",
+        Verdict::CannotTell if judgement.not_judged().contains(&one.metric) => {
+            "not judged, busy machine"
+        }
         Verdict::CannotTell if judgement.is_too_noisy_for(one.metric) => {
             "inconclusive, noisy machine"
         }
@@ -191,7 +282,7 @@ fn doubt(judgement: &Judgement, one: &Finding) -> Option<String> {
     })
 }
 
-fn values(one: &Finding) -> Option<[String; 2]> {
+pub(super) fn values(one: &Finding) -> Option<[String; 2]> {
     Some(
         one.values?
             .map(|value| one.metric.definition().unit.format(value)),

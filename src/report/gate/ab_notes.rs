@@ -1,16 +1,56 @@
 //! The notes of an A/B test: what the servers got, what could not be compared, and how noisy the machine was.
 
 use cachebench_model::stats::{Summary, format};
+use cachebench_support::words::counted;
 use cachebench_verdicts::AbMetricExt as _;
 use cachebench_verdicts::AbResultExt as _;
-use cachebench_verdicts::gate::ab::{AbMetric, Finding, Judgement};
+use cachebench_verdicts::JudgementExt as _;
+use cachebench_verdicts::gate::ab::suite::{AbSuite, Untimed};
+use cachebench_verdicts::gate::ab::{Finding, Judgement};
 use cachebench_verdicts::gate::ab_decision::{Fitness, PAIRS_A_LAUNCH, Verdict};
 use cachebench_verdicts::gate::{AbResult, CacheFigures, Contested, Replayed};
 
-pub(super) fn notes(result: &AbResult) -> Vec<String> {
+pub(super) fn notes(suite: &AbSuite) -> Vec<String> {
+    let mut notes: Vec<String> = suite
+        .tests
+        .iter()
+        .flat_map(|test| test.result.evictions())
+        .cloned()
+        .collect();
+    let untimed: Vec<&Untimed> = suite
+        .untimed
+        .iter()
+        .filter(|untimed| !untimed.is_missing)
+        .collect();
+    for same in untimed.chunk_by(|a, b| a.reason == b.reason) {
+        let names: Vec<String> = same
+            .iter()
+            .map(|untimed| format!("`{}`", untimed.name))
+            .collect();
+        let reason = same.first().map_or("", |untimed| &untimed.reason);
+        notes.push(format!("Not timed: {} ({reason}).", names.join(", ")));
+    }
+    notes.extend(
+        super::ab_summary::worst(suite)
+            .into_iter()
+            .flat_map(|test| of_test(&test.result)),
+    );
+    notes.extend(suite.tests.iter().flat_map(|test| test.notes.clone()));
+    let mut commands = suite
+        .tests
+        .iter()
+        .flat_map(|test| test.result.judgement.commands());
+    if commands.any(|command| command.server_time.is_some()) {
+        notes.push("In the row of a command, CPU is its time in the server's `INFO commandstats`, without the work for the network.".to_owned());
+    }
+    let mut seen = std::collections::BTreeSet::new();
+    notes.retain(|note| seen.insert(note.clone()));
+    notes
+}
+
+fn of_test(result: &AbResult) -> Vec<String> {
     let contest = &result.contested;
-    let mut notes = result.evictions().to_vec();
-    notes.extend(replays(contest));
+    let mut notes = replays(contest);
     let clocks = (&contest.baseline.clock, &contest.candidate.clock);
     if clocks.0 != clocks.1 {
         notes.push(format!(
@@ -27,9 +67,9 @@ pub(super) fn notes(result: &AbResult) -> Vec<String> {
         );
     }
     if result.is_out_of_time {
-        let pairs = result.judgement.pairs;
+        let pairs = counted(result.judgement.pairs as u64, "pair");
         notes.push(format!(
-            "The time limit ended the A/B test after {pairs} pairs of measurements."
+            "The time limit ended the A/B test after {pairs} of measurements."
         ));
     }
     notes.extend(fitness(&result.judgement));
@@ -121,7 +161,7 @@ fn fitness(judgement: &Judgement) -> Option<String> {
         )
     };
     let smallest = format!(
-        "The smallest regressions that {} pairs can detect: {}.",
+        "The smallest differences between two instances of the baseline that {} pairs can detect: {}.",
         judgement.pairs,
         listed(&mut again().map(smallest))
     );
@@ -145,22 +185,17 @@ fn fitness(judgement: &Judgement) -> Option<String> {
 
 /// What the user can do about an inconclusive test.
 fn advice(judgement: &Judgement) -> Option<String> {
-    let open = || {
-        let findings = judgement.candidate.iter();
-        findings.filter(|one| judgement.of(one) == Verdict::CannotTell)
+    let is_open = |finding: &&Finding| {
+        judgement.of(finding) == Verdict::CannotTell
+            && !judgement.not_judged().contains(&finding.metric)
     };
-    let first = open().next().filter(|_| judgement.wants_more())?;
-    let cpu = AbMetric::CpuPerRequest;
-    let has_cpu = judgement.candidate.iter().any(|one| one.metric == cpu);
-    let by_cpu = match has_cpu && open().any(|one| one.metric.is_wall_time()) {
-        true => format!(
-            " On a busy machine, judge the CPU time, which other programs disturb least: --metric {}.",
-            cpu.name()
-        ),
-        false => String::new(),
-    };
+    let first = judgement
+        .candidate
+        .iter()
+        .find(is_open)
+        .filter(|_| judgement.wants_more())?;
     Some(format!(
-        "For a verdict, stop other programs, measure longer (--time-limit 5m), or accept more (--tolerance {}=20%).{by_cpu}",
+        "For a verdict, stop other programs, measure longer (--pair 1s), or accept more (--tolerance {}=20%).",
         first.metric.short_name()
     ))
 }

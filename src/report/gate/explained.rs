@@ -8,7 +8,10 @@ use serde::Serialize;
 use super::baseline::{self, Excuses, Row};
 use super::first_line::{Change, Rank};
 use super::traces::ByPattern;
-use super::{Check, GateFigures, Kind, Parts, Passage, SCHEMA, SPEED_NOTE, ab, ab_notes, failures};
+use super::{
+    Check, GateFigures, Kind, Parts, Passage, SCHEMA, SPEED_NOTE, ab, ab_notes, ab_summary,
+    failures,
+};
 use super::{candidate, incomparable, objective, passage, unchecked, whole_runs};
 use crate::FiguresExt as _;
 use crate::document::Section;
@@ -18,7 +21,10 @@ use cachebench_model::recording::provenance::Provenance;
 use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_model::recording::warning;
 use cachebench_verdicts::AbResultExt as _;
+use cachebench_verdicts::gate::ab::suite::{AbSuite, TimedTest, Untimed};
 use cachebench_verdicts::gate::ab::whole::WholeRuns;
+use cachebench_verdicts::gate::ab::{AbMetric, Judgement};
+use cachebench_verdicts::gate::ab_decision::Verdict;
 use cachebench_verdicts::gate::behaviour::{self, Measured};
 use cachebench_verdicts::gate::comparable::{Aspect, Difference};
 use cachebench_verdicts::gate::failures::Unexpected;
@@ -33,7 +39,7 @@ pub struct Basis<'a> {
     pub allowances: &'a [Allowance],
     /// The plans of the baseline and the candidate in an A/B test, without passwords.
     pub plans: Option<&'a [Plan; 2]>,
-    pub ab_test: Option<&'a AbResult>,
+    pub ab_test: Option<&'a AbSuite>,
     pub whole_runs: Option<&'a WholeRuns>,
 }
 
@@ -68,8 +74,17 @@ pub struct Context {
     pub(super) other_trace: Option<String>,
     /// The address of the report with the plots, as in the Markdown; absent if there is none.
     pub report: Option<String>,
-    /// The verdicts of the A/B test on all metrics, and what `contest` has no fields for; absent if there was no A/B test.
+    /// The verdicts of the A/B test on all metrics, and what `contest` has no fields for; absent if there was no A/B test. Of several tests,
+    /// both have the last one of the first variant.
     pub(super) ab_test: Option<AbResult>,
+    /// The verdicts of each timed phase and variant of an A/B test; absent in other gates.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) tests: Vec<TestFigures>,
+    /// What an A/B test has not timed; absent if there is nothing.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) not_timed: Vec<Untimed>,
+    #[serde(skip)]
+    pub(super) suite: Option<AbSuite>,
     /// The comparison of two traces by key pattern; absent in other gates.
     pub traces: Option<ByPattern>,
     /// Whether a server with keys of others has evicted keys during the gate.
@@ -86,6 +101,28 @@ pub struct Context {
     pub(super) warnings: Section,
 }
 
+/// The A/B test of one phase of one variant.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub(super) struct TestFigures {
+    /// The name of the phase.
+    phase: String,
+    /// The label of the variant.
+    #[serde(rename = "cell")]
+    variant: String,
+    /// The verdicts on its metrics and its commands.
+    judgement: Judgement,
+}
+
+impl From<&TimedTest> for TestFigures {
+    fn from(TimedTest { result, .. }: &TimedTest) -> Self {
+        Self {
+            phase: result.contested.phase.clone(),
+            variant: result.contested.variant.clone(),
+            judgement: result.judgement.clone(),
+        }
+    }
+}
+
 impl Explained {
     pub fn of(parts: &Parts<'_>, basis: &Basis<'_>) -> Self {
         let many = parts.recording.is_some_and(|one| one.variants.len() > 1);
@@ -98,12 +135,9 @@ impl Explained {
             let name = row.check(many).name;
             unexpected.iter().all(|check| check.name != name)
         });
-        context
-            .changes
-            .extend(context.rows.iter().map(|row| row.change_in_words(many)));
-        context
-            .changes
-            .extend(context.ab_test.iter().flat_map(ab::changes));
+        let of_rows = context.rows.iter().map(|row| row.change_in_words(many));
+        let of_tests = context.suite.iter().flat_map(ab_summary::changes);
+        context.changes = of_rows.chain(of_tests).collect();
         let mut checks: Vec<Check> = context.rows.iter().map(|row| row.check(many)).collect();
         let compared = parts.baseline.zip(parts.recording);
         checks.extend(compared.and_then(|(baseline, one)| incomparable(parts, baseline, one)));
@@ -127,18 +161,19 @@ impl Explained {
                     .map(|gate| failures::answered(gate, recording, many)),
             );
         }
-        if let Some(result) = &context.ab_test {
-            checks.extend(of_ab_test(result, parts, basis, &checks));
+        let runs = basis.whole_runs.into_iter();
+        checks.extend(
+            runs.flat_map(|runs| &runs.wrong_nils)
+                .map(|nils| failures::wrong_nils(nils, many)),
+        );
+        if let Some(suite) = &context.suite {
+            checks.extend(of_ab_test(suite, parts, basis, &checks));
         }
         checks.extend(unused_tolerances(parts, basis));
         let outcome = parts.outcome();
-        let complete = match outcome {
-            Outcome::Complete => Passage::Passed,
-            Outcome::Interrupted | Outcome::Failed(_) => Passage::CannotTell,
-        };
         let mut notes: Vec<String> = context.configuration_note().into_iter().collect();
         notes.extend(inherited.iter().map(|one| failures::inherited(one, many)));
-        notes.extend(context.ab_test.iter().flat_map(ab_notes::notes));
+        notes.extend(context.suite.iter().flat_map(ab_notes::notes));
         notes.extend(other_notes(parts, basis));
         let figures = GateFigures {
             schema: SCHEMA.to_owned(),
@@ -147,7 +182,7 @@ impl Explained {
                 .map_or_else(String::new, |one| one.plan.name.clone()),
             candidate: candidate(parts),
             baseline: super::baseline_of(parts),
-            verdict: passage(checks.iter().map(|check| check.outcome).chain([complete])),
+            verdict: context.verdict(&checks, &outcome),
             outcome,
             checks,
             exact: parts.exact.to_vec(),
@@ -170,28 +205,41 @@ fn rank_of_objective(plan: &Plan, text: &str) -> Rank {
 
 /// The checks of an A/B test that are not among the `known` ones.
 fn of_ab_test(
-    result: &AbResult,
+    suite: &AbSuite,
     parts: &Parts<'_>,
     basis: &Basis<'_>,
     known: &[Check],
 ) -> Vec<Check> {
-    let mut checks = ab::checks(result);
-    checks.extend(unchecked::held_back(result));
+    let mut checks = ab::checks(suite);
     let plan = parts.recording.map(|one| &one.plan);
-    for gate in cachebench_verdicts::gate::failures::unexpected_in_contest(&result.contested, plan)
+    let many = plan.is_some_and(|plan| plan.variants.len() > 1);
+    for TimedTest {
+        result, wrong_nils, ..
+    } in &suite.tests
     {
-        let mut check = failures::of_contest(&gate);
-        // The endless load can fill a server that the workload does not. If it does so to both, it has only spoilt their speed.
-        if basis.compared_runs().is_some() && gate.held() {
-            check.outcome = Passage::CannotTell;
-            check.detail.insert_str(0, "while speed was measured, ");
+        let gates =
+            cachebench_verdicts::gate::failures::unexpected_in_contest(&result.contested, plan);
+        let failed = gates.iter().map(|gate| {
+            let mut check = failures::of_contest(gate);
+            // The endless load can fill a server that the workload does not. If it does so to both, it has only spoilt their speed.
+            if basis.compared_runs().is_some() && gate.held() {
+                check.outcome = Passage::CannotTell;
+                check.detail.insert_str(0, "while speed was measured, ");
+            }
+            check
+        });
+        let nils = wrong_nils
+            .iter()
+            .map(|nils| failures::wrong_nils(nils, many));
+        for check in unchecked::held_back(result).chain(failed).chain(nils) {
+            let is_known =
+                |other: &Check| other.name == check.name && other.outcome != Passage::Passed;
+            let is_repeated =
+                |other: &Check| other.name == check.name && other.outcome == check.outcome;
+            if !known.iter().any(is_known) && !checks.iter().any(is_repeated) {
+                checks.push(check);
+            }
         }
-        checks.extend(
-            known
-                .iter()
-                .all(|one| one.name != check.name)
-                .then_some(check),
-        );
     }
     let runs = basis.whole_runs.into_iter();
     checks.extend(runs.flat_map(|runs| whole_runs::checks(runs, parts.recording.is_some())));
@@ -204,9 +252,14 @@ impl Context {
             .recording
             .into_iter()
             .chain(basis.compared_runs().into_iter().flatten());
+        let suite = basis
+            .ab_test
+            .cloned()
+            .or_else(|| Some(AbSuite::of(parts.contest?.into())));
+        let tests = || suite.iter().flat_map(|suite| &suite.tests);
         let mut context = Self {
             has_evicted_others: runs.any(|one| one.has_warning(warning::Kind::EvictedOthers))
-                || basis.ab_test.is_some_and(|one| !one.evictions().is_empty()),
+                || tests().any(|test| !test.result.evictions().is_empty()),
             question: parts
                 .recording
                 .map(|run| run.plan.question.clone())
@@ -217,10 +270,16 @@ impl Context {
                 .unwrap_or_default(),
             candidate_provenance: basis.candidate.clone(),
             baseline_provenance: basis.baseline.clone(),
-            ab_test: basis
-                .ab_test
-                .cloned()
-                .or_else(|| parts.contest.map(AbResult::from)),
+            ab_test: suite
+                .as_ref()
+                .and_then(AbSuite::primary)
+                .map(|test| test.result.clone()),
+            tests: tests().map(TestFigures::from).collect(),
+            not_timed: suite
+                .iter()
+                .flat_map(|suite| suite.untimed.clone())
+                .collect(),
+            suite,
             ..Self::default()
         };
         if let (Some(contest), Some([baseline, candidate])) = (parts.contest, basis.plans) {
@@ -244,10 +303,17 @@ impl Context {
         context
     }
 
-    /// The A/B test of `figures`, with all metrics if they are known.
-    pub(super) fn ab_test_of(&self, figures: &GateFigures) -> Option<Cow<'_, AbResult>> {
-        let known = self.ab_test.as_ref().map(Cow::Borrowed);
-        known.or_else(|| Some(Cow::Owned(figures.contest.as_ref()?.into())))
+    /// The A/B tests of `figures`, with all metrics if they are known.
+    pub(super) fn suite_of(&self, figures: &GateFigures) -> Option<Cow<'_, AbSuite>> {
+        let known = self.suite.as_ref().map(Cow::Borrowed);
+        known.or_else(|| Some(Cow::Owned(AbSuite::of(figures.contest.as_ref()?.into()))))
+    }
+
+    fn verdict(&self, checks: &[Check], outcome: &Outcome) -> Passage {
+        let excused: Vec<String> = self.suite.iter().flat_map(ab::not_judged).collect();
+        let judged = checks.iter().filter(|check| !excused.contains(&check.name));
+        let incomplete = (*outcome != Outcome::Complete).then_some(Passage::CannotTell);
+        passage(judged.map(|check| check.outcome).chain(incomplete))
     }
 
     /// The settings of the server as a note, for readers of [`GateFigures`] alone.
@@ -351,10 +417,10 @@ fn unused_tolerances(parts: &Parts<'_>, basis: &Basis<'_>) -> Vec<Check> {
 
 fn other_notes(parts: &Parts<'_>, basis: &Basis<'_>) -> Vec<String> {
     let mut notes = Vec::new();
-    if let (Some(runs), Some(contest), Some([plan, _])) =
-        (basis.whole_runs, parts.contest, basis.plans)
+    if let (Some(runs), Some(suite), Some([plan, _])) =
+        (basis.whole_runs, basis.ab_test, basis.plans)
     {
-        notes.extend(whole_runs::note(runs, contest, plan));
+        notes.extend(whole_runs::note(runs, suite, plan));
     }
     let warm_ups = parts
         .recording
@@ -370,7 +436,13 @@ fn other_notes(parts: &Parts<'_>, basis: &Basis<'_>) -> Vec<String> {
         .recording
         .map(Recording::told_warnings)
         .unwrap_or_default();
-    let timed = parts.recording.filter(|run| run.plan.expects_speed());
+    let tests = basis.ab_test.into_iter().flat_map(|suite| &suite.tests);
+    let mut findings = tests.flat_map(|test| &test.result.judgement.candidate);
+    let has_stalls = findings
+        .any(|finding| finding.metric == AbMetric::Stall && finding.verdict == Verdict::Worse);
+    let timed = parts
+        .recording
+        .filter(|run| has_stalls || run.plan.expects_speed());
     notes.extend(timed.into_iter().flat_map(crate::stalls::notes));
     notes.extend_from_slice(&warnings);
     let of_baseline = parts

@@ -3,6 +3,7 @@
 use super::{Check, Kind, Passage, held, in_variant};
 use cachebench_model::recording::records::Recording;
 use cachebench_model::stats::format::count;
+use cachebench_verdicts::gate::ab::wrong_nils::WrongNils;
 use cachebench_verdicts::gate::failures::{Failed, Failure, FailureGate, Unexpected};
 use cachebench_verdicts::gate::unanswered::UnansweredGate;
 
@@ -58,6 +59,21 @@ pub(super) fn inherited(one: &Unexpected, many: bool) -> String {
         happened(one),
         advice(&one.name, one.most)
     )
+}
+
+pub(super) fn wrong_nils(nils: &WrongNils, many: bool) -> Check {
+    let name = format!("{}.misses", nils.phase);
+    Check {
+        kind: Kind::Objective,
+        name: in_variant(&nils.variant, &name, many),
+        outcome: Passage::Failed,
+        detail: format!(
+            "{} of {} reads got nil for a stored key, which the baseline has found; no eviction, TTL or deletion explains that; if it is \
+             expected, set a limit, as in --objective \"{name} <= N\"",
+            count(nils.wrong),
+            count(nils.reads)
+        ),
+    }
 }
 
 pub(super) fn of_contest(gate: &FailureGate) -> Check {

@@ -14,6 +14,8 @@ pub(super) enum Rank {
     Symptom,
     /// Larger keys, more requests, more CPU time or a stall.
     Cause,
+    /// One command of a mix, which explains the figures of the whole mix.
+    Command,
     Survivors,
     HitRatio,
     Failure,
@@ -44,7 +46,7 @@ pub(super) struct Change {
     /// The name of the check.
     name: String,
     sentence: String,
-    weight: (Rank, f64),
+    pub(super) weight: (Rank, f64),
 }
 
 impl Change {
@@ -66,9 +68,18 @@ impl Change {
         }
     }
 
-    pub(super) fn in_doubt(mut self) -> Self {
-        self.sentence += ", and the noise can hide a regression";
-        self
+    /// For a change whose check has another name than its sentence begins with.
+    pub(super) fn named(self, name: String) -> Self {
+        Self { name, ..self }
+    }
+
+    /// For a check that has found no change. It comes last.
+    pub(super) fn open(name: String, sentence: String) -> Self {
+        Self {
+            name,
+            sentence,
+            weight: (Rank::SideEffect, -1.0),
+        }
     }
 
     pub(super) fn of_check(check: &Check, sides: [f64; 2], rank: Rank) -> Self {

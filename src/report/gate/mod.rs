@@ -3,6 +3,8 @@
 
 pub mod ab;
 mod ab_notes;
+mod ab_summary;
+mod ab_tests;
 mod baseline;
 mod explained;
 mod failures;
@@ -219,8 +221,9 @@ pub fn write_page(
     folder: &Path,
     pngs: Pngs,
 ) -> Result<Vec<PathBuf>, ReportError> {
-    let svg = context.ab_test_of(figures);
-    let svg = svg.as_deref().map(plot::ab_pairs::draw_all);
+    let suite = context.suite_of(figures);
+    let worst = suite.as_deref().and_then(ab_summary::worst);
+    let svg = worst.map(|test| plot::ab_pairs::draw_all(&test.result));
     let svg = svg.transpose()?.flatten();
     let mut files = Vec::new();
     if let Some(svg) = &svg {

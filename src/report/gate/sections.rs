@@ -2,7 +2,7 @@
 
 use super::baseline::with_table;
 use super::traces::ByPattern;
-use super::{Check, Context, GateFigures, Kind, Passage, first_line};
+use super::{Check, Context, GateFigures, Kind, Passage, ab_summary, first_line};
 use crate::document::{
     self, Block, Column, Document, Mark, Section, TableOf, Text, Tone, detail, literal,
 };
@@ -21,6 +21,18 @@ impl GateFigures {
     /// `svg` is the plot of the A/B test's pairs.
     pub(crate) fn describe(&self, svg: Option<Svg>) -> Document {
         self.explain(&Context::default(), svg)
+    }
+
+    fn first_line(&self, context: &Context) -> Option<String> {
+        let reason = first_line::reason(self, context);
+        let Some(suite) = context
+            .suite_of(self)
+            .filter(|_| self.verdict != Passage::Failed)
+        else {
+            return reason;
+        };
+        let decided = reason.or_else(|| ab_summary::passed(&suite))?;
+        Some(decided + &ab_summary::reservations(&suite))
     }
 
     fn results(&self, context: &Context, svg: Option<Svg>) -> Vec<Section> {
@@ -42,8 +54,8 @@ impl GateFigures {
                 rows => with_table(Section::headed(Kind::Exact.name()), rows),
             },
             checks(Kind::Objective),
-            match context.ab_test_of(self) {
-                Some(result) => self.ab_test(&result).with_all(plot),
+            match context.suite_of(self) {
+                Some(suite) => self.ab_test(&suite).with_all(plot),
                 None => checks(Kind::Comparison),
             },
         ]
@@ -87,8 +99,9 @@ pub impl GateFigures {
         };
         sections.push(Section::default().with_all(report));
         sections.push(Section::new("Notes").with(Block::list(Tone::Plain, notes)));
-        let reason =
-            first_line::reason(self, context).filter(|_| self.outcome == Outcome::Complete);
+        let reason = self
+            .first_line(context)
+            .filter(|_| self.outcome == Outcome::Complete);
         let reservation = context.traces.as_ref().and_then(ByPattern::reservation);
         let (answer, count) = match reason {
             Some(reason) => (reason, format!(". {}", self.sentence()).into()),

@@ -3,7 +3,7 @@
 use super::{Check, Kind, Passage, failures, unchecked};
 use cachebench_model::plan::Plan;
 use cachebench_support::words::counted;
-use cachebench_verdicts::gate::Contested;
+use cachebench_verdicts::gate::ab::suite::AbSuite;
 use cachebench_verdicts::gate::ab::whole::WholeRuns;
 use cachebench_verdicts::gate::failures::unexpected;
 
@@ -40,8 +40,26 @@ pub(super) fn checks(runs: &WholeRuns, is_checked: bool) -> Vec<Check> {
 }
 
 /// Says which figures come from which load.
-pub(super) fn note(runs: &WholeRuns, contest: &Contested, plan: &Plan) -> Option<String> {
+pub(super) fn note(runs: &WholeRuns, suite: &AbSuite, plan: &Plan) -> Option<String> {
     runs.both.as_ref()?;
+    let start = format!(
+        "Hit ratios, survivors and failures come from {} of the whole workload on each server.",
+        counted(runs.seeds() as u64, "run")
+    );
+    let timed: Vec<_> = suite
+        .tests
+        .iter()
+        .filter(|test| !test.result.samples.is_empty())
+        .collect();
+    let contest = match timed.as_slice() {
+        [] => return Some(start),
+        [only] => &only.result.contested,
+        _ => {
+            return Some(format!(
+                "{start} Speed and memory come from each test as a closed loop, with its parallel phases and without events."
+            ));
+        }
+    };
     let measured = plan
         .phases
         .iter()
@@ -58,9 +76,7 @@ pub(super) fn note(runs: &WholeRuns, contest: &Contested, plan: &Plan) -> Option
         false => "",
     };
     Some(format!(
-        "Hit ratios, survivors and failures come from {} of the whole workload on each server. Speed and memory come from \
-         `{}` as a closed loop{beside}{events}.",
-        counted(runs.seeds() as u64, "run"),
+        "{start} Speed and memory come from `{}` as a closed loop{beside}{events}.",
         contest.phase
     ))
 }

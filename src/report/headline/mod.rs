@@ -36,6 +36,7 @@ mod worst_second;
 pub(crate) use self::faults::EVICTED_OTHERS;
 pub(crate) use self::model::{Headline, Rating};
 pub use self::model::{Series, Topic};
+pub use self::phases::measured as measured_phases;
 pub(crate) use self::words::capitalized;
 
 use self::draft::Draft;

@@ -1,11 +1,11 @@
 //! Tells the phases that a workload measures from those that prepare the cache for them.
 
 use super::objective;
-use cachebench_model::plan::{KeyDistribution, Load, Phase, PhaseEnd, Plan, Rate};
+use cachebench_model::plan::{Load, Phase, Plan};
 
 /// Returns the phases that send requests and are no warm-up. If the workload marks none, these count as one, unless they are
 /// the last or have an objective: a phase that writes each key once, and one whose requests the next phase repeats.
-pub(crate) fn measured(plan: &Plan) -> Vec<&Phase> {
+pub fn measured(plan: &Plan) -> Vec<&Phase> {
     let has_marks = plan.phases.iter().any(|phase| plan.is_warm_up(&phase.name));
     let is_measured = |(index, phase): &(usize, &Phase)| {
         let Some(load) = phase.load() else {
@@ -18,7 +18,7 @@ pub(crate) fn measured(plan: &Plan) -> Vec<&Phase> {
                 .loads()
                 .next()
                 .is_some_and(|first| std::ptr::eq(first, load));
-            saves(load) || !has_marks && repeats(load, next, is_first)
+            load.saves_each_key() || !has_marks && repeats(load, next, is_first)
         });
         let has_objective =
             objective::all(plan).any(|(_, one)| one.phase == Some(phase.name.as_str()));
@@ -38,17 +38,6 @@ pub(super) fn has_events(plan: &Plan, phase: usize) -> bool {
     let mut of_application = plan.application.iter().flat_map(|one| &one.events);
     plan.events.iter().any(|event| event.phase == phase)
         || of_application.any(|event| event.phase == phase)
-}
-
-/// Whether the load writes each of its keys once, as fast as it can.
-fn saves(load: &Load) -> bool {
-    let each_once = PhaseEnd::Count(load.keys.end.saturating_sub(load.keys.start));
-    load.writes()
-        && !load.reads()
-        && load.recorded.is_none()
-        && load.order == KeyDistribution::Sequential
-        && load.pace == Rate::Closed
-        && load.until == each_once
 }
 
 /// Whether `next` only continues `load`. A first phase finds an empty cache, so its pace and its share of writes do not matter.

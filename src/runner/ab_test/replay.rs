@@ -4,15 +4,17 @@
 //! differently. The time slices of a replay are combined into parts of equal length. Each part gives one pair of
 //! measurements, of the baseline and the candidate.
 
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
+use super::AbProgress;
 use super::gauges::{Gauges, Usage};
-use super::{AbProgress, AbRun, AbServers, SLICE_IN_MEDIANS, resized};
+use super::servers::AbServers;
+use super::timed::{AbRun, SLICE_IN_MEDIANS, resized};
 use crate::RunError;
 use crate::targets::Info;
 use cachebench_loadgen::InterleavedLoadExt as _;
 use cachebench_loadgen::schedule::nanoseconds;
-use cachebench_loadgen::{InterleavedLoad, SliceResult, TraceReplay};
+use cachebench_loadgen::{InterleavedLoad, SliceResult, ThreadUsage, TraceReplay};
 use cachebench_model::plan::{Action, Phase};
 use cachebench_verdicts::gate::ab_decision::PAIRS_A_LAUNCH;
 use cachebench_verdicts::gate::{CacheFigures, Replayed};
@@ -55,10 +57,13 @@ impl AbRun<'_> {
         wanted: usize,
     ) -> Result<(), RunError> {
         let (mut turns, traces) = self.connect(sides)?;
+        let began = (Instant::now(), ThreadUsage::now());
         let before = caches(sides);
+        self.gauges.watch_threads(sides);
         let mut replay = Replay::default();
         let ended = self.stretches(&mut replay, &traces, &mut turns, sides);
         self.keep(&replay, &before, &caches(sides), wanted);
+        self.note_competition(began);
         self.launches += 1;
         ended
     }
@@ -77,13 +82,14 @@ impl AbRun<'_> {
         let phase = self.contest.baseline.phases.get(self.contest.phase);
         let longest_ns = phase.and_then(longest).map_or(u64::MAX, nanoseconds);
         while !replay.is_whole {
-            let before = Gauges::cpu_times(sides);
+            let before = Gauges::begin(sides, false);
             let mut played: Vec<SliceResult> = Vec::new();
             while !replay.is_whole && active_ns(&played) < stretch_ns {
                 let more = turns
                     .play_recorded(traces, requests, self.interrupt)
                     .map_err(|fault| self.fault(&fault))?;
                 let slices = turns.take_results().map_err(|fault| self.fault(&fault))?;
+                self.gauges.note_stalls(&turns.take_stalls());
                 requests = self.next_slice(requests, &slices);
                 add(&mut played, slices);
                 replay.is_whole =
@@ -93,7 +99,7 @@ impl AbRun<'_> {
                 // The trace had already ended. A part without requests would have no hit ratio and no latency.
                 break;
             }
-            let usage = self.gauges.read(sides, &before, &turns.take_stalls());
+            let usage = self.gauges.read(sides, &before);
             add(&mut replay.totals, played.clone());
             replay.requests = turns.taken();
             replay.stretches.push(TracePart {
@@ -136,7 +142,7 @@ impl AbRun<'_> {
             .stretches
             .iter()
             .skip(usize::from(replay.stretches.len() > 1));
-        let pairs = counted.filter_map(|part| self.samples(&part.turns, &part.usage));
+        let pairs = counted.filter_map(|part| self.samples(&part.turns, &part.usage, &[]));
         self.pairs.extend(pairs.collect::<Vec<_>>());
         self.tell(AbProgress::Measured {
             pairs: self.pairs.len(),

@@ -1,12 +1,15 @@
 //! The servers of one launch of an A/B test. The ordinary runner starts them, and sends them the phases before the measured one.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
+use super::preparation::with_requests;
 use crate::repetition::RepetitionState;
 use crate::targets::RunningTarget;
 use crate::{NoObserver, Run, RunEnd, RunError, StopFlag, to_recording};
 use cachebench_model::plan::{Action, Phase, Plan};
 use cachebench_model::recording::records::Server;
+use cachebench_support::system::{ProcessTree, bind_threads};
 use cachebench_traces::Traces;
 
 /// The baseline or the candidate.
@@ -20,22 +23,19 @@ pub(super) struct Side<'a> {
 }
 
 impl<'a> Side<'a> {
-    pub(super) fn calibrated(
-        plan: &'a Plan,
-        traces: &'a Traces,
-        variant: usize,
-        interrupt: &'a StopFlag,
-    ) -> Result<Self, RunError> {
-        let mut side = Self {
+    pub(super) fn new(plan: &'a Plan, traces: &'a Traces, interrupt: &'a StopFlag) -> Self {
+        Self {
             plan,
             traces,
             maxmemory_bytes: None,
             interrupt,
-        };
-        side.maxmemory_bytes = side
-            .step(|run| run.memory_limit(variant, None))?
-            .map(|bytes| (variant, bytes));
-        Ok(side)
+        }
+    }
+
+    pub(super) fn calibrate(&mut self, variant: usize) -> Result<(), RunError> {
+        let bytes = self.step(|run| run.memory_limit(variant, None))?;
+        self.maxmemory_bytes = bytes.map(|bytes| (variant, bytes));
+        Ok(())
     }
 
     /// Takes one step of a run. Its warnings are dropped, because the whole run of this side gives them too.
@@ -94,6 +94,29 @@ impl<'a> AbServers<'a> {
         self.0.iter_mut().map(|one| &mut one.state.server)
     }
 
+    /// Returns the processes of each server. Embedded and external servers have none.
+    pub(super) fn processes(&mut self) -> Vec<Vec<u32>> {
+        let of_server = |server: &mut RunningTarget| {
+            server
+                .processes()
+                .into_iter()
+                .flat_map(ProcessTree::members)
+                .collect()
+        };
+        self.present().map(of_server).collect()
+    }
+
+    /// Gives all servers the same cores, if all are spawned. On a busy machine, the system leaves each where it happens to be, and their CPU
+    /// time per request then differs by 20 % instead of 4 % in a pair.
+    pub(super) fn bind_to_cores(&mut self, launch: usize) {
+        let servers = self.processes();
+        if servers.iter().all(|processes| !processes.is_empty()) {
+            servers
+                .iter()
+                .for_each(|processes| bind_threads(processes, launch));
+        }
+    }
+
     /// Returns how servers have ended, with the last lines of their logs. The text is empty if all servers are running.
     pub(super) fn post_mortem(&mut self) -> String {
         let end = |one: &mut Instance<'_>| {
@@ -106,11 +129,11 @@ impl<'a> AbServers<'a> {
         self.0.iter_mut().filter_map(end).collect()
     }
 
-    /// Runs the phases before the index `end`. The servers pause together, so that their keys have the same age.
+    /// Runs the phases before the index `end`, the `shortened` ones with these numbers of requests. The servers pause together, so that their keys have the same age.
     pub(super) fn prepare(
         &mut self,
         plan: &Plan,
-        end: usize,
+        (end, shortened): (usize, &BTreeMap<usize, u64>),
         interrupt: &StopFlag,
     ) -> Result<(), RunError> {
         let mut index = 0;
@@ -131,7 +154,13 @@ impl<'a> AbServers<'a> {
             } else {
                 for Instance { side, state, .. } in &mut self.0 {
                     let own = side.plan.phases.get(phases.clone()).unwrap_or_default();
-                    side.step(|run| run.together(state, index, own))?;
+                    let short = own
+                        .first()
+                        .zip(shortened.get(&index))
+                        .map(|(phase, requests)| [with_requests(phase, *requests)]);
+                    side.step(|run| {
+                        run.together(state, index, short.as_ref().map_or(own, |short| short))
+                    })?;
                 }
             }
             self.wait(plan.settle, interrupt)?;

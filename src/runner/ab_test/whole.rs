@@ -12,14 +12,26 @@ use cachebench_verdicts::gate::ab::whole::WholeRuns;
 /// The ordinary runner, with the caller's display of progress.
 pub type Runner<'a> = dyn FnMut(&Plan, &StopFlag) -> Result<Recording, RunError> + 'a;
 
+/// How the whole runs are made and judged.
+pub struct Whole<'a, 'r> {
+    pub runner: &'a mut Runner<'r>,
+    /// Keeps what was recorded, also if an error follows.
+    pub runs: &'a mut WholeRuns,
+    /// Whether the runs so far fail the gate, so that nothing more needs to be measured.
+    pub have_failed: &'a dyn Fn(&WholeRuns) -> bool,
+}
+
 /// Runs both plans, and repeats that with other seeds while chance may explain a worse figure. This may take half of the `time_limit`,
-/// which is then reduced by the time taken. `runs` keeps what was recorded, also if an error follows.
+/// which is then reduced by the time taken.
 pub(super) fn run_both(
     [baseline, candidate]: [&Plan; 2],
     (rules, time_limit): (&Rules, &mut Option<Duration>),
-    runner: &mut Runner<'_>,
+    Whole {
+        runner,
+        runs,
+        have_failed,
+    }: &mut Whole<'_, '_>,
     interrupt: &StopFlag,
-    runs: &mut WholeRuns,
 ) -> Result<(), RunError> {
     // The limit is that of the comparison. Objectives are always checked.
     if !candidate.expect.is_empty() {
@@ -34,7 +46,7 @@ pub(super) fn run_both(
         [baseline, candidate],
         rules,
         &mut |plan| runner(plan, &limited),
-        runs,
+        (runs, *have_failed),
     );
     *time_limit = time_limit.map(|limit| limit.saturating_sub(began.elapsed()));
     match ended {
@@ -47,7 +59,7 @@ fn rounds(
     [baseline, candidate]: [&Plan; 2],
     rules: &Rules,
     run: &mut dyn FnMut(&Plan) -> Result<Recording, RunError>,
-    runs: &mut WholeRuns,
+    (runs, have_failed): (&mut WholeRuns, &dyn Fn(&WholeRuns) -> bool),
 ) -> Result<(), RunError> {
     let now = match &runs.candidate {
         Some(recording) => recording.clone(),
@@ -59,7 +71,7 @@ fn rounds(
         completed(&recording, side).map(|()| recording)
     };
     runs.add([complete(baseline, "baseline")?, now], rules);
-    while runs.wants_more() {
+    while runs.wants_more() && !has_failures(runs, have_failed) {
         let [baseline, candidate] = [baseline, candidate].map(|plan| {
             let mut plan = plan.clone();
             plan.change_all(|own| {
@@ -76,6 +88,14 @@ fn rounds(
         );
     }
     Ok(())
+}
+
+/// A hit ratio is judged only after all its seeds, so it does not count here.
+fn has_failures(runs: &WholeRuns, have_failed: &dyn Fn(&WholeRuns) -> bool) -> bool {
+    have_failed(&WholeRuns {
+        figures: Vec::new(),
+        ..runs.clone()
+    })
 }
 
 fn completed(recording: &Recording, side: &str) -> Result<(), RunError> {

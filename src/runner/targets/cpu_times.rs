@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use super::admin_connection::{Control, Info};
 use super::{Kind, RunningTarget};
+use cachebench_loadgen::AccessWireExt as _;
+use cachebench_model::server_counters::command_figure;
 
 /// The CPU time in seconds that a server, or each node of a cluster, has used since its start.
 #[derive(Debug, Clone, Default)]
@@ -24,6 +26,32 @@ impl CpuTimes {
 }
 
 impl RunningTarget {
+    /// Returns the calls and the microseconds of each command since the start of the servers, with subcommands under their commands.
+    pub(crate) fn command_times(&mut self) -> BTreeMap<String, (u64, u64)> {
+        let ask = |control: &mut Control| control.ask::<String>(&["INFO", "commandstats"]).ok();
+        let texts: Vec<String> = match self.access.cluster {
+            _ if self.access.wire().is_memcached() => Vec::new(),
+            None => ask(&mut self.control).into_iter().collect(),
+            Some(_) => self
+                .access
+                .nodes()
+                .iter()
+                .filter_map(|node| ask(&mut Control::open(node).ok()?))
+                .collect(),
+        };
+        let mut times = BTreeMap::<String, (u64, u64)>::new();
+        let lines = texts.iter().flat_map(|text| text.lines());
+        for (name, figures) in
+            lines.filter_map(|line| line.strip_prefix("cmdstat_")?.split_once(':'))
+        {
+            let command = name.split('|').next().unwrap_or(name).to_ascii_lowercase();
+            let (calls, microseconds) = times.entry(command).or_default();
+            *calls += command_figure(figures, "calls").unwrap_or(0);
+            *microseconds += command_figure(figures, "usec").unwrap_or(0);
+        }
+        times
+    }
+
     /// Reads the CPU times from the operating system or, for an external server, from `INFO cpu`.
     pub(crate) fn cpu_times(&mut self) -> CpuTimes {
         let single = match &self.kind {

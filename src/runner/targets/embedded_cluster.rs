@@ -118,10 +118,6 @@ impl LocalNodes for EmbeddedNodes {
         Some(time.as_secs_f64())
     }
 
-    fn common_process(&self) -> Option<u32> {
-        Some(std::process::id())
-    }
-
     fn post_mortem(&mut self) -> Option<String> {
         None
     }

@@ -22,7 +22,7 @@ use cachebench_loadgen::server_address::Peer;
 use cachebench_model::recording::records::Sample;
 use cachebench_model::recording::stalls::SLOW_MIN_NS;
 use cachebench_model::server_counters::ServerCounters;
-use cachebench_support::system::{resident_bytes, set_idle_priority, thread_delay};
+use cachebench_support::system::{ProcessTree, set_idle_priority, thread_delay};
 
 /// Time between the first INFO samples if the length of the run is unknown.
 const FIRST_INTERVAL: Duration = Duration::from_millis(10);
@@ -40,10 +40,19 @@ const POLLED_SECTIONS: [&str; 6] = [
     "debug",
 ];
 
+/// Where the resident memory of a target comes from.
+#[derive(Clone, Copy)]
+pub(super) enum Resident {
+    /// From the system. INFO updates the value less often, and that of a proxy may be its backend's.
+    Of(ProcessTree),
+    Reported,
+    /// Our own process also has the load generator.
+    Unknown,
+}
+
 #[derive(Clone, Copy)]
 pub(super) struct Settings {
-    /// Id of the process whose resident memory is read from the system, because INFO updates that value less often.
-    pub(super) process: Option<u32>,
+    pub(super) resident: Resident,
     /// The times of samples are in seconds since then.
     pub(super) origin: Instant,
     /// The run takes at least this long.
@@ -276,16 +285,14 @@ impl Watcher {
             return;
         }
         let sum = |name| now.iter().map(|info| info.count(name)).sum::<u64>();
-        // Our own process also has the load generator, and `memory-like` says nothing about the process of a real server.
-        let is_unknown = self.settings.process == Some(std::process::id())
-            || now.iter().any(|info| info.has_field("memory_like"));
-        let rss_bytes = match is_unknown {
-            true => 0,
-            false => self
-                .settings
-                .process
-                .and_then(resident_bytes)
+        let rss_bytes = match self.settings.resident {
+            // `memory-like` says nothing about the process of a real server.
+            _ if now.iter().any(|info| info.has_field("memory_like")) => 0,
+            Resident::Of(processes) => processes
+                .resident_bytes()
                 .unwrap_or_else(|| sum("used_memory_rss")),
+            Resident::Reported => sum("used_memory_rss"),
+            Resident::Unknown => 0,
         };
         let nodes = &self.nodes;
         let total = |counter: fn(&Counters) -> Counter| {

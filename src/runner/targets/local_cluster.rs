@@ -14,6 +14,7 @@ use super::rebalance::wait_until_met;
 use super::spawned::Spawned;
 use cachebench_loadgen::MapExt as _;
 use cachebench_loadgen::{Access, LoadError, StopFlag};
+use cachebench_support::system::ProcessTree;
 
 /// Time between two queries for the topology.
 const LOOK_AGAIN: Duration = Duration::from_millis(100);
@@ -41,8 +42,10 @@ pub(super) trait LocalNodes: Debug + Send {
     /// Returns the CPU time that a node has used since its last start, in seconds. `None` if the node is down.
     fn cpu_s(&self, index: usize) -> Option<f64>;
 
-    /// Returns the id of the process that contains all nodes. `None` if each node has its own process.
-    fn common_process(&self) -> Option<u32>;
+    /// Returns the processes of each node. Embedded nodes have none.
+    fn processes(&self) -> Vec<ProcessTree> {
+        Vec::new()
+    }
 
     /// Returns how nodes have ended that no event has killed, with the last lines of their logs. `None` if there are no
     /// such nodes.
@@ -136,8 +139,8 @@ impl LocalCluster {
         self.control.clone()
     }
 
-    pub(super) fn common_process(&self) -> Option<u32> {
-        locked(&self.nodes).common_process()
+    pub(super) fn processes(&self) -> Vec<ProcessTree> {
+        locked(&self.nodes).processes()
     }
 
     pub(super) fn post_mortem(&self) -> Option<String> {

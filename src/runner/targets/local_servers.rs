@@ -1,7 +1,6 @@
 //! Starts several servers that are no cluster: servers that the client shards, or a master with replicas and Sentinels.
 
 use std::net::SocketAddr;
-use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -10,6 +9,7 @@ use super::cluster_faults::{ClusterControl, layout_of};
 use super::embedded::Embedded;
 use super::error::TargetError;
 use super::local_cluster::{LocalCluster, LocalNodes, Resume};
+use super::program::Program;
 use super::spawned::Spawned;
 use super::spawned_cluster::{SYNC_DELAY, SpawnedNodes};
 use super::{Kind, LOOKING_BYTES, MAXMEMORY, external, replication, shard_map, spawned_sentinels};
@@ -29,7 +29,7 @@ const LOOK_AGAIN: Duration = Duration::from_millis(10);
 
 /// Starts servers one after another, from a program or embedded.
 struct Starter<'a> {
-    program: Option<&'a Path>,
+    program: Option<&'a Program>,
     seed: u64,
     timeout: Duration,
     spawned: Vec<Spawned>,
@@ -44,11 +44,12 @@ pub(super) fn start(
     interrupt: &StopFlag,
 ) -> Result<(Kind, Access, Control), TargetError> {
     let (servers, replicas) = target.cluster_size().unwrap_or((1, 0));
+    let program = match target {
+        Target::SpawnCluster { program, .. } => Some(Program::new(program, &plan.spawn_command)),
+        _ => None,
+    };
     let mut starter = Starter {
-        program: match target {
-            Target::SpawnCluster { program, .. } => Some(program),
-            _ => None,
-        },
+        program: program.as_ref(),
         seed,
         timeout: plan.timeouts.connect,
         spawned: Vec::new(),
@@ -231,10 +232,6 @@ impl LocalNodes for EmbeddedServers {
 
     fn cpu_s(&self, index: usize) -> Option<f64> {
         self.0.get(index)?.cpu_s()
-    }
-
-    fn common_process(&self) -> Option<u32> {
-        Some(std::process::id())
     }
 
     fn post_mortem(&mut self) -> Option<String> {

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use super::TargetError;
+use super::program::Program;
 use super::spawned::Spawned;
 use cachebench_model::plan::{Directive, Plan, Target};
 use cachebench_support::child_process::START_LIMIT;
@@ -58,7 +59,11 @@ fn has_policy(program: &Path, policy: &str) -> Option<bool> {
         name: POLICY.to_owned(),
         value: policy.to_owned(),
     };
-    match Spawned::start(program, &[directive], START_LIMIT) {
+    match Spawned::start(
+        &Program::new(program, &Default::default()),
+        &[directive],
+        START_LIMIT,
+    ) {
         Ok(_) => Some(true),
         Err(TargetError::NotUp { log, .. }) if log.contains(POLICY) => Some(false),
         Err(_) => None,

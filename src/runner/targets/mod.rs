@@ -46,6 +46,7 @@ mod move_slots;
 mod other_keys;
 pub(crate) mod polls;
 mod probe_keys;
+mod program;
 mod rebalance;
 mod released;
 mod removals;
@@ -103,6 +104,7 @@ use cachebench_model::plan::{
     Target,
 };
 use cachebench_model::recording::records::Server;
+use cachebench_support::system::ProcessTree;
 use cachebench_traffic::phase::encode::Encoder;
 use cachebench_workload::permission::{GivenIn, refusal_message};
 pub(crate) use cpu_times::CpuTimes;
@@ -111,8 +113,10 @@ use embedded::Embedded;
 use embedded_cluster::EmbeddedNodes;
 use external::ExternalServer;
 use guard::Guard;
+use info_sampler::Resident;
 use local_cluster::LocalCluster;
 use other_keys::Own;
+use program::Program;
 use replicas::ReplicaUpdater;
 use replication::ReplicaSet;
 use shards::Shards;
@@ -178,7 +182,7 @@ pub struct RunningTarget {
 enum Kind {
     Embedded(Box<Embedded>),
     Cluster(Box<LocalCluster>),
-    Spawned(Spawned),
+    Spawned(Box<Spawned>),
     External(Box<ExternalServer>, Clearing),
 }
 
@@ -211,7 +215,8 @@ impl Kind {
         let size = (masters, replicas, spares);
         let (cluster, access, control) = match target {
             Target::SpawnCluster { program, .. } => {
-                let nodes = SpawnedNodes::start(program, size, &directives, timeout, interrupt)?;
+                let program = Program::new(program, &plan.spawn_command);
+                let nodes = SpawnedNodes::start(&program, size, &directives, timeout, interrupt)?;
                 LocalCluster::connect((nodes, spares), timeout, interrupt)?
             }
             _ => LocalCluster::connect(
@@ -289,9 +294,10 @@ impl RunningTarget {
                 }
             }
             Target::Spawn { program } => {
-                let (server, control) = Spawned::start(program, directives, timeout)?;
+                let program = Program::new(program, &plan.spawn_command);
+                let (server, control) = Spawned::start(&program, directives, timeout)?;
                 let access = server.access().clone().ours();
-                (Kind::Spawned(server), access, control)
+                (Kind::Spawned(Box::new(server)), access, control)
             }
             Target::Endpoint(endpoint) => {
                 let (lent, control) = ExternalServer::take(endpoint, &plan.timeouts, interrupt)?;
@@ -561,8 +567,13 @@ impl RunningTarget {
         } else {
             "does not report its memory and evictions in INFO"
         };
+        let figures = if self.processes().is_empty() {
+            "memory, evictions, expired keys and CPU time"
+        } else {
+            "memory, evictions and expired keys"
+        };
         Ok(Some(format!(
-            "the server {missing}: memory, evictions, expired keys and CPU time of the server are missing in the results. If you need \
+            "the server {missing}: {figures} of the server are missing in the results. If you need \
              them, use another server, or allow this user to send INFO"
         )))
     }
@@ -619,20 +630,30 @@ impl RunningTarget {
         length_min: Duration,
         reads_from_replicas: bool,
     ) -> Result<Watch, TargetError> {
-        let process = match &self.kind {
-            Kind::Spawned(server) => Some(server.process_id()),
-            Kind::Cluster(nodes) => nodes.common_process(),
-            Kind::Embedded(_) => Some(std::process::id()),
-            Kind::External(..) => None,
+        let resident = match &self.kind {
+            Kind::Spawned(server) => Resident::Of(server.processes()),
+            // Events restart nodes, whose new processes the sampler would not know.
+            Kind::Cluster(nodes) if !nodes.processes().is_empty() => Resident::Reported,
+            Kind::Cluster(_) | Kind::Embedded(_) => Resident::Unknown,
+            Kind::External(..) => Resident::Reported,
         };
         let settings = info_sampler::Settings {
-            process,
+            resident,
             origin,
             length_min,
             reads_from_replicas,
             has_virtual_clock: self.virtual_age().is_some(),
         };
         Watch::start(&self.access, settings)
+    }
+
+    /// Returns the processes of each server that cachebench has started from a program.
+    pub(crate) fn processes(&self) -> Vec<ProcessTree> {
+        match &self.kind {
+            Kind::Spawned(server) => vec![server.processes()],
+            Kind::Cluster(nodes) => nodes.processes(),
+            Kind::Embedded(_) | Kind::External(..) => Vec::new(),
+        }
     }
 
     /// Returns how the server ended, such as its exit status, if cachebench started it and it has ended unexpectedly.

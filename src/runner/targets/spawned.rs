@@ -3,7 +3,7 @@
 use std::fs::{self, File};
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 use std::time::Duration;
 
 use tempfile::TempDir;
@@ -12,10 +12,12 @@ use super::admin_connection::Control;
 use super::error::TargetError;
 use super::free_port::{Port, free_port};
 use super::memcached::command_line;
+use super::program::{Program, with_absolute_path};
 use cachebench_loadgen::Access;
 use cachebench_loadgen::AccessWireExt as _;
 use cachebench_model::plan::{Directive, Wire, memcached_options};
 use cachebench_support::child_process::{Process, wait_for_exit};
+use cachebench_support::system::ProcessTree;
 
 /// Number of attempts to start a server, because another process may take the chosen port first.
 pub(super) const ATTEMPTS: usize = 3;
@@ -32,7 +34,12 @@ const LOG: &str = "log";
 #[derive(Debug)]
 pub(super) struct Spawned {
     process: Process,
-    program: PathBuf,
+    /// As the user has written it.
+    name: PathBuf,
+    /// With the arguments of this server.
+    program: Program,
+    /// A restart has no further options.
+    plain: Program,
     access: Access,
     /// Reserves the port of the server until the server has ended.
     _port: Port,
@@ -43,14 +50,14 @@ pub(super) struct Spawned {
 impl Spawned {
     /// Starts the server `program` with `directives` and waits until the server answers.
     pub(super) fn start(
-        program: &Path,
+        program: &Program,
         directives: &[Directive],
         timeout: Duration,
     ) -> Result<(Self, Control), TargetError> {
         let mut attempt = 1;
         loop {
             let port = free_port()?;
-            let (configuration, wire) = match memcached_options::is_program(program) {
+            let (configuration, wire) = match program.is_memcached() {
                 true => (
                     command_line::text(port.number, directives),
                     memcached_options::wire_of(directives),
@@ -71,7 +78,7 @@ impl Spawned {
     /// contains `files`, which are pairs of name and content. Does not wait until the server answers at `port`. `timeout` is
     /// the time limit for its replies.
     pub(super) fn launch(
-        program: &Path,
+        program: &Program,
         (port, timeout): (Port, Duration),
         configuration: &str,
         options: &[&str],
@@ -88,9 +95,13 @@ impl Spawned {
             fs::write(folder.path().join(name), content)
                 .map_err(system("writing a file for the server"))?;
         }
+        let file = folder.path().join(CONFIGURATION);
+        let filled = program.filled(port.number, &file, options);
         Ok(Self {
-            process: run(program, folder.path(), options)?,
-            program: program.to_owned(),
+            process: run((&program.path, &filled), folder.path())?,
+            name: program.path.clone(),
+            program: filled,
+            plain: program.filled(port.number, &file, &[]),
             access: Access::plain((Ipv4Addr::LOCALHOST, port.number).into(), timeout),
             _port: port,
             folder,
@@ -101,7 +112,8 @@ impl Spawned {
     /// server answers.
     pub(super) fn restart(&mut self) -> Result<(), TargetError> {
         self.process.stop();
-        self.process = run(&self.program, self.folder.path(), &[])?;
+        self.program = self.plain.clone();
+        self.process = run((&self.name, &self.program), self.folder.path())?;
         self.wait().map(drop)
     }
 
@@ -113,12 +125,12 @@ impl Spawned {
         &mut self.process
     }
 
-    pub(super) fn process_id(&self) -> u32 {
-        self.process.id()
+    pub(super) fn processes(&self) -> ProcessTree {
+        self.process.tree()
     }
 
     pub(super) fn cpu_s(&self) -> Option<f64> {
-        self.process.cpu_s()
+        Some(self.processes().cpu_time()?.as_secs_f64())
     }
 
     /// Returns the exit status and the last log lines if the server has ended.
@@ -129,7 +141,7 @@ impl Spawned {
 
     /// Describes the end of the server, such as `exit status: 1`, with the last lines of its log.
     pub(super) fn death(&self, end: &str) -> String {
-        let program = self.program.display();
+        let program = self.name.display();
         format!(
             "`{program}` ended ({end}); last lines of its log:\n{}",
             self.log()
@@ -147,8 +159,8 @@ impl Spawned {
     /// Returns the error for a server that did not start. `why` is a part of a sentence, such as `it ended`.
     pub(super) fn not_up(&self, why: String) -> TargetError {
         TargetError::NotUp {
-            program: self.program.display().to_string(),
-            why,
+            program: self.name.display().to_string(),
+            why: why + &format!(". The command was `{}`", self.program.line()),
             log: self.log(),
         }
     }
@@ -186,7 +198,7 @@ impl Spawned {
 }
 
 /// Starts a server program in `folder`, which contains its configuration file. Its output is added to the log there.
-fn run(program: &Path, folder: &Path, options: &[&str]) -> Result<Process, TargetError> {
+fn run((name, program): (&Path, &Program), folder: &Path) -> Result<Process, TargetError> {
     let log = File::options()
         .create(true)
         .append(true)
@@ -196,25 +208,14 @@ fn run(program: &Path, folder: &Path, options: &[&str]) -> Result<Process, Targe
         doing: "creating the server's log file",
         source,
     })?;
-    let mut command = Command::new(runnable(program));
-    let configuration = folder.join(CONFIGURATION);
-    match memcached_options::is_program(program) {
-        // memcached reads no configuration file, so the file has its arguments.
-        true => command.args(
-            fs::read_to_string(configuration)
-                .unwrap_or_default()
-                .lines(),
-        ),
-        false => command.arg(configuration),
-    };
+    let mut command = program.to_command();
     command
-        .args(options)
         .current_dir(folder)
         .stdin(Stdio::null())
         .stdout(log)
         .stderr(errors);
     Process::start(command).map_err(|source| TargetError::Program {
-        program: program.display().to_string(),
+        program: name.display().to_string(),
         source,
     })
 }
@@ -224,19 +225,33 @@ fn run(program: &Path, folder: &Path, options: &[&str]) -> Result<Process, Targe
 pub(super) fn configuration_text(port: u16, directives: &[Directive]) -> String {
     let mut text = format!("bind 127.0.0.1\nport {port}\nsave \"\"\nappendonly no\n");
     for Directive { name, value } in directives {
-        let value = if value.is_empty() { "\"\"" } else { value };
+        let value = match name.as_str() {
+            _ if value.is_empty() => "\"\"".to_owned(),
+            "loadmodule" | "include" => with_absolute_file(value),
+            _ => value.clone(),
+        };
         text.push_str(&format!("{name} {value}\n"));
     }
     text.push_str("daemonize no\n");
     text
 }
 
-/// Makes the path of a server program absolute, because the server is started in another folder. A name without a path
-/// is searched for in PATH.
-fn runnable(program: &Path) -> PathBuf {
-    match program.components().count() {
-        0 | 1 => program.to_owned(),
-        _ => std::path::absolute(program).unwrap_or_else(|_| program.to_owned()),
+/// The value of a directive begins with a file, which the server would look for in its own folder.
+fn with_absolute_file(value: &str) -> String {
+    let (file, rest) = match value
+        .strip_prefix('"')
+        .and_then(|rest| rest.split_once('"'))
+    {
+        Some(quoted) => quoted,
+        None if Path::new(value).is_file() => (value, ""),
+        None => value.split_at(value.find(' ').unwrap_or(value.len())),
+    };
+    match with_absolute_path(file) {
+        absolute if absolute == file => value.to_owned(),
+        absolute => format!(
+            "\"{}\"{rest}",
+            absolute.replace('\\', "\\\\").replace('"', "\\\"")
+        ),
     }
 }
 
@@ -245,9 +260,13 @@ mod tests {
     use super::*;
     use cachebench_support::child_process::START_LIMIT;
 
+    fn program(name: &str) -> Program {
+        Program::new(Path::new(name), &Default::default())
+    }
+
     #[test]
     fn a_missing_program_is_named() {
-        let error = Spawned::start(Path::new("no-such-server"), &[], START_LIMIT)
+        let error = Spawned::start(&program("no-such-server"), &[], START_LIMIT)
             .unwrap_err()
             .to_string();
         assert!(
@@ -258,11 +277,11 @@ mod tests {
 
     #[test]
     fn the_output_of_a_program_that_is_no_server_is_quoted() {
-        let error = Spawned::start(Path::new("/bin/cat"), &[], START_LIMIT)
+        let error = Spawned::start(&program("/bin/cat"), &[], START_LIMIT)
             .unwrap_err()
             .to_string();
         assert!(
-            error.contains("did not start") && error.contains("appendonly no"),
+            error.contains("The command was `/bin/cat /") && error.contains("appendonly no"),
             "{error}"
         );
     }
@@ -277,12 +296,14 @@ mod tests {
     }
 
     #[test]
-    fn a_relative_path_means_the_folder_that_it_was_written_in() {
-        assert!(runnable(Path::new("bin/valkey-server")).is_absolute());
-        assert!(runnable(Path::new("./valkey-server")).is_absolute());
-        assert_eq!(
-            runnable(Path::new("redis-server")),
-            Path::new("redis-server")
-        );
+    fn a_module_is_found_from_the_working_directory() {
+        let here = std::env::current_dir().unwrap();
+        for value in ["./bloom.so size 4", "\"./bloom.so\" size 4"] {
+            assert_eq!(
+                with_absolute_file(value),
+                format!("\"{}/bloom.so\" size 4", here.display())
+            );
+        }
+        assert_eq!(with_absolute_file("/lib/bloom.so 4"), "/lib/bloom.so 4");
     }
 }

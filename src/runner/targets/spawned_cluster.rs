@@ -4,7 +4,6 @@
 //! whole cluster.
 
 use std::net::SocketAddr;
-use std::path::Path;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
@@ -12,11 +11,13 @@ use super::admin_connection::{Control, Info};
 use super::error::TargetError;
 use super::free_port::{BUS, free_port};
 use super::local_cluster::{LocalNodes, Resume};
+use super::program::Program;
 use super::spawned::{ATTEMPTS, Spawned, configuration_text};
 use cachebench_loadgen::server_address::Peer;
 use cachebench_loadgen::{Access, LoadError, StopFlag};
 use cachebench_model::plan::{Directive, SLOTS};
 use cachebench_support::child_process::START_LIMIT;
+use cachebench_support::system::ProcessTree;
 
 /// The directive that delays full synchronizations until further replicas connect, and its default value in seconds.
 pub(super) const SYNC_DELAY: (&str, &str) = ("repl-diskless-sync-delay", "5");
@@ -38,7 +39,7 @@ impl SpawnedNodes {
     /// Starts a cluster of `program` and waits until all nodes serve it. `replicas` is the number per master. The last
     /// nodes are `spares` masters without slots.
     pub(super) fn start(
-        program: &Path,
+        program: &Program,
         (masters, replicas, spares): (u32, u32, usize),
         directives: &[Directive],
         timeout: Duration,
@@ -134,8 +135,9 @@ impl LocalNodes for SpawnedNodes {
         self.node(index)?.server.cpu_s()
     }
 
-    fn common_process(&self) -> Option<u32> {
-        None
+    fn processes(&self) -> Vec<ProcessTree> {
+        let nodes = (0..self.0.len()).filter_map(|index| self.node(index));
+        nodes.map(|node| node.server.processes()).collect()
     }
 
     fn post_mortem(&mut self) -> Option<String> {
@@ -319,7 +321,7 @@ mod tests {
     fn the_output_of_a_program_that_is_no_server_is_quoted() {
         let size = (1, 0, 0);
         let started = SpawnedNodes::start(
-            Path::new("/bin/cat"),
+            &Program::new(std::path::Path::new("/bin/cat"), &Default::default()),
             size,
             &[],
             START_LIMIT,

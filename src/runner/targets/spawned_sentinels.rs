@@ -4,11 +4,11 @@
 //! have discovered each other.
 
 use std::fmt::Write as _;
-use std::path::Path;
 use std::time::{Duration, Instant};
 
 use super::error::TargetError;
 use super::free_port::free_port;
+use super::program::Program;
 use super::sentinel::{Fields, SentinelClient};
 use super::spawned::Spawned;
 use cachebench_loadgen::server_address::Peer;
@@ -30,7 +30,7 @@ const HOST: &str = "127.0.0.1";
 /// Starts `count` Sentinels for `servers`, of which the first is the master. Returns them with their address when each can reach all
 /// replicas and all other Sentinels.
 pub(super) fn start(
-    program: &Path,
+    program: &Program,
     (count, servers): (u32, &[Peer]),
     directives: &[Directive],
     (timeout, interrupt): (Duration, &StopFlag),

@@ -19,8 +19,8 @@ use serde::{Deserialize, Serialize};
 use crate::ExpectationExt as _;
 use cachebench_model::plan::clean_up::CleanUp;
 use cachebench_model::plan::{
-    Action, Deployment, Event, Phase, Plan, RateSource, Servers, SurvivalCsv, TraceColumns,
-    TraceFormat, ValueOptions,
+    Action, Deployment, Event, Phase, Plan, RateSource, Servers, SpawnCommand, SurvivalCsv,
+    TraceColumns, TraceFormat, ValueOptions,
 };
 use notes::{json_note, note, word_note};
 
@@ -45,6 +45,9 @@ struct Later {
     /// Whether the run has the permission `modules`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     allows_modules: bool,
+    /// The arguments and the environment of a spawned program.
+    #[serde(default, skip_serializing_if = "SpawnCommand::is_empty")]
+    spawn_command: SpawnCommand,
 }
 
 impl Later {
@@ -55,6 +58,7 @@ impl Later {
             stop_if: plan.stop_if.clone(),
             allows_scripts: plan.allows_scripts,
             allows_modules: plan.allows_modules,
+            spawn_command: plan.spawn_command.clone(),
             traces: all()
                 .filter_map(|(index, phase)| ExactTrace::if_needed(index, phase))
                 .collect(),
@@ -158,7 +162,7 @@ fn stored_single(plan: &Plan) -> frozen::Plan {
         rate_source, servers, allows_evict, allows_overwrite, is_on_replica, chosen_prefix, clean_up, scaling, key_traffic,
         existing_keys, value_options, has_traces_with_replies, key_statistics, survival_csv, answer, ignored_settings, warnings,
         unknown_settings, found_keys: _, compared: _, stop_if: _, allows_scripts: _, allows_modules: _,
-        outside_files: _, has_early_elements: _,
+        outside_files: _, has_early_elements: _, spawn_command: _,
     } = plan.clone();
     let later = Later::of(plan);
     let of_phases = notes::OfPhases::of(&phases);
@@ -231,6 +235,7 @@ fn single(stored: frozen::Plan) -> Plan {
         handled_phases,
         allows_scripts,
         allows_modules,
+        spawn_command,
     } = Later::take(&mut notes);
     let events = events
         .into_iter()
@@ -242,7 +247,7 @@ fn single(stored: frozen::Plan) -> Plan {
     #[rustfmt::skip]
     let mut plan = Plan {
         name, question, seed, nominal_rate, timeouts, threads, client, application, directives, capacity, capacity_tolerance, keys,
-        values, settle, read_back, survival, variants, repeat, stop_if, allows_scripts, allows_modules,
+        values, settle, read_back, survival, variants, repeat, stop_if, allows_scripts, allows_modules, spawn_command,
         target: (&target).into(),
         phases: phases.iter().map(Into::into).collect(),
         events: events.collect(),

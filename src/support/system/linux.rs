@@ -1,14 +1,14 @@
 //! What is special to Linux. `macos.rs` has the same items.
 
+#[path = "linux_processes.rs"]
+mod processes;
+
 use std::collections::BTreeSet;
 use std::os::fd::OwnedFd;
-use std::os::unix::process::CommandExt as _;
 use std::path::Path;
-use std::process::Command;
 use std::time::Duration;
 use std::{fs, io};
 
-use rustix::process::{Signal, set_parent_process_death_signal};
 use rustix::thread::{CpuSet, sched_getaffinity, sched_setaffinity};
 use rustix::time::{
     Itimerspec, TimerfdClockId, TimerfdFlags, TimerfdTimerFlags, Timespec, timerfd_create,
@@ -18,6 +18,11 @@ use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 
 use super::arm_processors;
+pub use processes::bind_threads;
+pub(super) use processes::{
+    ended_children_cpu_time, members, prepare_child, private_bytes_of_fork, process_cpu_time,
+    resident_bytes, scheduler_files,
+};
 
 /// Returns the numbers of the cores on which the calling thread may run.
 pub fn allowed_cores() -> Vec<usize> {
@@ -65,14 +70,6 @@ pub fn memory_bytes() -> Option<u64> {
     size(&fs::read_to_string("/proc/meminfo").ok()?, "MemTotal")
 }
 
-/// Returns the resident memory of a process.
-pub fn resident_bytes(process: u32) -> Option<u64> {
-    size(
-        &fs::read_to_string(format!("/proc/{process}/status")).ok()?,
-        "VmRSS",
-    )
-}
-
 /// Returns the value of the first line of the form `name: value`.
 fn field<'a>(text: &'a str, name: &str) -> Option<&'a str> {
     let value = |line: &'a str| line.strip_prefix(name)?.trim_start().strip_prefix(':');
@@ -96,13 +93,6 @@ pub fn container_memory_bytes() -> Option<u64> {
     let files = files.chain([root.join("memory/memory.limit_in_bytes")]);
     let limits = files.filter_map(|file| fs::read_to_string(file).ok()?.trim().parse().ok());
     limits.filter(|bytes| *bytes > 0).min()
-}
-
-/// Returns the CPU time of a process. Threads that have ended are not included.
-pub(crate) fn process_cpu_time(process: u32) -> Option<Duration> {
-    let threads = fs::read_dir(format!("/proc/{process}/task")).ok()?;
-    let times = threads.filter_map(|thread| scheduler_time(&thread.ok()?.path(), 0));
-    Some(times.sum()).filter(|time: &Duration| !time.is_zero())
 }
 
 /// Returns the time in which the calling thread was ready, but waited for a CPU.
@@ -160,20 +150,6 @@ fn ports_in(table: &str) -> BTreeSet<u16> {
         u16::from_str_radix(port, 16).ok()
     };
     table.lines().skip(1).filter_map(port).collect()
-}
-
-/// Makes sure that a child does not outlive cachebench. The kernel signals the child when the thread that started it ends.
-#[derive(Debug)]
-pub(crate) struct Tether;
-
-impl Tether {
-    /// Lets `command` get `signal` if cachebench dies, and puts it into a process group that Ctrl-C in the terminal does not reach.
-    pub(crate) fn attach(command: &mut Command, signal: Signal) -> io::Result<Self> {
-        command.process_group(0);
-        // SAFETY: the closure runs between fork and exec, where it makes a single system call. It neither allocates nor locks.
-        unsafe { command.pre_exec(move || Ok(set_parent_process_death_signal(Some(signal))?)) };
-        Ok(Self)
-    }
 }
 
 /// A timer with a resolution below a millisecond, unlike tokio's, for tasks of the runtime in which it was created.

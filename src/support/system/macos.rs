@@ -13,7 +13,7 @@ use sysinfo::{
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 
-pub(crate) use super::watchdog::Tether;
+use super::ProcessTree;
 
 /// Each `System` takes a reference to a port of the kernel and never returns it, so all callers share one.
 fn system() -> MutexGuard<'static, System> {
@@ -28,6 +28,9 @@ pub fn allowed_cores() -> Vec<usize> {
 
 /// Does nothing, because macOS does not bind threads to cores.
 pub fn run_on(_: &[usize]) {}
+
+/// Does nothing, because macOS does not bind threads to cores.
+pub fn bind_threads(_: &[u32], _: usize) {}
 
 /// Returns no core, because macOS does not bind threads to them.
 pub fn current_core() -> Option<usize> {
@@ -55,13 +58,45 @@ pub fn memory_bytes() -> Option<u64> {
 }
 
 /// Returns the resident memory of a process.
-pub fn resident_bytes(process: u32) -> Option<u64> {
+pub(super) fn resident_bytes(process: u32) -> Option<u64> {
     of_process(process, Process::memory)
 }
 
 /// Returns the CPU time of a process, in whole milliseconds.
-pub(crate) fn process_cpu_time(process: u32) -> Option<Duration> {
+pub(super) fn process_cpu_time(process: u32) -> Option<Duration> {
     of_process(process, Process::accumulated_cpu_time).map(Duration::from_millis)
+}
+
+/// macOS does not tell it.
+pub(super) fn ended_children_cpu_time(_: u32) -> Duration {
+    Duration::ZERO
+}
+
+/// macOS does not tell which pages a fork shares.
+pub(super) fn private_bytes_of_fork(_: u32) -> Option<u64> {
+    None
+}
+
+/// macOS does not tell how long a thread has waited for a CPU.
+pub(super) fn scheduler_files(_: u32) -> Vec<std::fs::File> {
+    Vec::new()
+}
+
+/// macOS has no signal for the death of a parent.
+pub(super) fn prepare_child(_: rustix::process::Signal, _: u64) -> io::Result<()> {
+    Ok(())
+}
+
+/// Returns the running processes in the group of `tree`.
+pub(super) fn members(tree: ProcessTree) -> Vec<u32> {
+    let mut ids = [0_u32; 1024];
+    let group = tree.watchdog.unwrap_or(tree.child).cast_signed();
+    let bytes = size_of_val(&ids) as libc::c_int;
+    // SAFETY: the call writes at most `bytes` bytes to `ids`, and keeps no pointer.
+    unsafe { libc::proc_listpgrppids(group, ids.as_mut_ptr().cast(), bytes) };
+    let is_member =
+        |id: &u32| *id != 0 && Some(*id) != tree.watchdog && resident_bytes(*id).is_some();
+    ids.into_iter().filter(is_member).collect()
 }
 
 fn of_process(process: u32, read: fn(&Process) -> u64) -> Option<u64> {

@@ -7,7 +7,7 @@ mod cpu_quota;
 #[cfg_attr(not(target_os = "macos"), path = "linux.rs")]
 #[cfg_attr(target_os = "macos", path = "macos.rs")]
 mod os;
-#[cfg(any(target_os = "macos", test))]
+mod process_tree;
 mod watchdog;
 
 use std::path::Path;
@@ -17,12 +17,13 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use rustix::time::{ClockId, clock_gettime};
 
 pub use cpu_quota::CpuQuota;
-pub(crate) use os::{Tether, process_cpu_time};
 pub use os::{
-    Timer, allowed_cores, container_memory_bytes, current_core, decline_huge_pages,
-    listening_ports, memory_bytes, open_files_advice, processor, resident_bytes, run_on,
-    set_idle_priority, sleep_precisely, thread_delay,
+    Timer, allowed_cores, bind_threads, container_memory_bytes, current_core, decline_huge_pages,
+    listening_ports, memory_bytes, open_files_advice, processor, run_on, set_idle_priority,
+    sleep_precisely, thread_delay,
 };
+pub use process_tree::{ProcessTree, RunQueueDelay};
+pub(crate) use watchdog::Tether;
 
 /// Returns the name of this machine.
 pub fn host_name() -> String {
@@ -96,6 +97,7 @@ mod tests {
     use std::process::{Command, Stdio};
     use std::time::Instant;
 
+    use super::os::{process_cpu_time, resident_bytes};
     use super::*;
 
     fn printed(script: &str) -> String {

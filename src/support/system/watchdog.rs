@@ -1,73 +1,116 @@
-//! Ends a child when cachebench dies, on systems whose kernel does not do that.
+//! Ends a child and all that it has started, also if cachebench is killed.
 //!
-//! A shell waits for the end of a pipe that only cachebench writes to, and then signals its own process group, which the child has
-//! joined. Unlike the id of the child, the id of this group cannot pass to another process while the shell waits.
+//! A shell waits for the end of a pipe that only cachebench writes to. Then it signals its own process group, which the child has joined.
+//! Unlike the id of the child, the id of this group cannot pass to another process while the shell waits. A daemon leaves the group, so on
+//! Linux the child also gets a mark, by which the shell finds all its descendants: a unique value of the unused limit RLIMIT_LOCKS. A variable
+//! would not do, because Redis overwrites its environment.
 
 use std::io;
 use std::os::unix::process::CommandExt as _;
 use std::process::{Child, Command, Stdio};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use rustix::process::Signal;
 
-/// The kernel sends SIGHUP to a group that loses its parent while a member is paused, and SIGQUIT would make the shell dump core.
-const SCRIPT: &str = r#"trap '' HUP QUIT; read -r _; kill -"$1" 0"#;
+use super::process_tree::ProcessTree;
 
-/// Makes sure that a child does not outlive cachebench, as long as this value exists.
+/// The kernel sends SIGHUP to a group that loses its parent while a member is paused, and SIGQUIT would make the shell dump core.
+const SCRIPT: &str = r#"trap '' HUP QUIT; read -r _
+for file in $(grep -ls "^Max file locks  *$2 " /proc/[0-9]*/limits); do file=${file%/limits}; kill -"$1" "${file#/proc/}"; done
+kill -"$1" 0"#;
+
+/// When this value is dropped or cachebench dies, the child and all that it has started get a signal.
 #[derive(Debug)]
-pub(crate) struct Tether(Child);
+pub(crate) struct Tether {
+    /// `None` in a container without a shell, where there are no start scripts either.
+    shell: Option<Child>,
+    mark: u64,
+}
+
+/// Returns a number that no other child has, also of another cachebench.
+fn new_mark() -> u64 {
+    static MARKS: AtomicU64 = AtomicU64::new(0);
+    let now = SystemTime::now()
+        .duration_since(UNIX_EPOCH)
+        .unwrap_or_default();
+    let own = (u64::from(std::process::id()) << 40) + (MARKS.fetch_add(1, Ordering::Relaxed) << 30);
+    (now.as_nanos() as u64).wrapping_add(own) % (1 << 62) + (1 << 32)
+}
 
 impl Tether {
-    /// Lets `command` get `signal` if cachebench dies, and puts it into a process group that Ctrl-C in the terminal does not reach.
+    /// Also puts `command` into a process group that Ctrl-C in the terminal does not reach.
     pub(crate) fn attach(command: &mut Command, signal: Signal) -> io::Result<Self> {
+        let mark = new_mark();
         let shell = Command::new("/bin/sh")
             .args([
                 "-c",
                 SCRIPT,
-                "cachebench-watchdog",
+                "watchdog",
                 &signal.as_raw().to_string(),
+                &mark.to_string(),
             ])
-            .env_clear()
             .stdin(Stdio::piped())
             .stdout(Stdio::null())
             .stderr(Stdio::null())
             .process_group(0)
-            .spawn()?;
-        command.process_group(shell.id().cast_signed());
-        Ok(Self(shell))
+            .spawn();
+        let shell = match shell {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => None,
+            shell => Some(shell?),
+        };
+        command.process_group(shell.as_ref().map_or(0, |shell| shell.id().cast_signed()));
+        // SAFETY: the closure runs between fork and exec, where it only makes system calls. It neither allocates nor locks.
+        unsafe { command.pre_exec(move || super::os::prepare_child(signal, mark)) };
+        Ok(Self { shell, mark })
+    }
+
+    pub(crate) fn tree_of(&self, child: u32) -> ProcessTree {
+        ProcessTree {
+            child,
+            watchdog: self.shell.as_ref().map(Child::id),
+            mark: self.mark,
+        }
     }
 }
 
 impl Drop for Tether {
     fn drop(&mut self) {
-        let _ = self.0.kill();
-        let _ = self.0.wait();
+        // `wait` closes the pipe first.
+        if let Some(shell) = &mut self.shell {
+            let _ = shell.wait();
+        }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use std::os::unix::process::ExitStatusExt as _;
+    use std::io::Read as _;
 
     use super::*;
 
     #[test]
-    fn the_child_gets_the_signal_when_the_pipe_ends() {
-        for signal in [Signal::KILL, Signal::TERM] {
-            let mut command = Command::new("sleep");
-            let mut tether = Tether::attach(command.arg("60"), signal).unwrap();
-            let mut child = command.spawn().unwrap();
-            // The kernel does the same when cachebench dies.
-            drop(tether.0.stdin.take());
-            assert_eq!(child.wait().unwrap().signal(), Some(signal.as_raw()));
+    fn all_that_a_script_has_started_ends_with_the_pipe() {
+        let mut scripts = vec!["sleep 600 & echo; wait", "sleep 600 & echo"];
+        if cfg!(target_os = "linux") {
+            scripts.push("setsid sh -c 'echo; exec sleep 600' &");
         }
-    }
-
-    #[test]
-    fn a_dropped_tether_sends_no_signal() {
-        let mut command = Command::new("cat");
-        let tether = Tether::attach(command.stdin(Stdio::piped()), Signal::KILL).unwrap();
-        let mut child = command.spawn().unwrap();
-        drop(tether);
-        assert!(child.wait().unwrap().success());
+        for script in scripts {
+            let mut command = Command::new("sh");
+            command.args(["-c", script]).stdout(Stdio::piped());
+            let tether = Tether::attach(&mut command, Signal::KILL).unwrap();
+            let mut child = command.spawn().unwrap();
+            let tree = tether.tree_of(child.id());
+            let mut output = child.stdout.take().unwrap();
+            output.read_exact(&mut [0]).unwrap();
+            assert!(tree.members().iter().any(|member| *member != child.id()));
+            // The kernel closes the pipe too when cachebench dies.
+            drop(tether);
+            let (sender, ended) = std::sync::mpsc::channel();
+            std::thread::spawn(move || sender.send(output.read(&mut [0]).unwrap()));
+            let limit = std::time::Duration::from_secs(60);
+            assert_eq!(ended.recv_timeout(limit), Ok(0), "{script}");
+            child.wait().unwrap();
+        }
     }
 }

@@ -112,6 +112,9 @@ fn directives(server: &Server, plan: &Plan, of_variant: &[Directive]) -> BTreeMa
     let mut all: BTreeMap<String, String> = plan.directives.iter().map(pair).collect();
     all.extend(server.configuration.clone());
     all.extend(of_variant.iter().map(pair));
+    if !plan.spawn_command.is_empty() {
+        all.insert("arguments".to_owned(), plan.spawn_command.line(""));
+    }
     all
 }
 

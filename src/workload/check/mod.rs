@@ -31,6 +31,7 @@ mod resize;
 mod scaling;
 mod search;
 mod shares;
+mod spawn_command;
 mod survival;
 mod target;
 mod traffic;
@@ -95,6 +96,7 @@ pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
         stop_if: Vec::new(),
         rate_source: RateSource::Assumed,
         servers: own_servers,
+        spawn_command: driven.spawn_command,
         allows_evict: false,
         allows_overwrite: false,
         allows_scripts: false,

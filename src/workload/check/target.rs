@@ -2,8 +2,8 @@
 
 use std::path::PathBuf;
 
-use super::deployment;
 use super::endpoint::{endpoint, inherit};
+use super::{deployment, spawn_command};
 use crate::context::Context;
 use crate::directives;
 use crate::from_yaml::{Entries, Spanned};
@@ -25,6 +25,7 @@ use cachebench_model::plan::{
 pub(super) struct Driven {
     pub(super) target: plan::Target,
     pub(super) servers: Servers,
+    pub(super) spawn_command: plan::SpawnCommand,
     /// The server directives in the workload file. They also apply to a target from the command line.
     pub(super) directives: Vec<Directive>,
 }
@@ -55,6 +56,8 @@ pub(super) fn target(
     if let Some((option, _)) = &cx.target {
         target = replaced((&target, &servers), option.clone());
     }
+    let span = cx.target.as_ref().map(|(_, span)| *span).or(written.span());
+    let spawn_command = spawn_command::take(&mut target, map, span.unwrap_or(cx.document), cx);
     if let plan::Target::Endpoint(endpoint) = &mut target
         && endpoint.cluster
         && let Some(first) = endpoint.each_server().into_iter().next()
@@ -88,6 +91,7 @@ pub(super) fn target(
     Driven {
         servers: deployment::of_target(&target, servers, cx),
         directives: directives.map_or_else(Vec::new, |all| checked_directives(all, &target, cx)),
+        spawn_command,
         target,
     }
 }

@@ -94,7 +94,7 @@ fn failures_before_the_timed_phase_fail() {
     let cases: [(Change, &str); 3] = [
         (equal, ""),
         (refuses, "save.errors"),
-        (loses, "read_back.lost"),
+        (loses, "read_back.lost, read.misses"),
     ];
     for (change, expected) in cases {
         let candidate = proxy.with(change).replace("--target", "--candidate");
@@ -103,6 +103,73 @@ fn failures_before_the_timed_phase_fail() {
         );
         assert_eq!(failed(&place, &options), expected);
     }
+}
+
+const SUITE: &str = "
+compare: { hz: [10, 20] }
+keys: 20
+phases:
+  - save
+  - mix: { name: reads, operations: get, count: 40 }
+  - mix: { name: both, operations: { get: 50%, set: 50% }, count: 40 }
+";
+
+#[test]
+fn every_measured_phase_of_every_variant_is_timed_and_the_others_are_named() {
+    let place = Place::with(SUITE);
+    let timed = |options: &str| {
+        let line =
+            format!("workload.yaml --baseline embedded --candidate embedded {SHORT} {options}");
+        let result = gate(&place, &line);
+        let names = |list: &str, field: &str| -> Vec<String> {
+            let entries = result[list].as_array().unwrap().iter();
+            entries
+                .map(|entry| entry[field].as_str().unwrap().to_owned())
+                .collect()
+        };
+        (
+            names("tests", "phase").join(" "),
+            names("not_timed", "name").join(", "),
+        )
+    };
+    assert_eq!(
+        timed(""),
+        ("reads both reads both".to_owned(), "save".to_owned())
+    );
+    let first = place.json("ab/gate.json")["tests"][0]["cell"]
+        .as_str()
+        .unwrap()
+        .to_owned();
+    let line = format!(
+        "gate workload.yaml --baseline embedded --candidate embedded {SHORT} --metric memory --tolerance memory=100% --quiet --phase both --phase save --markdown m"
+    );
+    crate::tool::Ending::of(place.command(&line).args(["--variant", &first])).must_be(0, &[]);
+    let verdict = place.text("m");
+    for words in ["Not timed: `", "` and `reads`.", "| save |", "| both |"] {
+        assert!(verdict.contains(words), "{words} in {verdict}");
+    }
+}
+
+#[test]
+fn a_nil_for_a_stored_key_fails_the_gate_before_any_speed_is_measured() {
+    fn misses_one_key(words: &mut Words) {
+        if words[0] == b"GET" && words[1].ends_with(b":7") {
+            words[1].push(b'x');
+        }
+    }
+    let proxy = Proxy::start();
+    let place = Place::with("keys: { name: 'k:{i}', count: 200 }\nphases: [ save, read ]");
+    let candidate = proxy
+        .with(misses_one_key)
+        .replace("--target", "--candidate");
+    let options = format!("workload.yaml --baseline embedded {candidate} {SHORT}");
+    let result = gate(&place, &options);
+    assert_eq!(with_outcome(&result, "failed"), ["read.misses"]);
+    assert_eq!(result["contest"]["decision"]["pairs"], 0);
+    assert_eq!(
+        failed(&place, &format!("{options} --objective read.misses<=1")),
+        ""
+    );
 }
 
 #[test]

@@ -63,6 +63,12 @@ fn findings(interface: &Interface, lists: &str) -> Vec<String> {
         .collect();
     let gone = listed
         .difference(&interface.facts)
+        .filter(|fact| {
+            !interface
+                .facts
+                .iter()
+                .any(|now| has_more_variants(now, fact))
+        })
         .map(|fact| format!("gone or changed; restore it in src/released/: {fact}"));
     let new = interface.facts.difference(&listed);
     gone.chain(new.map(|fact| {
@@ -71,6 +77,27 @@ fn findings(interface: &Interface, lists: &str) -> Vec<String> {
         )
     }))
     .collect()
+}
+
+/// Whether `now` is the non-exhaustive enum `before` with further variants at its end, which breaks no program.
+fn has_more_variants(now: &str, before: &str) -> bool {
+    let known = before
+        .strip_suffix(".. }")
+        .filter(|_| before.starts_with("enum "));
+    known.is_some_and(|known| now.starts_with(known) && now.ends_with(".. }"))
+}
+
+#[test]
+fn only_a_non_exhaustive_enum_may_get_variants() {
+    assert!(has_more_variants(
+        "enum a::E { A, B, .. }",
+        "enum a::E { A, .. }"
+    ));
+    assert!(!has_more_variants(
+        "enum a::E { B, A, .. }",
+        "enum a::E { A, .. }"
+    ));
+    assert!(!has_more_variants("enum a::E { A, B }", "enum a::E { A }"));
 }
 
 #[test]

@@ -42,7 +42,7 @@ pub(super) fn of(plan: &Plan) -> Vec<Use> {
     #[rustfmt::skip]
     let Plan {
         name, question, answer, seed, target, servers, is_on_replica, nominal_rate, rate_source, timeouts, allows_evict, allows_overwrite,
-        allows_scripts, allows_modules,
+        allows_scripts, allows_modules, spawn_command,
         chosen_prefix, clean_up, threads, client, application, directives, capacity, capacity_tolerance, scaling, keys, existing_keys,
         found_keys, values, value_options, key_traffic, settle, phases, events, read_back, survival: Survival { probe, groups },
         survival_csv, key_statistics, variants, compared, repeat, expect, stop_if,
@@ -52,7 +52,10 @@ pub(super) fn of(plan: &Plan) -> Vec<Use> {
     let mut uses = Uses::default();
     uses.always(&row::TITLES, (name, question, answer));
     uses.always(&row::SEED, seed);
-    uses.always(&row::TARGET, (target, servers, is_on_replica, rate_source));
+    uses.always(
+        &row::TARGET,
+        (target, spawn_command, servers, is_on_replica, rate_source),
+    );
     uses.target(plan);
     uses.add(&row::VIRTUAL_CLOCK, nominal_rate.is_some());
     let allowed = [

@@ -55,6 +55,35 @@ fn of_sums(metric: AbMetric, pairs: &[[&Sample; 2]], level: f64) -> Option<Estim
     })
 }
 
+/// Takes the median of the pairs, with the interval of the sign test. It suits the time of a rare command, in which a single wait for a core
+/// would outweigh all calls.
+pub(super) fn of_medians(metric: AbMetric, pairs: &[[&Sample; 2]], level: f64) -> Option<Estimate> {
+    let value = |sample: &Sample| {
+        sample
+            .fraction(metric)
+            .map(|(sum, count)| sum / count)
+            .filter(|value| *value > 0.0)
+    };
+    let both = pairs
+        .iter()
+        .filter_map(|[baseline, other]| Some((value(baseline)?, value(other)?)));
+    let (mut baselines, mut ratios): (Vec<f64>, Vec<f64>) = both
+        .map(|(baseline, other)| (baseline, other / baseline))
+        .unzip();
+    let count = Some(ratios.len()).filter(|count| *count >= PAIRS_MIN)?;
+    baselines.sort_by(f64::total_cmp);
+    ratios.sort_by(f64::total_cmp);
+    let spread = student_t::quantile(f64::midpoint(1.0, level), count as f64 - 1.0)?;
+    let outside = ((count as f64 - spread * (count as f64).sqrt()) / 2.0) as usize;
+    let baseline = *baselines.get(count / 2)?;
+    Some(Estimate {
+        baseline,
+        other: baseline * ratios.get(count / 2)?,
+        low: *ratios.get(outside)?,
+        high: *ratios.get(count - 1 - outside)?,
+    })
+}
+
 /// The share of the requests below a percentile is a ratio of sums. Its interval gives the ranks between which the percentile lies
 /// (R. S. Woodruff, Confidence intervals for medians and other position measures, JASA 47:260, 1952).
 fn of_percentile(pairs: &[[&Sample; 2]], share: f64, level: f64) -> Option<Estimate> {

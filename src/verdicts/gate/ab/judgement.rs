@@ -4,7 +4,8 @@ use schemars::JsonSchema;
 use serde::ser::SerializeStruct;
 use serde::{Serialize, Serializer};
 
-use super::estimate::{PAIRS_MIN, estimate};
+use super::commands::{self, CommandFinding};
+use super::estimate::{Estimate, PAIRS_MIN, estimate};
 use super::metric::{AbMetric, Amount, Rules};
 use super::sample::{Sample, Samples};
 use super::stalls;
@@ -56,10 +57,12 @@ impl Serialize for Finding {
         let Self { metric, values, change, interval, level, tolerance, verdict, smallest_shown } = self;
         // The default for memory is absolute only on small servers, which a script cannot foresee.
         let tolerance = match (metric, *tolerance) {
-            (AbMetric::Memory, Amount::Absolute(absolute)) => ToleranceFields::Both {
-                absolute,
-                relative: values.map(|[baseline, _]| tolerance.share_of(baseline)),
-            },
+            (AbMetric::Memory | AbMetric::ResidentMemory, Amount::Absolute(absolute)) => {
+                ToleranceFields::Both {
+                    absolute,
+                    relative: values.map(|[baseline, _]| tolerance.share_of(baseline)),
+                }
+            }
             (_, amount) => ToleranceFields::One(amount),
         };
         let mut fields = serializer.serialize_struct("Finding", 8)?;
@@ -91,6 +94,12 @@ pub struct Judgement {
     pub unfit: Vec<AbMetric>,
     /// The metrics that the user has asked for, but that were not measured.
     pub missing: Vec<AbMetric>,
+    /// The change of each command of a mix; absent for other phases.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) commands: Vec<CommandFinding>,
+    /// The inconclusive metrics that a busy machine excuses; absent if there are none.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) not_judged: Vec<AbMetric>,
 }
 
 /// Judges the measured `pairs`. A metric that a server does not report is left out.
@@ -110,7 +119,11 @@ pub fn judge_with(pairs: &[Samples], rules: &Rules, hit_ratio: Option<Finding>) 
     let stalls = stalls.then(|| judge_stalls(pairs, rules)).flatten();
     let mut candidate = compare(pairs, rules, |pair| Some(&pair.candidate));
     candidate.extend(stalls);
-    candidate.extend(hit_ratio.filter(|one| rules.judges(one.metric) && pairs.len() >= PAIRS_MIN));
+    // The hit ratio alone must not pass a test that has measured no speed.
+    let is_usable =
+        |finding: &Finding| finding.verdict == Verdict::Worse || pairs.len() >= PAIRS_MIN;
+    candidate
+        .extend(hit_ratio.filter(|finding| rules.judges(finding.metric) && is_usable(finding)));
     candidate.sort_by_key(|one| AbMetric::ALL.iter().position(|of| *of == one.metric));
     let again = compare(pairs, rules, |pair| pair.again.as_ref());
     let differs = |one: &&Finding| matches!(one.verdict, Verdict::Worse | Verdict::Better);
@@ -133,6 +146,8 @@ pub fn judge_with(pairs: &[Samples], rules: &Rules, hit_ratio: Option<Finding>) 
         again,
         fitness,
         unfit,
+        commands: commands::compare(pairs, rules),
+        not_judged: Vec::new(),
     }
 }
 
@@ -156,19 +171,33 @@ fn compare(
 }
 
 fn finding(metric: AbMetric, pairs: &[[&Sample; 2]], rules: &Rules) -> Option<Finding> {
-    // The level does not depend on how many metrics are judged, so neither does the verdict on one of them.
-    let strict = finding_at(
-        1.0 - ALPHA / AbMetric::ALL.len() as f64,
+    let tolerance = |baseline| rules.tolerance(metric, baseline);
+    decide(
         metric,
-        pairs,
         rules,
-    )?;
+        &|level| estimate(metric, pairs, level),
+        &tolerance,
+    )
+}
+
+/// `estimate` takes a confidence level, and `tolerance` the value of the baseline.
+pub(super) fn decide(
+    metric: AbMetric,
+    rules: &Rules,
+    estimate: &dyn Fn(f64) -> Option<Estimate>,
+    tolerance: &dyn Fn(f64) -> Amount,
+) -> Option<Finding> {
+    let at = |level| {
+        estimate(level).map(|found| finding_at(level, metric, found, tolerance(found.baseline)))
+    };
+    // The level does not depend on how many metrics are judged, so neither does the verdict on one of them.
+    let strict = at(1.0 - ALPHA / rules.comparisons.max(AbMetric::ALL.len()) as f64)?;
     if strict.verdict != Verdict::CannotTell {
         return Some(strict);
     }
     // Any metric can fail a gate, but only all together let it pass. So passing needs no correction for their number, and only one end
     // of the interval: it is an intersection-union test.
-    let one_sided = finding_at(1.0 - 2.0 * ALPHA, metric, pairs, rules)?;
+    let one_sided = at(1.0 - 2.0 * ALPHA)?;
     Some(match one_sided.verdict {
         Verdict::Same | Verdict::Better => Finding {
             verdict: Verdict::Same,
@@ -179,14 +208,7 @@ fn finding(metric: AbMetric, pairs: &[[&Sample; 2]], rules: &Rules) -> Option<Fi
     })
 }
 
-fn finding_at(
-    level: f64,
-    metric: AbMetric,
-    pairs: &[[&Sample; 2]],
-    rules: &Rules,
-) -> Option<Finding> {
-    let found = estimate(metric, pairs, level)?;
-    let tolerance = rules.tolerance(metric, found.baseline);
+fn finding_at(level: f64, metric: AbMetric, found: Estimate, tolerance: Amount) -> Finding {
     let floor = tolerance.share_of(found.baseline);
     let ratio = found.other / found.baseline;
     // The ends of the interval as changes for the worse, and the smallest such change whose interval would exceed the tolerance.
@@ -211,7 +233,7 @@ fn finding_at(
     } else {
         Verdict::CannotTell
     };
-    Some(Finding {
+    Finding {
         metric,
         values: Some([found.baseline, found.other]),
         change: ratio - 1.0,
@@ -220,7 +242,7 @@ fn finding_at(
         tolerance,
         verdict,
         smallest_shown,
-    })
+    }
 }
 
 /// Stalls of both instances of the baseline show what the machine and the baseline cause.
@@ -240,11 +262,12 @@ fn judge_stalls(pairs: &[Samples], rules: &Rules) -> Option<Finding> {
     let tolerance = rules.tolerance(AbMetric::Stall, baseline_s);
     let bar_s = |longest_s: f64| longest_s * (1.0 + tolerance.share_of(longest_s));
     let chance = stalls::chance(&of_candidate, bar_s(baseline_s));
-    let verdict = if chance <= stalls::SURE {
+    let sure = stalls::SURE / rules.tests.max(1) as f64;
+    let verdict = if chance <= sure {
         Verdict::Worse
     } else if chance <= stalls::DOUBTFUL {
         Verdict::CannotTell
-    } else if stalls::chance(&of_baseline, bar_s(candidate_s)) <= stalls::SURE {
+    } else if stalls::chance(&of_baseline, bar_s(candidate_s)) <= sure {
         Verdict::Better
     } else {
         Verdict::Same
@@ -254,10 +277,12 @@ fn judge_stalls(pairs: &[Samples], rules: &Rules) -> Option<Finding> {
         values: Some([baseline_s, candidate_s]),
         change: candidate_s / baseline_s - 1.0,
         interval: None,
-        level: 1.0 - stalls::SURE,
+        level: 1.0 - sure,
         tolerance,
         verdict,
-        smallest_shown: stalls::shortest_sure_s(bar_s(baseline_s)) / baseline_s - 1.0,
+        smallest_shown: stalls::shortest_sure_s(bar_s(baseline_s)) * (stalls::SURE / sure).sqrt()
+            / baseline_s
+            - 1.0,
     })
 }
 
@@ -284,7 +309,7 @@ impl Judgement {
     /// any is. Metrics for which the machine is too noisy are inconclusive.
     #[must_use]
     pub fn overall(&self) -> Verdict {
-        let has = |wanted| self.candidate.iter().any(|one| self.of(one) == wanted);
+        let has = |wanted| self.has(wanted);
         if has(Verdict::Worse) {
             Verdict::Worse
         } else if self.wants_more() || !self.missing.is_empty() {
@@ -308,14 +333,51 @@ impl Judgement {
     /// Whether more measurements could lead to a verdict: no metric is worse, and at least one is inconclusive.
     #[must_use]
     pub fn wants_more(&self) -> bool {
-        let has = |wanted| self.candidate.iter().any(|one| self.of(one) == wanted);
         let is_too_early = self.candidate.is_empty() && self.missing.is_empty();
-        !has(Verdict::Worse) && (has(Verdict::CannotTell) || is_too_early)
+        !self.has(Verdict::Worse) && (self.has(Verdict::CannotTell) || is_too_early)
+    }
+
+    /// A command can only fail a test: a rare one has too few requests to show that it is not worse.
+    fn has(&self, wanted: Verdict) -> bool {
+        let mut judged = self
+            .candidate
+            .iter()
+            .filter(|finding| !self.not_judged.contains(&finding.metric));
+        let mut of_commands = self.commands.iter().flat_map(CommandFinding::findings);
+        judged.any(|finding| self.of(finding) == wanted)
+            || wanted == Verdict::Worse && of_commands.any(|finding| finding.verdict == wanted)
     }
 }
 
 #[easy_ext::ext(JudgementExt)]
 pub impl Judgement {
+    fn commands(&self) -> &[CommandFinding] {
+        &self.commands
+    }
+
+    fn not_judged(&self) -> &[AbMetric] {
+        &self.not_judged
+    }
+
+    /// Call this if other programs have competed for the cores. The CPU time then stands in for the throughput and the latencies that
+    /// cannot be decided, unless the user has asked for them.
+    fn excuse_busy_machine(&mut self, rules: &Rules) {
+        let has_cpu_time = self
+            .candidate
+            .iter()
+            .any(|finding| finding.metric == AbMetric::CpuPerRequest);
+        if has_cpu_time && !rules.is_strict && rules.metrics.is_empty() {
+            let open = self
+                .candidate
+                .iter()
+                .filter(|finding| self.of(finding) == Verdict::CannotTell);
+            self.not_judged = open
+                .map(|finding| finding.metric)
+                .filter(AbMetric::is_wall_time)
+                .collect();
+        }
+    }
+
     /// If the two instances of the baseline differ in throughput or a latency, all of these are unreliable.
     fn is_too_noisy_for(&self, metric: AbMetric) -> bool {
         let affects =
@@ -348,6 +410,8 @@ impl From<&Decision> for Judgement {
             fitness: decision.fitness,
             unfit: decision.unfit.iter().map(|one| (*one).into()).collect(),
             missing: Vec::new(),
+            commands: Vec::new(),
+            not_judged: Vec::new(),
         }
     }
 }

@@ -9,6 +9,9 @@ use cachebench_workload::AmountExt as _;
 use cachebench_workload::tolerance::Allowance;
 pub use cachebench_workload::tolerance::Amount;
 
+/// The resident memory of two equal servers differs by the pages that their allocators keep.
+const RESIDENT_NOISE_BYTES: f64 = 1024.0 * 1024.0;
+
 /// A metric that an A/B test compares.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
@@ -30,6 +33,8 @@ pub enum AbMetric {
     CpuPerRequest,
     /// Memory used by the server.
     Memory,
+    /// Resident memory of the server, which includes what `used_memory` does not count.
+    ResidentMemory,
 }
 
 impl AbMetric {
@@ -48,6 +53,7 @@ impl AbMetric {
             Self::Stall => (Some(LatencyMax), "longest stall", Absolute(0.01)),
             Self::CpuPerRequest => (Some(CpuPerRequest), "CPU per request", Relative(0.03)),
             Self::Memory => (None, "memory", Relative(0.01)),
+            Self::ResidentMemory => (None, "resident memory", Relative(0.1)),
         }
     }
 
@@ -74,7 +80,7 @@ where
     Self: Sized,
 {
     /// In the order in which reports show them.
-    const ALL: [Self; 8] = [
+    const ALL: [Self; 9] = [
         Self::HitRatio,
         Self::Throughput,
         Self::Mean,
@@ -83,11 +89,15 @@ where
         Self::Stall,
         Self::CpuPerRequest,
         Self::Memory,
+        Self::ResidentMemory,
     ];
 
     fn definition(self) -> Definition {
-        let of_server = RunMeasure::UsedMemory.definition();
-        self.measure().map_or(of_server, PhaseMeasure::definition)
+        match (self, self.measure()) {
+            (_, Some(measure)) => measure.definition(),
+            (Self::ResidentMemory, None) => RunMeasure::ResidentMemory.definition(),
+            (_, None) => RunMeasure::UsedMemory.definition(),
+        }
     }
 
     /// The name in the catalogue, such as `latency.p99`.
@@ -101,6 +111,7 @@ where
         match self {
             Self::Stall => "stall".to_owned(),
             Self::Memory => "memory".to_owned(),
+            Self::ResidentMemory => "resident_memory".to_owned(),
             _ => self.name().replace("latency.", ""),
         }
     }
@@ -146,19 +157,26 @@ pub struct Rules {
     pub(crate) memory_noise_bytes: f64,
     /// Tolerances for figures of the whole runs, such as `survivors`.
     pub(crate) allowances: Vec<Allowance>,
+    /// The number of tests in the suite, and of their comparisons. They share the chance of a false alarm.
+    pub(crate) tests: usize,
+    pub(crate) comparisons: usize,
+    /// Whether a busy machine excuses no metric.
+    pub(crate) is_strict: bool,
 }
 
 impl Rules {
     /// The tolerance of `metric`, whose value for the baseline is `baseline`.
     pub(super) fn tolerance(&self, metric: AbMetric, baseline: f64) -> Amount {
-        let (usual, noise) = (
-            metric.default_tolerance(),
-            Amount::Absolute(self.memory_noise_bytes),
-        );
+        let usual = metric.default_tolerance();
+        let noise = Amount::Absolute(match metric {
+            AbMetric::Memory => self.memory_noise_bytes,
+            AbMetric::ResidentMemory => RESIDENT_NOISE_BYTES,
+            _ => 0.0,
+        });
         let is_small = noise.share_of(baseline) > usual.share_of(baseline);
         match self.tolerances.iter().rfind(|(of, _)| *of == metric) {
             Some((_, given)) => *given,
-            None if metric == AbMetric::Memory && is_small => noise,
+            None if is_small => noise,
             None => usual,
         }
     }
@@ -175,6 +193,37 @@ pub impl Rules {
 
     fn set_memory_noise(&mut self, bytes: f64) {
         self.memory_noise_bytes = bytes;
+    }
+
+    /// `commands` has the number of compared commands for each test of the suite.
+    fn set_suite(&mut self, commands: &[usize]) {
+        self.tests = commands.len();
+        self.comparisons = commands
+            .iter()
+            .map(|count| AbMetric::ALL.len() + 2 * count)
+            .sum();
+    }
+
+    /// For a test without reads in a suite that has others. Returns false if no metric is left to judge.
+    fn leave_out_hit_ratio(&mut self) -> bool {
+        let judges_all = self.metrics.is_empty();
+        self.metrics.retain(|metric| *metric != AbMetric::HitRatio);
+        self.tolerances
+            .retain(|(metric, _)| *metric != AbMetric::HitRatio);
+        judges_all || !self.metrics.is_empty()
+    }
+
+    fn set_strict(&mut self, is_strict: bool) {
+        self.is_strict = is_strict;
+    }
+
+    /// Whether two servers with this much resident memory count as equal.
+    fn has_equal_resident_memory(&self, [baseline, candidate]: [f64; 2]) -> bool {
+        (candidate - baseline).abs()
+            <= self
+                .tolerance(AbMetric::ResidentMemory, baseline)
+                .beside(baseline)
+                / 2.0
     }
 
     fn allowances(&self) -> &[Allowance] {

@@ -24,6 +24,12 @@ pub struct Sample {
     pub(crate) stall_s: Option<f64>,
     #[serde(skip)]
     pub(crate) latencies: Latencies,
+    /// Resident memory of the server in bytes at the end of the period; absent if it is not compared.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) resident_bytes: Option<u64>,
+    /// The measurements of each operation of a mix, by its name. Their `cpu_s` is the time in `INFO commandstats`.
+    #[serde(skip)]
+    pub(crate) commands: Vec<(String, Self)>,
 }
 
 /// The measurements of all servers over the same short period, in which they got the same requests.
@@ -98,6 +104,7 @@ impl Sample {
             AbMetric::Stall => (self.stall_s?, 1.0),
             AbMetric::CpuPerRequest => (self.cpu_s?, requests),
             AbMetric::Memory => (figures.used_memory_bytes? as f64, 1.0),
+            AbMetric::ResidentMemory => (self.resident_bytes? as f64, 1.0),
         };
         (fraction.0.is_finite() && fraction.1.is_finite()).then_some(fraction)
     }
@@ -118,6 +125,15 @@ pub impl Sample {
             cpu_s,
             stall_s: Some(stall_s),
             latencies,
+            ..figures.into()
+        }
+    }
+
+    fn with_details(self, resident_bytes: Option<u64>, commands: Vec<(String, Sample)>) -> Self {
+        Self {
+            resident_bytes,
+            commands,
+            ..self
         }
     }
 
@@ -138,6 +154,8 @@ impl From<Figures> for Sample {
             cpu_s: None,
             stall_s: None,
             latencies: Latencies::default(),
+            resident_bytes: None,
+            commands: Vec::new(),
         }
     }
 }

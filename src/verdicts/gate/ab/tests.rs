@@ -4,6 +4,7 @@ use hdrhistogram::Histogram;
 
 use super::{AbMetric, Amount, Finding, Judgement, Latencies, Rules, Sample, Samples, judge};
 use crate::gate::ab_decision::{Figures, LOOKS, Verdict};
+use crate::{JudgementExt as _, RulesExt as _};
 use cachebench_traffic::Stream;
 
 /// A server that answers one client. `latencies` has times in microseconds, each with its number of requests.
@@ -30,6 +31,8 @@ fn sample(latencies: &[(f64, u64)], cpu_us: f64) -> Sample {
         cpu_s: Some(cpu_us * 1e-6 * requests as f64),
         stall_s: Some(histogram.max() as f64 * 1e-9),
         latencies: Latencies::of(&histogram),
+        resident_bytes: None,
+        commands: Vec::new(),
     }
 }
 
@@ -243,5 +246,88 @@ fn a_tolerance_of_memory_in_bytes_is_also_a_share_in_json() {
             serde_json::to_value(finding).unwrap()["tolerance"],
             expected
         );
+    }
+}
+
+#[test]
+fn a_rare_command_that_takes_longer_in_the_server_fails_and_stands_out() {
+    let server = |rare_us: f64| Sample {
+        commands: vec![
+            ("get".to_owned(), sample(&[(100.0, 980)], 0.5)),
+            ("zadd".to_owned(), sample(&[(100.0, 20)], rare_us)),
+        ],
+        ..with_stalls(0.0, 0)
+    };
+    for (rare_us, expected) in [(2.8, Verdict::Same), (4.0, Verdict::Worse)] {
+        // A wait for a core now and then falls into the command.
+        let pair = |index: usize| Samples {
+            baseline: server(if index.is_multiple_of(10) { 200.0 } else { 2.0 }),
+            again: None,
+            candidate: server(rare_us),
+        };
+        let judgement = judge(&(0..30).map(pair).collect::<Vec<_>>(), &Rules::default());
+        assert_eq!(judgement.overall(), expected);
+        let standing_out: Vec<bool> = judgement
+            .commands
+            .iter()
+            .map(|command| command.stands_out)
+            .collect();
+        assert_eq!(standing_out, [false, expected == Verdict::Worse]);
+    }
+}
+
+#[test]
+fn the_tests_of_a_suite_share_the_chance_of_a_false_alarm() {
+    let pairs = beside_a_calm_baseline(|_| sample(&[(125.0, 1000)], 10.0));
+    let mut rules = Rules::default();
+    rules.set_suite(&[0, 0, 2, 0]);
+    let judgement = judge(&pairs, &rules);
+    assert_eq!(
+        finding(&judgement, AbMetric::Mean).level,
+        1.0 - 0.022 / 40.0
+    );
+    assert_eq!(
+        finding(&judgement, AbMetric::Stall).level,
+        1.0 - 0.001 / 4.0
+    );
+}
+
+#[test]
+fn a_busy_machine_excuses_only_what_it_has_made_inconclusive_and_nothing_if_strict() {
+    let pairs = beside_a_calm_baseline(|index| sample(&[([50.0, 150.0][index % 2], 1000)], 10.0));
+    for (is_strict, expected) in [(false, Verdict::Same), (true, Verdict::CannotTell)] {
+        let mut rules = Rules::default();
+        rules
+            .tolerances
+            .push((AbMetric::P99, Amount::Relative(1.0)));
+        rules.set_strict(is_strict);
+        let mut judgement = judge(&pairs, &rules);
+        judgement.excuse_busy_machine(&rules);
+        assert_eq!(judgement.overall(), expected, "{judgement:?}");
+        assert_eq!(judgement.not_judged.contains(&AbMetric::Mean), !is_strict);
+        assert!(!judgement.not_judged.contains(&AbMetric::P99));
+    }
+}
+
+#[test]
+fn resident_memory_may_differ_by_a_tenth_or_a_mebibyte() {
+    for (mebibytes, expected) in [
+        ([4.0, 4.9], Verdict::Same),
+        ([100.0, 109.0], Verdict::Same),
+        ([100.0, 146.0], Verdict::Worse),
+    ] {
+        let [baseline, candidate] = mebibytes.map(|size: f64| Sample {
+            resident_bytes: Some((size * 1_048_576.0) as u64),
+            ..with_stalls(0.0, 0)
+        });
+        let pairs = vec![
+            Samples {
+                baseline,
+                again: None,
+                candidate
+            };
+            30
+        ];
+        assert_eq!(judge(&pairs, &Rules::default()).overall(), expected);
     }
 }

@@ -2,6 +2,7 @@
 
 use super::judgement::Finding;
 use super::metric::{AbMetric, Amount, Rules};
+use super::wrong_nils::{self, WrongNils};
 use crate::AbMetricExt as _;
 use crate::RulesExt as _;
 use crate::gate::ab_decision::Verdict;
@@ -26,8 +27,9 @@ pub struct WholeRuns {
     /// The baseline and the candidate with a repetition for each seed, once both have completed a run.
     pub both: Option<[Recording; 2]>,
     pub figures: Vec<WholeFigure>,
-    /// The phase whose speed is measured. Its hit ratio is judged even if it is a warm-up.
-    pub timed_phase: Option<usize>,
+    pub wrong_nils: Vec<WrongNils>,
+    /// The phases whose speed is measured. Their hit ratios are judged even if they are warm-ups.
+    pub timed_phases: Vec<usize>,
 }
 
 #[derive(Debug, Clone)]
@@ -57,7 +59,9 @@ impl WholeRuns {
                 both
             }
         };
-        self.figures = compare(self.both.insert(both), rules, self.timed_phase);
+        let both = self.both.insert(both);
+        self.figures = compare(both, rules, &self.timed_phases);
+        self.wrong_nils = wrong_nils::of_whole_runs(both, rules);
     }
 
     pub fn seeds(&self) -> usize {
@@ -82,6 +86,22 @@ impl WholeRuns {
         self.seeds() < SEEDS_MAX
             && self.figures.iter().any(is_beyond)
             && self.figures.iter().all(|one| one.gate.held || !one.is_sure)
+    }
+
+    /// The resident memory of the baseline and the candidate before the gate, if both are known.
+    pub fn first_resident_bytes(&self) -> Option<[f64; 2]> {
+        let [before, now] = self.both.as_ref()?.each_ref().map(|run| {
+            let bytes = run
+                .variants
+                .first()?
+                .repetitions
+                .first()?
+                .samples
+                .first()?
+                .rss_bytes;
+            (bytes > 0).then_some(bytes as f64)
+        });
+        Some([before?, now?])
     }
 
     /// The requests that a phase has sent; 0 if no run has reached it.
@@ -134,11 +154,11 @@ impl WholeRuns {
 fn compare(
     [baseline, candidate]: &[Recording; 2],
     rules: &Rules,
-    timed_phase: Option<usize>,
+    timed_phases: &[usize],
 ) -> Vec<WholeFigure> {
     let mut figures = figures::of(&baseline.plan);
     figures.retain(|figure| {
-        figure.measure_in(timed_phase.as_slice()).is_some()
+        figure.measure_in(timed_phases).is_some()
             || !warm_up::skips_figure(&candidate.plan, figure, &rules.allowances)
     });
     let variants = baseline

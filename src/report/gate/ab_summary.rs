@@ -1,0 +1,251 @@
+//! What the first line says about an A/B test: the worst change, or what was decided and how small a regression would have shown.
+
+use super::ab::{check_name, command_title, values, worse_commands};
+use super::first_line::{Change, Rank};
+use crate::headline::capitalized;
+use cachebench_model::stats::format;
+use cachebench_verdicts::AbMetricExt as _;
+use cachebench_verdicts::JudgementExt as _;
+use cachebench_verdicts::gate::ab::suite::{AbSuite, TimedTest};
+use cachebench_verdicts::gate::ab::{AbMetric, Finding};
+use cachebench_verdicts::gate::ab_decision::Verdict;
+
+/// The first line names this many tests or metrics in one list.
+const LISTED_MAX: usize = 5;
+
+/// A finding of a test, with the verdict after the noise of the machine is taken into account.
+#[derive(Clone, Copy)]
+struct Judged<'a> {
+    test: &'a TimedTest,
+    finding: &'a Finding,
+    verdict: Verdict,
+    is_excused: bool,
+}
+
+fn all(suite: &AbSuite) -> impl Iterator<Item = Judged<'_>> {
+    suite.tests.iter().flat_map(|test| {
+        let judgement = &test.result.judgement;
+        judgement.candidate.iter().map(move |finding| Judged {
+            test,
+            finding,
+            verdict: judgement.of(finding),
+            is_excused: judgement.not_judged().contains(&finding.metric),
+        })
+    })
+}
+
+fn titles(is_wanted: impl Fn(AbMetric) -> bool) -> Vec<&'static str> {
+    let metrics = AbMetric::ALL
+        .into_iter()
+        .filter(|metric| is_wanted(*metric));
+    metrics.map(AbMetric::title).collect()
+}
+
+fn worse(suite: &AbSuite, test: &TimedTest) -> Vec<Change> {
+    let judgement = &test.result.judgement;
+    let findings = judgement
+        .candidate
+        .iter()
+        .filter(|finding| judgement.of(finding) == Verdict::Worse);
+    let of_test = findings.map(|finding| {
+        let rank = match finding.metric {
+            AbMetric::HitRatio => Rank::HitRatio,
+            metric if metric.is_wall_time() => Rank::Symptom,
+            _ => Rank::Cause,
+        };
+        (finding.metric.title().to_owned(), finding, rank)
+    });
+    let of_commands = worse_commands(test).map(|(command, finding)| {
+        let rank = if command.stands_out {
+            Rank::Command
+        } else {
+            Rank::SideEffect
+        };
+        (command_title(command, finding), finding, rank)
+    });
+    let changes = of_test
+        .chain(of_commands)
+        .filter_map(|(title, finding, rank)| {
+            let subject = if suite.tests.len() > 1 {
+                format!("{}: {title}", test.name)
+            } else {
+                title.clone()
+            };
+            Some(
+                Change::of(subject, finding.values?, values(finding)?, rank)
+                    .named(check_name(suite, test, &title)),
+            )
+        });
+    changes.collect()
+}
+
+pub(super) fn changes(suite: &AbSuite) -> Vec<Change> {
+    let sentence = undecided(suite).unwrap_or_default();
+    let open = all(suite).filter(|judged| judged.verdict == Verdict::CannotTell);
+    let open = open.map(|judged| {
+        Change::open(
+            check_name(suite, judged.test, judged.finding.metric.title()),
+            sentence.clone(),
+        )
+    });
+    let worse = suite.tests.iter().flat_map(|test| worse(suite, test));
+    worse.chain(open).collect()
+}
+
+/// The test that the result shows in full.
+pub(super) fn worst(suite: &AbSuite) -> Option<&TimedTest> {
+    let weighed = suite.tests.iter().flat_map(|test| {
+        worse(suite, test)
+            .into_iter()
+            .map(move |change| (change.weight, test))
+    });
+    let worst = weighed.reduce(|worst, next| if next.0 > worst.0 { next } else { worst });
+    let timed = || {
+        suite
+            .tests
+            .iter()
+            .filter(|test| !test.result.samples.is_empty())
+    };
+    (worst.map(|(_, test)| test))
+        .or_else(|| timed().find(|test| test.result.judgement.overall() == Verdict::CannotTell))
+        .or_else(|| timed().next_back())
+        .or(suite.primary())
+}
+
+/// Returns text such as ` in 4 tests`.
+fn place(tests: &[&str]) -> String {
+    match tests {
+        [only] => format!(" in `{only}`"),
+        several => format!(" in {} tests", several.len()),
+    }
+}
+
+fn is_decided(suite: &AbSuite, metric: AbMetric) -> bool {
+    let findings = || all(suite).filter(|judged| judged.finding.metric == metric);
+    findings().count() > 0 && findings().all(|judged| judged.verdict != Verdict::CannotTell)
+}
+
+/// Says that the metrics which are decided in all tests are not worse. The sentence has no period.
+fn decided(suite: &AbSuite) -> Option<String> {
+    let tests = suite
+        .tests
+        .iter()
+        .filter(|test| !test.result.samples.is_empty());
+    let place = place(&tests.map(|test| test.name.as_str()).collect::<Vec<_>>());
+    let titles = titles(|metric| is_decided(suite, metric));
+    Some(match titles.as_slice() {
+        [] => return None,
+        [only] => format!("{} is not worse{place}", capitalized(only)),
+        _ if titles.len() > LISTED_MAX
+            && all(suite).all(|judged| judged.verdict != Verdict::CannotTell) =>
+        {
+            format!("None of {} metrics is worse{place}", titles.len())
+        }
+        _ => format!(
+            "{} are not worse{place}",
+            capitalized(&format::list(&titles, AbMetric::ALL.len()))
+        ),
+    })
+}
+
+/// Returns text such as `; a regression of 6% in throughput would have shown`, for the most telling metric that is decided in all tests.
+fn sensitivity(suite: &AbSuite) -> Option<String> {
+    let mut telling = [AbMetric::CpuPerRequest, AbMetric::Throughput]
+        .into_iter()
+        .chain(AbMetric::ALL);
+    let metric = telling.find(|metric| *metric != AbMetric::Stall && is_decided(suite, *metric))?;
+    let findings = all(suite).filter(|judged| judged.finding.metric == metric);
+    let smallest = findings
+        .map(|judged| judged.finding.smallest_shown)
+        .fold(0.0, f64::max);
+    // A hit ratio of 0 cannot fall, and none can fall by more than all of it.
+    let is_possible = smallest > 0.0 && (metric != AbMetric::HitRatio || smallest < 1.0);
+    is_possible.then(|| {
+        format!(
+            "; a regression of {} in {} would have shown",
+            format::percent(smallest),
+            metric.title()
+        )
+    })
+}
+
+/// Says which metrics keep the gate from passing. The last sentence has no period.
+fn undecided(suite: &AbSuite) -> Option<String> {
+    let open: Vec<Judged<'_>> = all(suite)
+        .filter(|judged| judged.verdict == Verdict::CannotTell && !judged.is_excused)
+        .collect();
+    let mut tests: Vec<&str> = open
+        .iter()
+        .map(|judged| judged.test.name.as_str())
+        .collect();
+    tests.dedup();
+    let metrics = titles(|metric| open.iter().any(|judged| judged.finding.metric == metric));
+    let widest = open
+        .iter()
+        .filter(|judged| judged.finding.metric != AbMetric::Stall);
+    let widest = widest.max_by(|a, b| {
+        a.finding
+            .smallest_shown
+            .total_cmp(&b.finding.smallest_shown)
+    });
+    let why = match widest {
+        _ if open.is_empty() => return None,
+        _ if open.iter().any(|judged| {
+            judged
+                .test
+                .result
+                .judgement
+                .is_too_noisy_for(judged.finding.metric)
+        }) =>
+        {
+            "two instances of the baseline differ too".to_owned()
+        }
+        Some(Judged { finding, .. }) if metrics.len() == 1 => {
+            format!(
+                "only a regression of {} would have shown",
+                format::percent(finding.smallest_shown)
+            )
+        }
+        Some(Judged { finding, .. }) => {
+            format!(
+                "only a regression of {} in {} would have shown",
+                format::percent(finding.smallest_shown),
+                finding.metric.title()
+            )
+        }
+        None => "the machine may have caused the candidate's stalls".to_owned(),
+    };
+    let start = format!(
+        "No verdict on {}{}: {why}",
+        format::list(&metrics, LISTED_MAX),
+        place(&tests)
+    );
+    Some(decided(suite).map_or(start.clone(), |decided| format!("{start}. {decided}")))
+}
+
+pub(super) fn passed(suite: &AbSuite) -> Option<String> {
+    Some(decided(suite)? + &sensitivity(suite).unwrap_or_default() + ".")
+}
+
+/// Names what the verdict does not cover. Each sentence begins with a space.
+pub(super) fn reservations(suite: &AbSuite) -> String {
+    let excused = titles(|metric| {
+        all(suite).any(|judged| judged.is_excused && judged.finding.metric == metric)
+    });
+    let untimed: Vec<String> = suite
+        .untimed
+        .iter()
+        .map(|untimed| format!("`{}`", untimed.name))
+        .collect();
+    let mut text = String::new();
+    if !excused.is_empty() {
+        text += &format!(
+            " Not judged, because the machine is busy: {}.",
+            format::list(&excused, LISTED_MAX)
+        );
+    }
+    if !untimed.is_empty() {
+        text += &format!(" Not timed: {}.", format::list(&untimed, LISTED_MAX));
+    }
+    text
+}

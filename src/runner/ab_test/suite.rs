@@ -1,0 +1,368 @@
+//! Runs the A/B tests of several phases and variants. All get their first pairs before any gets more, so that each has a row in the verdict,
+//! and none is measured longer once the gate has failed.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::servers::Side;
+use super::timed::{AbRun, Shared, Tell, compared_commands};
+use super::whole::{self, Whole};
+use super::{AbTest, Timing, preparation};
+use crate::targets::calibrate_maxmemory::directives;
+use crate::targets::{self, TargetError};
+use crate::{RunError, StopFlag, free_memory};
+use cachebench_loadgen::StopFlagExt as _;
+use cachebench_model::OperationExt as _;
+use cachebench_model::plan::clean_up::CleanUp;
+use cachebench_model::plan::modes::Mode;
+use cachebench_model::plan::{Directive, Load, Phase, Plan};
+use cachebench_model::recording::records::Outcome;
+use cachebench_traces::Traces;
+use cachebench_traces::check_traces::look;
+use cachebench_verdicts::RulesExt as _;
+use cachebench_verdicts::gate::ab::Rules;
+use cachebench_verdicts::gate::ab::suite::{AbSuite, Untimed};
+use cachebench_verdicts::gate::ab_decision::{LOOKS, Verdict};
+
+/// The indices of a variant and of one of its phases.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Test {
+    pub variant: usize,
+    pub phase: usize,
+}
+
+/// Tests, each with the load of its phase.
+type Loads = Vec<(Test, Load)>;
+
+/// Like [`AbTest`], for several tests.
+#[derive(Debug, Clone, Copy)]
+pub struct Suite<'a> {
+    pub baseline: &'a Plan,
+    pub candidate: &'a Plan,
+    pub traces: &'a Traces,
+    /// In the order of the variants, and then of the phases.
+    pub tests: &'a [Test],
+    /// Whether the user has named the phases, so that one which cannot be timed is an error.
+    pub are_phases_chosen: bool,
+    pub timing: Timing,
+}
+
+/// Runs the whole workload on both sides, and then times the tests until the verdict is certain, or the maximum number of pairs or the
+/// `time_limit` is reached.
+///
+/// # Errors
+///
+/// When a target is not allowed, cannot be started or fails, or when the user or the time limit stops the test, before the first pair is
+/// measured. After that, the result says that it is incomplete.
+pub fn measure_suite(
+    suite: &Suite<'_>,
+    (rules, mut time_limit): (&Rules, Option<Duration>),
+    tell: &Tell<'_>,
+    mut whole: Whole<'_, '_>,
+    interrupt: &StopFlag,
+) -> Result<AbSuite, RunError> {
+    let (tests, untimed) = suite.sort_out(rules)?;
+    let mut variants: Vec<usize> = tests.iter().map(|(test, _)| test.variant).collect();
+    variants.dedup();
+    for variant in &variants {
+        suite.check_servers(*variant, interrupt)?;
+    }
+    let plans = [
+        with_names_of(suite.baseline, suite.candidate),
+        with_names_of(suite.candidate, suite.baseline),
+    ];
+    let mut rules = rules.clone();
+    rules.set_suite(
+        &tests
+            .iter()
+            .map(|(_, load)| compared_commands(load))
+            .collect::<Vec<_>>(),
+    );
+    whole.runs.timed_phases = tests.iter().map(|(test, _)| test.phase).collect();
+    whole::run_both(
+        plans.each_ref(),
+        (&rules, &mut time_limit),
+        &mut whole,
+        interrupt,
+    )?;
+    let mut resolved = BTreeMap::new();
+    for variant in variants {
+        let [baseline, candidate] = plans.each_ref().map(|plan| {
+            let plan = plan.of_variant(variant);
+            crate::resolve(
+                plan,
+                &look(plan, suite.traces).map_err(RunError::Trace)?,
+                interrupt,
+            )
+        });
+        resolved.insert(variant, [baseline?, candidate?]);
+    }
+    let shared = Shared {
+        rules: &rules,
+        runs: whole.runs,
+        tell,
+        interrupt: &interrupt.for_one_run().with_time_limit(time_limit),
+    };
+    let has_failed = whole.runs.both.is_some() && (whole.have_failed)(whole.runs);
+    let mut runs = suite.runs(tests, &resolved, shared);
+    let ended = if has_failed { Ok(()) } else { time(&mut runs) };
+    let is_out_of_time = matches!(ended, Err(RunError::Interrupted)) && !interrupt.is_stopped();
+    close(runs, untimed, (ended, is_out_of_time))
+}
+
+fn time(runs: &mut [AbRun<'_>]) -> Result<(), RunError> {
+    for wanted in LOOKS {
+        for run in runs
+            .iter_mut()
+            .filter(|run| run.has_launches() && run.judgement().wants_more())
+        {
+            // The leases keep other runs away from the keys of this test on external servers.
+            let reservation = targets::reserve(
+                &[run.contest.baseline, run.contest.candidate],
+                run.interrupt,
+            );
+            let _reservation = reservation.map_err(|error| {
+                if run.interrupt.is_stopped() {
+                    RunError::Interrupted
+                } else {
+                    failed(error)
+                }
+            })?;
+            run.measure_up_to(wanted)?;
+            if run.has_wrong_reply() {
+                return Ok(());
+            }
+        }
+        if runs
+            .iter()
+            .any(|run| run.judgement().overall() == Verdict::Worse)
+        {
+            break;
+        }
+    }
+    Ok(())
+}
+
+fn close(
+    runs: Vec<AbRun<'_>>,
+    mut untimed: Vec<Untimed>,
+    (ended, is_out_of_time): (Result<(), RunError>, bool),
+) -> Result<AbSuite, RunError> {
+    let has_pairs = runs.iter().any(|run| !run.pairs.is_empty());
+    let (outcome, reason) = match ended {
+        Err(_) if !has_pairs && is_out_of_time => {
+            let why = "the time limit ended the A/B test before its first measurement; raise --time-limit, or shorten --warm-up and the \
+                       phases before the measured one";
+            return Err(RunError::Target(why.to_owned()));
+        }
+        Err(error) if !has_pairs => return Err(error),
+        Ok(()) => (Outcome::Complete, None),
+        Err(_) if is_out_of_time => (
+            Outcome::Complete,
+            Some("the time was up; raise --time-limit"),
+        ),
+        Err(RunError::Interrupted) => (Outcome::Interrupted, Some("the gate was interrupted")),
+        Err(error) => (
+            Outcome::Failed(error.to_string()),
+            Some("the gate could not finish"),
+        ),
+    };
+    let mut tests = Vec::new();
+    for run in runs {
+        if run.pairs.is_empty() && run.launches == 0 {
+            untimed.push(Untimed {
+                name: run.name.clone(),
+                reason: reason.unwrap_or("the gate had already failed").to_owned(),
+                is_missing: reason.is_some(),
+            });
+        }
+        tests.extend(run.close(outcome.clone(), is_out_of_time));
+    }
+    Ok(AbSuite { tests, untimed })
+}
+
+impl<'a> Suite<'a> {
+    fn name(&self, test: Test) -> String {
+        let phases = &self.baseline.of_variant(test.variant).phases;
+        let phase = phases.get(test.phase).map_or("", |phase| &phase.name);
+        match self.baseline.variants.get(test.variant) {
+            Some(variant) if self.baseline.variants.len() > 1 => {
+                format!("{}: {phase}", variant.label)
+            }
+            _ => phase.to_owned(),
+        }
+    }
+
+    /// Returns the tests that can be timed, each with its load, and the others.
+    fn sort_out(&self, rules: &Rules) -> Result<(Loads, Vec<Untimed>), RunError> {
+        let mut tests = Vec::new();
+        let mut refused = Vec::new();
+        for test in self.tests {
+            match self.load_of(*test) {
+                Ok(load) => tests.push((*test, load)),
+                Err(reason) => refused.push((*test, reason)),
+            }
+        }
+        let is_needed = |phase| {
+            tests.is_empty()
+                || self.are_phases_chosen && tests.iter().all(|(test, _)| test.phase != phase)
+        };
+        if let Some((_, reason)) = refused.iter().rfind(|(test, _)| is_needed(test.phase)) {
+            return Err(RunError::NotAllowed(reason.clone()));
+        }
+        if tests.iter().any(|(_, load)| load.reads()) && !rules.clone().leave_out_hit_ratio() {
+            let without_reads = tests.extract_if(.., |(_, load)| !load.reads());
+            refused.extend(without_reads.map(|(test, _)| {
+                (
+                    test,
+                    "no reads, and only the hit ratio is judged".to_owned(),
+                )
+            }));
+        }
+        let untimed = refused.into_iter().map(|(test, reason)| Untimed {
+            name: self.name(test),
+            reason,
+            is_missing: false,
+        });
+        Ok((tests, untimed.collect()))
+    }
+
+    /// The error says why an A/B test cannot follow the phase.
+    fn load_of(&self, Test { variant, phase }: Test) -> Result<Load, String> {
+        let plans = [self.baseline, self.candidate].map(|plan| plan.of_variant(variant));
+        let plan = plans[0];
+        let Some(measured) = plan.phases.get(phase).and_then(Phase::load) else {
+            return Err(
+                "an A/B test cannot measure a pause; choose another phase with --phase NAME"
+                    .to_owned(),
+            );
+        };
+        let together = plan.together_with(phase);
+        for beside in &plan.phases[together.clone()] {
+            let name = &beside.name;
+            if measured.recorded.is_none()
+                && beside.load().is_some_and(|load| load.recorded.is_some())
+            {
+                return Err(format!(
+                    "the `replay` in `parallel` would end before the A/B test does; measure the replay itself with --phase {name}"
+                ));
+            }
+        }
+        let is_last = self.tests.last().is_some_and(|last| last.phase == phase);
+        if !self.are_phases_chosen
+            && !is_last
+            && together.len() == 1
+            && measured
+                .operations
+                .iter()
+                .any(|operation| operation.blocks())
+        {
+            return Err("its blocking commands would wait for data that no phase adds meanwhile; choose other phases with --phase".to_owned());
+        }
+        let has_one_external = plans[0].target.is_external() != plans[1].target.is_external();
+        if has_one_external && plans.iter().any(|plan| plan.clean_up != CleanUp::Always) {
+            return Err("this `clean_up` cannot be in the A/B test, because only its external server would begin with keys; remove it".to_owned());
+        }
+        for plan in plans {
+            Mode::AbTest.check_phases(plan, plan.together_with(phase))?;
+            refuse_shared_files(plan, variant)?;
+        }
+        Ok(measured.clone())
+    }
+
+    /// Refuses what the servers do not allow, before anything is sent.
+    fn check_servers(&self, variant: usize, interrupt: &StopFlag) -> Result<(), RunError> {
+        for plan in [self.baseline, self.candidate].map(|plan| plan.of_variant(variant)) {
+            targets::permit(plan).map_err(failed)?;
+            let plan = crate::detect_cluster::resolve(plan, interrupt)?;
+            free_memory::check(&plan, self.traces, interrupt).map_err(failed)?;
+        }
+        Ok(())
+    }
+
+    fn runs<'r>(
+        &self,
+        tests: Loads,
+        resolved: &'r BTreeMap<usize, [Plan; 2]>,
+        shared: Shared<'r>,
+    ) -> Vec<AbRun<'r>>
+    where
+        'a: 'r,
+    {
+        let has_reads = tests.iter().any(|(_, load)| load.reads());
+        let all: Vec<Test> = tests.iter().map(|(test, _)| *test).collect();
+        let runs = tests.into_iter().filter_map(|(test, load)| {
+            let Test { variant, phase } = test;
+            let plans = resolved.get(&variant)?;
+            let contest = AbTest {
+                baseline: &plans[0],
+                candidate: &plans[1],
+                traces: self.traces,
+                variant,
+                phase,
+                timing: self.timing,
+            };
+            let earlier = all
+                .iter()
+                .filter(|other| other.variant == variant && other.phase < phase);
+            let records = shared
+                .runs
+                .both
+                .as_ref()
+                .and_then(|[baseline, _]| baseline.variants.get(variant)?.repetitions.first());
+            let records = records.map_or(&[][..], |repetition| &repetition.phases);
+            let shortened =
+                preparation::shortened(&plans[0], earlier.map(|other| other.phase), records);
+            let sides = plans
+                .each_ref()
+                .map(|plan| Side::new(plan, self.traces, shared.interrupt));
+            let mut rules = shared.rules.clone();
+            if has_reads && !load.reads() {
+                rules.leave_out_hit_ratio();
+            }
+            Some(AbRun::new(
+                (self.name(test), contest, load, rules),
+                sides,
+                shortened,
+                shared,
+            ))
+        });
+        runs.collect()
+    }
+}
+
+/// Keys have a prefix on an external server. A server beside it gets the same names, because longer ones need more memory.
+fn with_names_of(plan: &Plan, other: &Plan) -> Plan {
+    let (mut plan, mut others) = (plan.clone(), other.own_plans().iter());
+    plan.change_all(|own| {
+        if let Some(other) = others.next()
+            && other.target.is_external()
+            && !own.target.is_external()
+        {
+            own.keys.clone_from(&other.keys);
+            own.phases.clone_from(&other.phases);
+        }
+    });
+    plan
+}
+
+fn failed(error: TargetError) -> RunError {
+    match error {
+        TargetError::NotAllowed(why) => RunError::NotAllowed(why),
+        other => RunError::Target(other.to_string()),
+    }
+}
+
+/// All instances of a server would append to the same files, and each launch would begin with the keys of those before.
+fn refuse_shared_files(plan: &Plan, variant: usize) -> Result<(), String> {
+    let directives = directives(plan, plan.variants.get(variant));
+    let value = |name: &str| directives.iter().rfind(|one| one.name == name);
+    let appends = value("appendonly").is_some_and(|one| one.value == "yes");
+    // A spawned server has a working directory of its own.
+    let is_shared = |dir: &Directive| plan.target.is_embedded() || dir.value.starts_with('/');
+    if appends && !plan.target.is_external() && value("dir").is_some_and(is_shared) {
+        let why = "the servers of an A/B test would share the append-only file in `dir`; remove `dir`, and each gets a temporary folder";
+        return Err(why.to_owned());
+    }
+    Ok(())
+}

@@ -1,0 +1,582 @@
+//! Times one phase of one variant.
+//!
+//! Every launch starts new servers and runs the phases before the measured one on each. After a warm-up, pairs are
+//! measured: short periods in which all servers get the same requests. With equal times instead, a faster server would
+//! hold more keys, and so have more hits, more memory and more evictions.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::time::{Duration, Instant};
+
+use super::gauges::{Gauges, Usage};
+use super::servers::{AbServers, Instance, Side};
+use super::{AbProgress, AbTest};
+use crate::repetition::initial_keys;
+use crate::repetition::jobs::{jobs, replaying};
+use crate::{RunError, StopFlag, free_memory};
+use cachebench_loadgen::InterleavedLoadExt as _;
+use cachebench_loadgen::counters::MeasuredKind;
+use cachebench_loadgen::{InterleavedLoad, Job, LoadError, SliceResult, ThreadUsage, TraceReplay};
+use cachebench_model::host;
+use cachebench_model::plan::{Capacity, Load, Phase, PhaseEnd, Plan, Rate, Speed};
+use cachebench_model::recording::records::{Outcome, Server};
+use cachebench_model::stats::percentile_s;
+use cachebench_traffic::Stream;
+use cachebench_traffic::phase::own_data::OwnData;
+use cachebench_traffic::rng::derive;
+use cachebench_verdicts::gate::ab::suite::TimedTest;
+use cachebench_verdicts::gate::ab::whole::WholeRuns;
+use cachebench_verdicts::gate::ab::{
+    Judgement, Latencies, Rules, Sample, Samples, judge, judge_with, wrong_nils,
+};
+use cachebench_verdicts::gate::ab_decision::{Decision, Figures, PAIRS_A_LAUNCH, Pair};
+use cachebench_verdicts::gate::{AbResult, Contested, Replayed, failures};
+use cachebench_verdicts::{
+    AbResultExt as _, JudgementExt as _, RulesExt as _, SampleExt as _, SamplesExt as _,
+};
+
+/// Largest factor by which a time slice may have more or fewer requests than the one before.
+const CHANGE_MAX: f64 = 4.0;
+/// The machine counts as busy if the load generator waits for a core for more than this share of a warm-up.
+const DELAYED_MAX: f64 = 0.1;
+/// By this much the memory of two equal servers can differ if they had other clients and commands before.
+const MEMORY_NOISE_BYTES: f64 = 128.0 * 1024.0;
+/// Minimum length of a time slice, as a multiple of the median latency. Shorter slices would mostly measure their own
+/// start and end.
+pub(super) const SLICE_IN_MEDIANS: u64 = 10;
+/// Combined with the seed of the workload to get the seed for the order of the servers. So this order does not depend
+/// on the random choices of the load.
+const ORDER_DRAWS: u64 = 0x0a_0b;
+
+/// Is told the name of a test, its progress and, with [`AbProgress::Looked`], its verdicts so far.
+pub type Tell<'a> = dyn Fn(&str, AbProgress<'_>, Option<&Judgement>) + 'a;
+
+/// What the tests of a suite have in common.
+#[derive(Clone, Copy)]
+pub(super) struct Shared<'a> {
+    pub(super) rules: &'a Rules,
+    pub(super) runs: &'a WholeRuns,
+    pub(super) tell: &'a Tell<'a>,
+    /// Set by the user or by the time limit.
+    pub(super) interrupt: &'a StopFlag,
+}
+
+pub(super) struct AbRun<'a> {
+    pub(super) name: String,
+    pub(super) contest: AbTest<'a>,
+    rules: Rules,
+    tell: &'a Tell<'a>,
+    pub(super) interrupt: &'a StopFlag,
+    /// The load of the measured phase.
+    pub(super) load: Load,
+    /// The indices of the measured phase and those in parallel with it.
+    together: Range<usize>,
+    /// For each of them, its requests for each request of the measured phase.
+    shares: Vec<f64>,
+    /// The earlier phases that are not run as written, by their indices.
+    shortened: BTreeMap<usize, u64>,
+    runs: &'a WholeRuns,
+    sides: [Side<'a>; 2],
+    slice: Duration,
+    /// Number of requests in the next time slice of a generated load.
+    slice_requests: f64,
+    pub(super) launches: usize,
+    /// Number of launches in which other programs have competed for the cores.
+    busy_launches: usize,
+    servers: Option<(Server, Server)>,
+    pub(super) gauges: Gauges,
+    pub(super) pairs: Vec<Samples>,
+    /// The hit ratio, memory and evictions of the caches in each replay of a trace.
+    pub(super) replays: Vec<Replayed>,
+    /// The latest warnings about each side, by its name.
+    evictions: BTreeMap<&'static str, String>,
+    held_back: BTreeMap<&'static str, String>,
+}
+
+/// The number of commands that a test of `load` compares one by one.
+pub(super) fn compared_commands(load: &Load) -> usize {
+    let count = load.operations.len();
+    if count > 1 && load.recorded.is_none() {
+        count
+    } else {
+        0
+    }
+}
+
+impl<'a> AbRun<'a> {
+    pub(super) fn new(
+        (name, contest, load, rules): (String, AbTest<'a>, Load, Rules),
+        sides: [Side<'a>; 2],
+        shortened: BTreeMap<usize, u64>,
+        Shared {
+            runs,
+            tell,
+            interrupt,
+            ..
+        }: Shared<'a>,
+    ) -> Self {
+        let together = contest.baseline.together_with(contest.phase);
+        let requests = |phase| runs.requests(contest.variant, phase).max(1.0);
+        Self {
+            name,
+            contest,
+            rules,
+            tell,
+            interrupt,
+            load,
+            shares: together
+                .clone()
+                .map(|phase| requests(phase) / requests(contest.phase))
+                .collect(),
+            together,
+            shortened,
+            runs,
+            sides,
+            slice: contest.timing.slice,
+            slice_requests: 0.0,
+            gauges: Gauges::default(),
+            launches: 0,
+            busy_launches: 0,
+            servers: None,
+            pairs: Vec::new(),
+            replays: Vec::new(),
+            evictions: BTreeMap::new(),
+            held_back: BTreeMap::new(),
+        }
+    }
+
+    pub(super) fn judgement(&self) -> Judgement {
+        let hit_ratio = self
+            .runs
+            .hit_ratio(self.contest.variant, self.contest.phase);
+        let mut judgement = match self.runs.both {
+            Some(_) => judge_with(
+                &self.pairs,
+                &self.rules,
+                hit_ratio.filter(|_| !self.gauges.is_one_server),
+            ),
+            // A gate without whole runs does not pass, but the hits of the time slices can still fail it.
+            None => judge(&self.pairs, &self.rules),
+        };
+        if 2 * self.busy_launches > self.launches {
+            judgement.excuse_busy_machine(&self.rules);
+        }
+        judgement
+    }
+
+    /// Measures until the test has `wanted` pairs, or a wrong reply.
+    pub(super) fn measure_up_to(&mut self, wanted: usize) -> Result<(), RunError> {
+        while self.pairs.len() < wanted && self.has_launches() && !self.has_wrong_reply() {
+            self.launch(wanted)?;
+        }
+        let judgement = self.judgement();
+        (self.tell)(
+            &self.name,
+            AbProgress::Looked(&Decision::from(&judgement)),
+            Some(&judgement),
+        );
+        Ok(())
+    }
+
+    /// Whether the candidate has failed in a way that no further pair can change.
+    pub(super) fn has_wrong_reply(&self) -> bool {
+        let plan = self.runs.candidate.as_ref().map(|run| &run.plan);
+        let contested = self.contested(Outcome::Complete, &judge(&[], &self.rules));
+        let mut failures = contested
+            .iter()
+            .flat_map(|contested| failures::unexpected_in_contest(contested, plan));
+        self.wrong_nils().is_some() || failures.any(|failure| !failure.held())
+    }
+
+    fn wrong_nils(&self) -> Option<wrong_nils::WrongNils> {
+        let test = (self.contest.variant, self.contest.phase);
+        wrong_nils::of_pairs(self.runs.both.as_ref()?, test, &self.pairs, &self.rules)
+    }
+
+    pub(super) fn tell(&self, progress: AbProgress<'_>) {
+        (self.tell)(&self.name, progress, None);
+    }
+
+    /// Starts new servers and measures a number of pairs on them.
+    fn launch(&mut self, wanted: usize) -> Result<(), RunError> {
+        self.tell(AbProgress::Launching {
+            launch: self.launches,
+        });
+        let mut sides = self.start()?;
+        let began = Instant::now();
+        let measured = match self.load.recorded {
+            Some(_) => self.replay(&mut sides, wanted),
+            None => self.measure_pairs(&mut sides, wanted),
+        };
+        self.look_at_allowances(&mut sides, began.elapsed())?;
+        measured.map_err(|error| match error {
+            RunError::Target(why) => RunError::Target(why + &sides.post_mortem()),
+            other => other,
+        })
+    }
+
+    /// Notes what protecting the keys of others has done to a launch that `took` so long. Returns an error if it has stopped the test.
+    fn look_at_allowances(
+        &mut self,
+        sides: &mut AbServers<'_>,
+        took: Duration,
+    ) -> Result<(), RunError> {
+        let mut stopped = None;
+        for Instance { name, state, .. } in &mut sides.0 {
+            let (name, server) = (*name, &mut state.server);
+            let shortage = free_memory::shortage(server, &format!("on the {name} of the A/B test"));
+            let waited = server
+                .watched()
+                .filter(|_| shortage.is_none())
+                .unwrap_or_default()
+                .waited;
+            // Each server has the load for about half of the time.
+            let slowed = free_memory::slowed_down(waited.as_secs_f64(), took.as_secs_f64() / 2.0);
+            let of_side = |text| (name, format!("{name}: {text}"));
+            (self.evictions).extend(free_memory::evictions(server).pop().map(of_side));
+            self.held_back.extend(slowed.map(of_side));
+            stopped = stopped.or(shortage);
+        }
+        stopped.map_or(Ok(()), Err)
+    }
+
+    /// Measures a number of pairs on new servers. Stops early when the whole test has `wanted` pairs.
+    fn measure_pairs(&mut self, sides: &mut AbServers<'_>, wanted: usize) -> Result<(), RunError> {
+        let (mut turns, _) = self.connect(sides)?;
+        self.warm_up(&mut turns, sides)?;
+        self.gauges.watch_threads(sides);
+        let last = wanted.min(self.pairs.len() + PAIRS_A_LAUNCH);
+        while self.pairs.len() < last {
+            let pair = self.pair(&mut turns, sides)?;
+            self.pairs.push(pair);
+            self.tell(AbProgress::Measured {
+                pairs: self.pairs.len(),
+                wanted,
+            });
+        }
+        self.launches += 1;
+        Ok(())
+    }
+
+    /// Returns the random number generator for the order in which the servers get their time slices.
+    fn order(&self) -> Stream {
+        let seed = derive(self.contest.baseline.seed, &[ORDER_DRAWS]);
+        Stream::new(seed, self.launches as u64, 0, 0)
+    }
+
+    fn start(&mut self) -> Result<AbServers<'a>, RunError> {
+        if self.launches == 0 {
+            for side in &mut self.sides {
+                side.calibrate(self.contest.variant)?;
+            }
+        }
+        let mut sides = AbServers::start(self.sides, self.contest.variant, self.launches as u32)?;
+        if self.servers.is_none() {
+            if self.sides.iter().any(|side| side.plan.target.is_external()) {
+                let began_equal = self
+                    .runs
+                    .first_resident_bytes()
+                    .is_some_and(|bytes| self.rules.has_equal_resident_memory(bytes));
+                self.gauges = Gauges::of_external(&mut sides, began_equal, self.interrupt);
+                self.rules.set_memory_noise(MEMORY_NOISE_BYTES);
+            }
+            // Two calibrations of equal servers differ by their buffers.
+            let is_calibrated = |plan: &Plan| {
+                matches!(plan.capacity, Capacity::Keys(_)) && !plan.target.is_embedded()
+            };
+            if self.sides.iter().any(|side| is_calibrated(side.plan)) {
+                self.rules.set_memory_noise(MEMORY_NOISE_BYTES);
+            }
+            let mut identities = sides.0.iter_mut().filter_map(|one| one.identity.take());
+            self.servers = identities.next().zip(identities.next_back());
+        }
+        Ok(sides)
+    }
+
+    /// Runs the earlier phases, and connects the measured load and those beside it. Also returns each server's trace, if the measured
+    /// load has one.
+    pub(super) fn connect(
+        &self,
+        sides: &mut AbServers<'_>,
+    ) -> Result<(InterleavedLoad, Vec<TraceReplay>), RunError> {
+        let (plan, first) = (self.contest.baseline, self.together.start);
+        sides.prepare(plan, (first, &self.shortened), self.interrupt)?;
+        let fault = |fault| self.fault(&fault);
+        // Telling the time costs commands, which would slow down only the servers that have a virtual clock.
+        let is_virtual = sides.present().all(|side| side.has_virtual_clock());
+        let of_server = |one: &Instance<'_>| {
+            endless(
+                one.side
+                    .plan
+                    .phases
+                    .get(self.together.clone())
+                    .unwrap_or_default(),
+            )
+        };
+        let phases: Vec<Vec<Phase>> = sides.0.iter().map(of_server).collect();
+        let (mut measured, mut traces, mut beside) = (Vec::new(), Vec::new(), Vec::new());
+        for (server, (one, phases)) in sides.0.iter().zip(&phases).enumerate() {
+            initial_keys::load(
+                one.side.plan,
+                self.contest.traces,
+                &one.state,
+                self.together.clone(),
+                self.interrupt,
+            )
+            .map_err(fault)?;
+            let data = OwnData::of(one.side.plan).map_err(RunError::Trace)?;
+            let jobs = jobs(one.side.plan, &one.state, first, phases)
+                .into_iter()
+                .zip(&self.shares);
+            for (phase, (job, share)) in (first..).zip(jobs) {
+                let virtual_time = job.virtual_time.filter(|_| is_virtual);
+                let job = Job {
+                    data: data.clone(),
+                    virtual_time,
+                    ..job
+                };
+                let trace = replaying(&job, self.contest.traces).map_err(fault)?;
+                if phase == self.contest.phase {
+                    measured.push(job);
+                    traces.extend(trace);
+                } else {
+                    beside.push((server, job, trace, *share));
+                }
+            }
+        }
+        let with_traces = measured.into_iter().enumerate();
+        let measured: Vec<Job<'_>> = with_traces
+            .map(|(server, job)| Job {
+                replay: traces.get(server),
+                ..job
+            })
+            .collect();
+        let mut turns = InterleavedLoad::connect(&measured, self.order()).map_err(fault)?;
+        drop(measured);
+        for (server, job, trace, share) in beside {
+            turns
+                .add_beside(server, &job, trace, share)
+                .map_err(fault)?;
+        }
+        Ok((turns, traces))
+    }
+
+    /// Runs the load without recording it. Determines the length of a time slice from the latencies, and whether the machine is busy.
+    fn warm_up(
+        &mut self,
+        turns: &mut InterleavedLoad,
+        sides: &mut AbServers<'_>,
+    ) -> Result<(), RunError> {
+        let began = (Instant::now(), ThreadUsage::now());
+        let warm = self.play_for(turns, self.contest.timing.warm_up)?;
+        if self.note_competition(began) {
+            turns.share_the_machine();
+            sides.bind_to_cores(self.launches);
+        }
+        let medians = warm.iter().map(|turn| turn.latency.value_at_quantile(0.5));
+        let least = medians.max().unwrap_or(0).saturating_mul(SLICE_IN_MEDIANS);
+        self.slice = self.contest.timing.slice.max(Duration::from_nanos(least));
+        Ok(())
+    }
+
+    /// Returns whether the machine has been busy since this thread had that usage, and counts the launch if so.
+    pub(super) fn note_competition(&mut self, (began, before): (Instant, ThreadUsage)) -> bool {
+        let is_busy =
+            (ThreadUsage::now() - before).delayed_s > DELAYED_MAX * began.elapsed().as_secs_f64();
+        self.busy_launches += usize::from(is_busy);
+        is_busy
+    }
+
+    /// Gives all servers the same requests for `length`, in time slices that take the slowest about the wanted time.
+    fn play_for(
+        &mut self,
+        turns: &mut InterleavedLoad,
+        length: Duration,
+    ) -> Result<Vec<SliceResult>, RunError> {
+        // With a full pipeline, this many requests take as many latencies as a slice needs.
+        let in_flight = f64::from(self.load.clients.max(1)) * f64::from(self.load.pipeline.max(1));
+        let least = SLICE_IN_MEDIANS as f64 * in_flight;
+        let wanted_ns = self.contest.timing.slice.as_nanos() as f64;
+        let began = Instant::now();
+        loop {
+            let requests = self.slice_requests.max(least);
+            let took_ns = turns.play_requests(requests as u64, self.interrupt);
+            let took_ns = took_ns.map_err(|fault| self.fault(&fault))?;
+            self.gauges.note_stalls(&turns.take_stalls());
+            self.slice_requests = resized(requests, wanted_ns, took_ns);
+            if began.elapsed() >= length {
+                return turns.take_results().map_err(|fault| self.fault(&fault));
+            }
+        }
+    }
+
+    fn pair(
+        &mut self,
+        turns: &mut InterleavedLoad,
+        sides: &mut AbServers<'_>,
+    ) -> Result<Samples, RunError> {
+        let has_commands = compared_commands(&self.load) > 0;
+        let before = Gauges::begin(sides, has_commands && !self.gauges.is_one_server);
+        let length = self.contest.timing.pair / 2 * sides.present().count() as u32;
+        let played = self.play_for(turns, length)?;
+        let usage = self.gauges.read(sides, &before);
+        let operations = if has_commands {
+            turns.take_operations()
+        } else {
+            Vec::new()
+        };
+        self.samples(&played, &usage, &operations)
+            .ok_or_else(|| self.fault(&LoadError::Panicked))
+    }
+
+    /// All lists have the baseline first and the candidate last.
+    pub(super) fn samples(
+        &self,
+        turns: &[SliceResult],
+        usage: &[Usage],
+        operations: &[Vec<MeasuredKind>],
+    ) -> Option<Samples> {
+        let sides = turns.iter().zip(usage).enumerate();
+        let mut sides = sides.map(|(side, (turn, usage))| {
+            // The requests of parallel phases have taken their share of the CPU time.
+            let cpu_s = usage
+                .cpu_s
+                .map(|cpu_s| cpu_s / self.shares.iter().sum::<f64>());
+            let kinds = operations
+                .get(side)
+                .into_iter()
+                .flatten()
+                .zip(&self.load.operations);
+            let commands = kinds.map(|(kind, operation)| {
+                let call_s = usage.call_s.get(&operation.command().to_ascii_lowercase());
+                (kind.name.clone(), of_command(kind, call_s.copied()))
+            });
+            sample(turn, (usage, cpu_s), self.gauges.is_one_server)
+                .with_details(usage.resident_bytes, commands.collect())
+        });
+        let (baseline, candidate) = (sides.next()?, sides.next_back()?);
+        Some(Samples::new(baseline, sides.next(), candidate))
+    }
+
+    /// `None` if neither the test nor the whole runs have seen the servers.
+    fn contested(&self, outcome: Outcome, judgement: &Judgement) -> Option<Contested> {
+        let plan = self.contest.baseline;
+        let of_whole_runs = || {
+            let both = self.runs.both.as_ref()?.each_ref();
+            Some(
+                both.map(|run| run.setup_of(self.contest.variant).server.clone())
+                    .into(),
+            )
+        };
+        let (baseline, candidate) = self.servers.clone().or_else(of_whole_runs)?;
+        Some(Contested {
+            outcome,
+            baseline,
+            candidate,
+            machine: host::machine(),
+            phase: plan.phases.get(self.contest.phase)?.name.clone(),
+            variant: plan.variants.get(self.contest.variant)?.label.clone(),
+            slice_s: self.slice.as_secs_f64(),
+            decision: Decision::from(judgement),
+            pairs: self.pairs.iter().map(Pair::from).collect(),
+            replays: self.replays.clone(),
+        })
+    }
+
+    pub(super) fn close(self, outcome: Outcome, is_out_of_time: bool) -> Option<TimedTest> {
+        let judgement = self.judgement();
+        let wrong_nils = self.wrong_nils();
+        let mut result = AbResult::from(&self.contested(outcome, &judgement)?).with_warnings(
+            self.evictions.into_values().collect(),
+            self.held_back.into_values().collect(),
+        );
+        result.rules = self.rules;
+        result.judgement = judgement;
+        result.samples = self.pairs;
+        result.is_out_of_time = is_out_of_time;
+        result.is_one_server = self.gauges.is_one_server;
+        let mut notes = self.gauges.notes;
+        notes.extend(
+            (self.launches > 0 && !self.shortened.is_empty())
+                .then(|| super::preparation::NOTE.to_owned()),
+        );
+        Some(TimedTest {
+            name: self.name,
+            result,
+            wrong_nils,
+            notes,
+        })
+    }
+
+    pub(super) fn fault(&self, fault: &LoadError) -> RunError {
+        if self.interrupt.is_stopped() {
+            RunError::Interrupted
+        } else {
+            RunError::Target(fault.to_string())
+        }
+    }
+}
+
+/// The phases as closed loops that end only with their traces.
+fn endless(phases: &[Phase]) -> Vec<Phase> {
+    let mut phases = phases.to_vec();
+    for load in phases.iter_mut().filter_map(Phase::load_mut) {
+        load.pace = Rate::Closed;
+        let count = load.until.count().filter(|_| load.recorded.is_some());
+        load.until = PhaseEnd::Count(count.unwrap_or(u64::MAX));
+        if let Some(recorded) = &mut load.recorded {
+            recorded.speed = Speed::Unpaced;
+        }
+    }
+    phases
+}
+
+/// Returns the number of requests that take `wanted_ns`, given that `requests` took `took_ns`.
+pub(super) fn resized(requests: f64, wanted_ns: f64, took_ns: u64) -> f64 {
+    requests * (wanted_ns / took_ns.max(1) as f64).clamp(1.0 / CHANGE_MAX, CHANGE_MAX)
+}
+
+/// If baseline and candidate are one server, each finds the keys that the other has written, so hits say nothing.
+fn sample(
+    turn: &SliceResult,
+    (usage, cpu_s): (&Usage, Option<f64>),
+    is_one_server: bool,
+) -> Sample {
+    let at = |percentile| percentile_s(&turn.latency, percentile);
+    let reads = turn.counts.hits + turn.counts.misses;
+    let figures = Figures {
+        throughput: turn.counts.operations as f64 / (turn.active_ns as f64 * 1e-9).max(1e-9),
+        mean_s: turn.latency.mean() * 1e-9,
+        p50_s: at(50.0),
+        p99_s: at(99.0),
+        used_memory_bytes: usage.memory_bytes,
+        hit_ratio: (reads > 0 && !is_one_server).then(|| turn.counts.hits as f64 / reads as f64),
+        requests: turn.counts.operations,
+        errors: turn.counts.errors,
+        damaged_values: turn.damaged_values,
+    };
+    Sample::measured(
+        figures,
+        reads,
+        cpu_s,
+        usage.stall_ns as f64 * 1e-9,
+        Latencies::of(&turn.latency),
+    )
+}
+
+/// `call_s` is the mean time of a call in the server.
+fn of_command(kind: &MeasuredKind, call_s: Option<f64>) -> Sample {
+    let figures = Figures {
+        throughput: 0.0,
+        mean_s: 0.0,
+        p50_s: 0.0,
+        p99_s: 0.0,
+        used_memory_bytes: None,
+        hit_ratio: None,
+        requests: kind.answered,
+        errors: 0,
+        damaged_values: 0,
+    };
+    let time_s = call_s.map(|call_s| call_s * kind.answered as f64);
+    Sample::measured(figures, 0, time_s, 0.0, Latencies::of(&kind.latency))
+}

@@ -1,0 +1,172 @@
+//! What /proc tells about other processes (proc_pid(5)).
+
+use std::fs::{self, File};
+use std::io;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use rustix::process::{
+    Pid, Resource, Rlimit, Signal, getpid, getrlimit, set_child_subreaper,
+    set_parent_process_death_signal, setrlimit,
+};
+use rustix::thread::{CpuSet, sched_getaffinity, sched_setaffinity};
+
+use super::{scheduler_time, size};
+use crate::system::ProcessTree;
+
+/// The flag of a process that was forked, and has not started another program since.
+const PF_FORKNOEXEC: u64 = 0x40;
+
+/// The fields of `stat` after the name of the program.
+struct Stat(Vec<u64>);
+
+impl Stat {
+    const PARENT: usize = 4;
+    const GROUP: usize = 5;
+    const FLAGS: usize = 9;
+    const CHILDREN_TICKS: [usize; 2] = [16, 17];
+
+    /// `None` if the process has ended.
+    fn of(process: u32) -> Option<Self> {
+        let text = fs::read_to_string(format!("/proc/{process}/stat")).ok()?;
+        let (_, fields) = text.rsplit_once(") ")?;
+        let numbers = fields.split(' ').map(|field| field.parse().unwrap_or(0));
+        (!fields.starts_with(['Z', 'X'])).then(|| Self(numbers.collect()))
+    }
+
+    /// Counts the fields as the manual does.
+    fn field(&self, number: usize) -> u64 {
+        self.0.get(number - 3).copied().unwrap_or(0)
+    }
+}
+
+fn threads(process: u32) -> impl Iterator<Item = PathBuf> {
+    let entries = fs::read_dir(format!("/proc/{process}/task")).into_iter();
+    entries.flatten().flatten().map(|thread| thread.path())
+}
+
+/// Runs in a new child before its program. It gets `signal` when the thread that started it ends, and adopts the orphans among its
+/// descendants, so that they stay in its tree.
+pub(in crate::system) fn prepare_child(signal: Signal, mark: u64) -> io::Result<()> {
+    let marked = Rlimit {
+        current: Some(mark),
+        ..getrlimit(Resource::Locks)
+    };
+    // If the system refuses these, the process group still reaches all but daemons.
+    let _ = setrlimit(Resource::Locks, marked);
+    let _ = set_child_subreaper(Some(getpid()));
+    Ok(set_parent_process_death_signal(Some(signal))?)
+}
+
+pub(in crate::system) fn members(tree: ProcessTree) -> Vec<u32> {
+    let own = u64::from(std::process::id());
+    let is_running = Stat::of(tree.child).is_some_and(|stat| stat.field(Stat::PARENT) == own);
+    let lists_children = fs::exists("/proc/thread-self/children").unwrap_or(false);
+    let mut members = if is_running && lists_children {
+        vec![tree.child]
+    } else {
+        search(tree)
+    };
+    let mut visited = 0;
+    while let Some(parent) = members.get(visited).copied() {
+        let lists =
+            threads(parent).filter_map(|thread| fs::read_to_string(thread.join("children")).ok());
+        let lists: String = lists.collect();
+        for child in lists
+            .split_whitespace()
+            .filter_map(|word| word.parse().ok())
+        {
+            if !members.contains(&child) && Stat::of(child).is_some() {
+                members.push(child);
+            }
+        }
+        visited += 1;
+    }
+    members
+}
+
+/// Looks at all processes of the machine for those in the group of `tree`, or with its mark.
+fn search(tree: ProcessTree) -> Vec<u32> {
+    let group = u64::from(tree.watchdog.unwrap_or(tree.child));
+    let mark = tree.mark.to_string();
+    let has_mark = |process: u32| {
+        let limits = fs::read_to_string(format!("/proc/{process}/limits")).unwrap_or_default();
+        let mut lines = limits
+            .lines()
+            .filter_map(|line| line.strip_prefix("Max file locks"));
+        lines.any(|values| values.split_whitespace().next() == Some(&mark))
+    };
+    let is_member = |process: &u32| {
+        Some(*process) != tree.watchdog
+            && Stat::of(*process)
+                .is_some_and(|stat| stat.field(Stat::GROUP) == group || has_mark(*process))
+    };
+    let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
+    let processes = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
+    processes.filter(is_member).collect()
+}
+
+pub(in crate::system) fn resident_bytes(process: u32) -> Option<u64> {
+    size(
+        &fs::read_to_string(format!("/proc/{process}/status")).ok()?,
+        "VmRSS",
+    )
+}
+
+/// Returns the memory that a fork does not share; `None` if the process is no fork, or its parent has ended, as that of a daemon has.
+pub(in crate::system) fn private_bytes_of_fork(process: u32) -> Option<u64> {
+    let stat = Stat::of(process).filter(|stat| stat.field(Stat::FLAGS) & PF_FORKNOEXEC != 0)?;
+    let program = |process: u64| fs::read_link(format!("/proc/{process}/exe")).ok();
+    (program(stat.field(Stat::PARENT))? == program(process.into())?).then_some(())?;
+    let text = fs::read_to_string(format!("/proc/{process}/smaps_rollup")).ok()?;
+    size(&text, "Private_Dirty")
+}
+
+/// Threads that have ended are not included.
+pub(in crate::system) fn process_cpu_time(process: u32) -> Option<Duration> {
+    let times = threads(process).filter_map(|thread| scheduler_time(&thread, 0));
+    Some(times.sum()).filter(|time: &Duration| !time.is_zero())
+}
+
+pub(in crate::system) fn ended_children_cpu_time(process: u32) -> Duration {
+    let ticks = Stat::of(process).map_or(0, |stat| {
+        Stat::CHILDREN_TICKS
+            .map(|number| stat.field(number))
+            .iter()
+            .sum()
+    });
+    Duration::from_millis(ticks * 1000 / rustix::param::clock_ticks_per_second().max(1))
+}
+
+/// Binds each thread of `processes` to one of its cores: the busiest thread to the core with the index `first`, and the others to the next
+/// ones in turn.
+pub fn bind_threads(processes: &[u32], first: usize) {
+    let mut threads: Vec<PathBuf> = processes
+        .iter()
+        .flat_map(|process| threads(*process))
+        .collect();
+    threads.sort_by_cached_key(|thread| std::cmp::Reverse(scheduler_time(thread, 0)));
+    let ids = threads
+        .iter()
+        .filter_map(|thread| Pid::from_raw(thread.file_name()?.to_str()?.parse().ok()?));
+    for (index, id) in (first..).zip(ids) {
+        let allowed = sched_getaffinity(Some(id)).unwrap_or_default();
+        let cores = (0..CpuSet::MAX_CPU).filter(|core| allowed.is_set(*core));
+        let cores: Vec<usize> = cores.collect();
+        if let Some(core) = index
+            .checked_rem(cores.len())
+            .and_then(|index| cores.get(index))
+        {
+            let mut only = CpuSet::new();
+            only.set(*core);
+            // If the system refuses, the measurements are only less precise.
+            let _ = sched_setaffinity(Some(id), &only);
+        }
+    }
+}
+
+/// Opens the `schedstat` of each thread.
+pub(in crate::system) fn scheduler_files(process: u32) -> Vec<File> {
+    let files = threads(process).filter_map(|thread| File::open(thread.join("schedstat")).ok());
+    files.collect()
+}
