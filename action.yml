@@ -16,7 +16,7 @@ inputs:
     description: More arguments of `cachebench gate`, such as --objective "hit_ratio >= 60%"
     default: ""
   baseline:
-    description: A committed recording or trace to compare with; by default, that of the default branch in GitHub's cache
+    description: A committed recording or trace to compare with, or the old server if `arguments` has --candidate; by default, the results of the default branch in GitHub's cache
     default: ""
   baseline-runs:
     description: How often the default branch runs `test-command`; from two runs on, the gate learns what varies by itself

@@ -76,7 +76,7 @@ lint() {
     fi
 
     if command -v shellcheck >/dev/null; then
-        shellcheck .ci/run scripts/*test*.sh scripts/package.sh scripts/peers.sh scripts/platforms.sh
+        shellcheck .ci/run scripts/*test*.sh scripts/package.sh scripts/peers.sh scripts/platforms.sh benches/gate/proxy.sh
     else
         skip "shellcheck: scripts/peers.sh installs it"
     fi
