@@ -260,7 +260,8 @@ fn range(heats: &[Heat<'_>]) -> Option<(f64, f64)> {
         slices.flat_map(|slice| slice.counts.keys().copied())
     };
     let (low, high) = (quarters().min()?, quarters().max()?);
-    let (low, high) = (quarter_s(low).log10(), quarter_s(high + 1).log10());
+    let low = quarter_s(low).log10();
+    let high = quarter_s(high + 1).log10();
     // The causes of stalls stand above the highest latency.
     let has_stalls = heats.iter().any(|heat| stalls::has_any(heat.variant));
     Some((

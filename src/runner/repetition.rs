@@ -357,7 +357,7 @@ impl Run<'_> {
         let result = result
             .and(gathered)
             .and_then(|()| self.after_phases(state, removals.as_ref()));
-        // This comes last, because SLOWLOG can make a full server evict keys.
+        // This comes after the surviving keys are counted, because the first SLOWLOG allocates memory, and can make a full server evict keys.
         stalls::explain(
             self.plan,
             state.server.access(),

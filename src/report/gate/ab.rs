@@ -44,19 +44,15 @@ impl GateFigures {
                     Tone::Plain,
                     judgement.candidate.iter().filter_map(doubt),
                 ));
-            for test in suite
-                .tests
-                .iter()
-                .filter(|test| test.name != worst.name && !test.result.samples.is_empty())
-            {
+            for test in suite.timed().filter(|test| test.name != worst.name) {
                 section = section.folded(
                     format!("All metrics of {}", test.name),
                     metrics(&test.result.judgement),
                 );
             }
         }
-        let in_tables: Vec<String> = (suite.tests.iter())
-            .filter(|test| !test.result.samples.is_empty())
+        let in_tables: Vec<String> = suite
+            .timed()
             .flat_map(|test| {
                 test.result
                     .judgement
@@ -201,7 +197,8 @@ fn described(word: &str, finding: &Finding, doubt: Option<String>) -> String {
 
 /// Returns the title, the outcome and the detail of each check.
 fn checks_of(test: &TimedTest, is_timed: bool) -> Vec<(String, Passage, String)> {
-    let (result, judgement) = (&test.result, &test.result.judgement);
+    let result = &test.result;
+    let judgement = &result.judgement;
     let measured = judgement.candidate.iter().map(|finding| {
         let detail = described(word(judgement, finding), finding, doubt(judgement, finding));
         (

@@ -100,15 +100,13 @@ pub(super) fn worst(suite: &AbSuite) -> Option<&TimedTest> {
             .map(move |change| (change.weight, test))
     });
     let worst = weighed.reduce(|worst, next| if next.0 > worst.0 { next } else { worst });
-    let timed = || {
-        suite
-            .tests
-            .iter()
-            .filter(|test| !test.result.samples.is_empty())
-    };
     (worst.map(|(_, test)| test))
-        .or_else(|| timed().find(|test| test.result.judgement.overall() == Verdict::CannotTell))
-        .or_else(|| timed().next_back())
+        .or_else(|| {
+            suite
+                .timed()
+                .find(|test| test.result.judgement.overall() == Verdict::CannotTell)
+        })
+        .or_else(|| suite.timed().next_back())
         .or(suite.primary())
 }
 
@@ -127,10 +125,7 @@ fn is_decided(suite: &AbSuite, metric: AbMetric) -> bool {
 
 /// Says that the metrics which are decided in all tests are not worse. The sentence has no period.
 fn decided(suite: &AbSuite) -> Option<String> {
-    let tests = suite
-        .tests
-        .iter()
-        .filter(|test| !test.result.samples.is_empty());
+    let tests = suite.timed();
     let place = place(&tests.map(|test| test.name.as_str()).collect::<Vec<_>>());
     let titles = titles(|metric| is_decided(suite, metric));
     Some(match titles.as_slice() {

@@ -89,10 +89,7 @@ impl Row<'_> {
 
 /// `None` for a single test without commands, whose own table says it all.
 pub(super) fn table(suite: &AbSuite) -> Option<TableOf<Row<'_>>> {
-    let timed = suite
-        .tests
-        .iter()
-        .filter(|test| !test.result.samples.is_empty());
+    let timed = suite.timed();
     let rows: Vec<Row<'_>> = timed.flat_map(rows).collect();
     (rows.len() > 1).then_some(())?;
     let columns = [

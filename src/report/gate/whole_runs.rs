@@ -46,11 +46,7 @@ pub(super) fn note(runs: &WholeRuns, suite: &AbSuite, plan: &Plan) -> Option<Str
         "Hit ratios, survivors and failures come from {} of the whole workload on each server.",
         counted(runs.seeds() as u64, "run")
     );
-    let timed: Vec<_> = suite
-        .tests
-        .iter()
-        .filter(|test| !test.result.samples.is_empty())
-        .collect();
+    let timed: Vec<_> = suite.timed().collect();
     let contest = match timed.as_slice() {
         [] => return Some(start),
         [only] => &only.result.contested,

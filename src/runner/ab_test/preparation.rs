@@ -25,7 +25,8 @@ pub(super) fn shortened(
     records: &[PhaseRecord],
 ) -> BTreeMap<usize, u64> {
     let requests = |index: usize| {
-        let (load, record) = (plan.phases.get(index)?.load()?, records.get(index)?);
+        let load = plan.phases.get(index)?.load()?;
+        let record = records.get(index)?;
         // With these, the keys that are left depend on the time or on the connections.
         let is_plain = load.recorded.is_none()
             && load.ttl == Ttl::None

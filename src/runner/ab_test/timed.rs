@@ -178,7 +178,7 @@ impl<'a> AbRun<'a> {
         Ok(())
     }
 
-    /// Whether the candidate has failed in a way that no further pair can change.
+    /// Whether the candidate has sent errors, corrupt values or nils that fail the gate, so that more measurements are needless.
     pub(super) fn has_wrong_reply(&self) -> bool {
         let plan = self.runs.candidate.as_ref().map(|run| &run.plan);
         let contested = self.contested(Outcome::Complete, &judge(&[], &self.rules));

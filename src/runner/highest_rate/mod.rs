@@ -31,7 +31,7 @@ const NEAR: [f64; 2] = [0.97, 1.03];
 const GAIN: f64 = 1.1;
 /// A search ends after this many trials, also if the speed of the server changes all the time. At most half of them are short ones.
 const TRIALS_MAX: usize = 120;
-/// After this many trials that a busy machine has spoilt, a search stops narrowing its range. After twice as many, it ends.
+/// After this many trials that failed because the machine was busy, a search stops narrowing its range. After twice as many, it ends.
 const SPOILT_MAX: usize = 5;
 /// A long trial lasts this many times the mean distance between the server's stalls, but at most [`STALLED_TRIAL_MAX_S`].
 const STALL_DISTANCES: f64 = 2.0;

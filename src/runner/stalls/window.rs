@@ -7,7 +7,7 @@ use crate::targets::polls::{Polls, Step};
 use cachebench_model::recording::stalls::{SLOW_MIN_NS, Stall};
 use cachebench_model::server_counters::Counter;
 
-/// The usual growth of a counter is the median of this many of the nearest steps without a stall.
+/// The usual growth of a counter is its median over this many intervals between polls: the nearest ones without a stall.
 const CALM_STEPS: usize = 31;
 /// If the polls around a stall are further away than this, the counters may show something else.
 const MARGIN_MAX_S: f64 = 2.0;

@@ -82,7 +82,7 @@ pub(super) fn scheduler_files(_: u32) -> Vec<std::fs::File> {
     Vec::new()
 }
 
-/// macOS has no signal for the death of a parent.
+/// Does nothing, because macOS cannot send a child a signal when its parent dies.
 pub(super) fn prepare_child(_: rustix::process::Signal, _: u64) -> io::Result<()> {
     Ok(())
 }

@@ -128,7 +128,7 @@ impl ClusterConnection {
                     .map(NodeConnection::take_waiting)
                     .unwrap_or_default()
                 {
-                    // The request has waited for this node since then.
+                    // The node's latency includes the time for which the request was held back.
                     self.watch.now = held_at;
                     self.dispatch(id, node, before);
                 }

@@ -8,7 +8,7 @@ use cachebench_model::server_counters::ServerCounters;
 /// A server with a steady load of GETs that is polled every 160 ms, and stalls from 2.0 to 2.2 s.
 #[derive(Clone, Copy, Default)]
 struct Case {
-    /// The fields of INFO after the stall; before it, their numbers are 0.
+    /// INFO fields with their values after the stall. Before it, they are 0.
     fields: &'static [(&'static str, u64)],
     /// The calls and the microseconds of a command during the stall.
     command: Option<(&'static str, u64, u64)>,
@@ -32,7 +32,8 @@ impl Case {
         };
         let (name, calls, usec) = self.command.unwrap_or(("ping", 0, 0));
         let cpu_s = 1.0 + share * load_s + self.cpu_s * is_after as f64;
-        let (gets, get_usec) = ((load_s * share * 5e4) as u64, (load_s * share * 1e5) as u64);
+        let gets = (load_s * share * 5e4) as u64;
+        let get_usec = (load_s * share * 1e5) as u64;
         let fields = self
             .fields
             .iter()

@@ -16,7 +16,7 @@ pub struct AbSuite {
 /// One phase of one variant.
 #[derive(Debug, Clone)]
 pub struct TimedTest {
-    /// Such as `mix`, or `allkeys-lru: mix` if there are several variants.
+    /// The name in the verdict, such as `mix`, or `allkeys-lru: mix` if there are several variants.
     pub name: String,
     pub result: AbResult,
     pub wrong_nils: Option<WrongNils>,
@@ -47,6 +47,13 @@ impl AbSuite {
             tests: vec![test],
             untimed: Vec::new(),
         }
+    }
+
+    /// The tests that have at least one pair of measurements.
+    pub fn timed(&self) -> impl DoubleEndedIterator<Item = &TimedTest> {
+        self.tests
+            .iter()
+            .filter(|test| !test.result.samples.is_empty())
     }
 
     /// The last test of the first variant. Scripts find it in the fields and under the names of a gate with a single test.
