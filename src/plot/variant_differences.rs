@@ -16,7 +16,6 @@ use cachebench_model::recording::records::{PhaseRecord, Recording, VariantRecord
 use cachebench_model::stats::{format, welch};
 use cachebench_verdicts::AbMetricExt as _;
 use cachebench_verdicts::gate::ab::AbMetric;
-use cachebench_workload::AmountExt as _;
 
 /// Confidence level of the intervals around the differences.
 const LEVEL: f64 = 0.95;
@@ -133,7 +132,7 @@ fn main_phase(recording: &Recording) -> Option<&str> {
 }
 
 fn of_phase(name: &str) -> [Figure<'_>; 3] {
-    let tolerated = |metric: AbMetric| metric.default_tolerance().share_of(1.0);
+    let tolerated = |metric: AbMetric| metric.tolerated_share();
     let measures = [
         (PhaseMeasure::HitRatio, NEGLIGIBLE_SHARE),
         (PhaseMeasure::Throughput, tolerated(AbMetric::Throughput)),

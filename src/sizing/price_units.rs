@@ -1,7 +1,7 @@
 //! The units in price lists. Each function gets the [words](cachebench_support::input::heading::words) of a unit, and returns its factor.
 
 use cachebench_support::input::heading::{self, symbol};
-use cachebench_workload::{bytes as size, duration, number};
+use cachebench_support::input::units::{SECOND_NS, bytes_in, multiple, nanoseconds_in};
 
 /// Providers count a month as a twelfth of 365 days.
 const HOURS_PER_MONTH: f64 = 730.0;
@@ -20,9 +20,7 @@ const CURRENCIES: [(&str, &str); 9] = [
 
 /// `GB` and `GiB` both mean 2^30 bytes, as in `redis.conf`.
 pub(super) fn bytes(unit: &str) -> Option<f64> {
-    let is_word = unit.chars().all(char::is_alphabetic);
-    let bytes = size(&format!("1{}", symbol(unit))).ok();
-    bytes.filter(|_| is_word).map(|bytes| bytes as f64)
+    bytes_in(symbol(unit)).map(|bytes| bytes as f64)
 }
 
 pub(super) fn per_month(unit: &str) -> Option<f64> {
@@ -53,9 +51,7 @@ pub(super) fn mbit_per_s(unit: &str) -> Option<f64> {
 pub(super) fn per_s(unit: &str) -> Option<f64> {
     let (amount, seconds) = per_time(unit)?;
     // The words are in lower case, and nobody counts thousandths of requests.
-    let count = number(&format!("1{}", amount.replace('m', "M"))).ok();
-    let count = count.filter(|_| amount.chars().all(char::is_alphabetic))?;
-    Some(count / seconds)
+    Some(multiple(&amount.replace('m', "M"))? as f64 / seconds)
 }
 
 /// Splits a unit such as `mbit per s` into what is counted and the seconds in which it is.
@@ -63,8 +59,8 @@ fn per_time(unit: &str) -> Option<(&str, f64)> {
     let Some((amount, time)) = unit.split_once("per ") else {
         return Some((unit, 1.0));
     };
-    let time = duration(&format!("1{}", symbol(time))).ok()?;
-    Some((amount.trim(), time.as_secs_f64()))
+    let nanoseconds = nanoseconds_in(symbol(time))?;
+    Some((amount.trim(), nanoseconds as f64 / SECOND_NS as f64))
 }
 
 /// Spells out the bytes in a bandwidth, because only the case of a letter tells `MB/s` from `Mb/s`.

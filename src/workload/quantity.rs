@@ -16,6 +16,7 @@ use super::yaml::Node;
 use cachebench_model::limits;
 use cachebench_model::plan::{Capacity, SLOTS, Speed, Template, Threads};
 use cachebench_support::input::number::{Decimal, Numeral};
+use cachebench_support::input::units::{SECOND_NS, bytes_in, multiple, nanoseconds_in};
 use cachebench_support::words;
 
 /// The error message for a text that is not a valid `T`, such as a duration.
@@ -69,17 +70,6 @@ fn value<T: FromText>(
     value.ok_or_else(|| invalid::<T>(text))
 }
 
-/// The factor for which the letter after a count stands.
-fn multiple(letter: &str) -> Option<u64> {
-    match letter {
-        "" => Some(1),
-        "k" | "K" => Some(1000),
-        "M" => Some(1_000_000),
-        "G" => Some(1_000_000_000),
-        _ => None,
-    }
-}
-
 /// A count such as `5000`, `10k` or `1M`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Count(pub(super) u64);
@@ -121,22 +111,6 @@ scalar!(Count, "count", "A count: `5000`, `10k` (10,000), `1M` (1,000,000).", {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) struct Size(pub(super) u64);
 
-/// The number of bytes in a unit, in upper or lower case. As in `redis.conf`, `1k` is 1,000 bytes and `1kb` is 1,024. As in
-/// Kubernetes, `1Ki` is 1,024.
-fn bytes_in(unit: &str) -> Option<u64> {
-    let unit = unit.to_ascii_lowercase();
-    if ["", "b", "byte", "bytes"].contains(&unit.as_str()) {
-        return Some(1);
-    }
-    let (prefix, rest) = unit.split_at_checked(1)?;
-    let power = "kmgt".find(prefix)? as u32 + 1;
-    match rest {
-        "" => Some(1000_u64.pow(power)),
-        "b" | "i" | "ib" => Some(1024_u64.pow(power)),
-        _ => None,
-    }
-}
-
 impl FromText for Size {
     const EXPECTED: &'static str = "a size such as 100b, 2mb or 1gib";
 
@@ -171,27 +145,6 @@ scalar!(Size, "size", "A size: `100b`, `1k` (1,000), `1kb`, `1 KiB` or `1Ki` (1,
         { "type": "string", "pattern": pattern!("([bB](ytes?)?|[kKmMgGtT][iI]?[bB]?)?") }
     ]
 });
-
-const SECOND_NS: u64 = 1_000_000_000;
-
-/// The number of nanoseconds in a unit of time, in upper or lower case.
-fn nanoseconds_in(unit: &str) -> Option<u64> {
-    // A capital M stands for millions or for months.
-    if unit == "M" {
-        return None;
-    }
-    Some(match unit.to_ascii_lowercase().as_str() {
-        "ns" | "nanosecond" | "nanoseconds" => 1,
-        "us" | "\u{b5}s" | "\u{3bc}s" | "usec" | "microsecond" | "microseconds" => 1000,
-        "ms" | "msec" | "millisecond" | "milliseconds" => 1_000_000,
-        "s" | "sec" | "secs" | "second" | "seconds" => SECOND_NS,
-        "m" | "min" | "mins" | "minute" | "minutes" => 60 * SECOND_NS,
-        "h" | "hr" | "hrs" | "hour" | "hours" => 3600 * SECOND_NS,
-        "d" | "day" | "days" => 86_400 * SECOND_NS,
-        "w" | "week" | "weeks" => 7 * 86_400 * SECOND_NS,
-        _ => return None,
-    })
-}
 
 impl FromText for Duration {
     const EXPECTED: &'static str = "a duration such as 500us, 1200ms, 30s, 5m or 1h";

@@ -8,6 +8,7 @@ pub mod heading;
 pub mod number;
 pub mod opened;
 pub mod table;
+pub mod units;
 
 pub use encoding::{BYTE_ORDER_MARK, decode, decoded, is_utf16};
 pub use file::{is_stdin, open, read_text};

@@ -126,6 +126,11 @@ where
         self.row().2
     }
 
+    /// The default tolerance as a share of the baseline.
+    fn tolerated_share(self) -> f64 {
+        self.default_tolerance().share_of(1.0)
+    }
+
     /// Whether the metric includes the time in which client or server wait for a core.
     fn is_wall_time(&self) -> bool {
         matches!(self, Self::Throughput | Self::Mean | Self::P50 | Self::P99)
