@@ -1,7 +1,7 @@
 //! The network traffic of a server's clients, from its counters in INFO.
 
 use super::topology::Server;
-use cachebench_runner::targets::Info;
+use cachebench_targets::Info;
 
 /// Returns the bytes that clients have sent and received between two replies, or nothing if the server does not count them or was reset.
 pub(super) fn client_bytes(before: &Info, after: &Info) -> Option<u64> {

@@ -2,8 +2,8 @@
 
 use std::path::PathBuf;
 
-use cachebench_runner::targets::TargetError;
 use cachebench_support::words::monitor_risk;
+use cachebench_targets::TargetError;
 
 /// The rights that an ACL user needs for a capture.
 const RIGHTS: &str = "ACL SETUSER USER ~* +ping +info +select +randomkey +scan +object +memory +pttl +type +monitor +cluster|slots +cluster|shards +cluster|getkeysinslot +readonly";

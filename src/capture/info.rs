@@ -1,9 +1,9 @@
 //! What replies to INFO tell about a server: those of a capture, and those that a user has saved in files.
 
 use super::key_memory;
-use cachebench_runner::InfoExt as _;
-use cachebench_runner::targets::{Info, usable_limit};
 use cachebench_sizing::capture::{Activity, MasterMemory};
+use cachebench_targets::InfoExt as _;
+use cachebench_targets::{Info, usable_limit};
 
 /// Returns what a node did between two replies, or nothing if it does not count that or has reset its counters.
 pub(super) fn activity(before: &Info, after: &Info, seconds: f64) -> Option<Activity> {

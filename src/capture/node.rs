@@ -12,7 +12,7 @@ use super::topology::Server;
 use super::{CaptureError, key_memory};
 use cachebench_loadgen::resp::value::Value;
 use cachebench_model::server_memory;
-use cachebench_runner::targets::{Control, Info, TargetError};
+use cachebench_targets::{Control, Info, TargetError};
 
 /// The commands with which keys are sampled and logged.
 const SAMPLING: [&str; 8] = [

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
-use cachebench_runner::targets::Info;
+use cachebench_targets::Info;
 
 /// An output has each of these fields once, so one that comes again begins the next output. Two of them identify a text as INFO.
 const ONCE: [&str; 14] = [
@@ -328,7 +328,7 @@ impl Reader {
 mod tests {
     use super::*;
 
-    use cachebench_runner::InfoExt as _;
+    use cachebench_targets::InfoExt as _;
 
     #[test]
     fn every_form_gives_the_same_figures() {

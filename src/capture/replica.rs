@@ -8,8 +8,8 @@ use super::read_counts::ReadCounts;
 use super::topology::{Server, without_advice};
 use cachebench_loadgen::resp::value::Value;
 use cachebench_model::stats::format;
-use cachebench_runner::InfoExt as _;
-use cachebench_runner::targets::{Control, Info};
+use cachebench_targets::InfoExt as _;
+use cachebench_targets::{Control, Info};
 
 /// How far OBJECT IDLETIME may differ among keys loaded by one full sync: the LRU clock counts whole seconds, and lags.
 const SYNC_SPREAD_S: f64 = 2.0;

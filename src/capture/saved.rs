@@ -9,10 +9,10 @@ use super::node::Reads;
 use super::pasted::{self, Fields};
 use super::{bandwidth, reported_memory};
 use cachebench_model::stats::format;
-use cachebench_runner::InfoExt as _;
-use cachebench_runner::targets::Info;
 use cachebench_sizing::account::ReportedMemory;
 use cachebench_sizing::capture::{Activity, MasterMemory};
+use cachebench_targets::Info;
+use cachebench_targets::InfoExt as _;
 
 /// Why no prediction follows from the outputs of INFO.
 #[derive(Debug, Clone, Copy, Error)]

@@ -17,9 +17,9 @@ use super::{CaptureError, id_range, info, key_memory, names};
 use cachebench_loadgen::StopFlag;
 use cachebench_model::plan::Endpoint;
 use cachebench_model::stats::format;
-use cachebench_runner::targets::{Info, product};
 use cachebench_sizing::capture::{Activity, Capture, unreached_replicas};
 use cachebench_sizing::key_sample::{KeySample, SCHEMA, SampledKey};
+use cachebench_targets::{Info, product};
 use cachebench_traces::key_pattern;
 
 /// Maximum number of sampled keys. A longer capture samples fewer keys per second.

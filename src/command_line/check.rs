@@ -99,7 +99,7 @@ fn with_traces(mut plan: Plan, traces: &Traces) -> anyhow::Result<Checked> {
     let advice = flushes
         .into_iter()
         .chain(warnings(&plan))
-        .chain(cachebench_runner::targets::missing_policies(&plan))
+        .chain(cachebench_targets::missing_policies(&plan))
         .chain(look.remarks)
         .chain(too_large)
         .collect();

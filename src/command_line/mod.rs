@@ -163,7 +163,7 @@ pub fn main(args: impl IntoIterator<Item = OsString>) -> Exit {
         Ok(arguments) => {
             let result = dispatch(arguments.command);
             stale_files::tell(&own_files::command::end());
-            for text in cachebench_runner::targets::take_unrestored() {
+            for text in cachebench_targets::take_unrestored() {
                 terminal::warning(&text);
             }
             end(result)

@@ -9,9 +9,9 @@ use super::password_command::PasswordCommand;
 use super::provenance::variable;
 use cachebench_application::origin;
 use cachebench_model::plan::{Database, Endpoint, Plan, Target, Timeouts};
-use cachebench_runner::targets;
 use cachebench_support::input::BadInput;
 use cachebench_support::mask;
+use cachebench_targets as targets;
 use cachebench_workload as workload;
 
 /// The environment variable with the password of servers for which no other is given, as in redis-cli.

@@ -14,7 +14,7 @@ use tokio::time::sleep;
 use super::exit_code::Exit;
 use super::terminal;
 use cachebench_runner::StopFlag;
-use cachebench_runner::targets;
+use cachebench_targets as targets;
 
 /// A second signal within this time counts as the same request to stop. `timeout` signals the process and then its
 /// group, and a closing shell passes on the SIGHUP that the system also sends.

@@ -5,9 +5,9 @@ use std::sync::Once;
 
 use super::trace_args::ReadingArgs;
 use cachebench_model::plan::{Capacity, MEMORY_LIKE, Plan, Target, TraceFormat};
-use cachebench_runner::targets;
 use cachebench_support::input::BadInput;
 use cachebench_support::yaml_text::Map;
+use cachebench_targets as targets;
 use cachebench_workload::{self as workload, Overrides, load_with_support};
 
 /// Enough for the recorded rate of most applications on a server nearby.

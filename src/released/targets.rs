@@ -3,31 +3,31 @@
 use crate::runner::StopFlag;
 use crate::workload::plan::{Directive, Plan, Target};
 
-pub use cachebench_runner::targets::{
+pub use cachebench_targets::{
     ClusterControl, Control, Info, LocalMeetingServer, Reservation, Room, RunningTarget,
     ServerSwitch, TargetError, Wait, Watch, Watched, left_behind, product, restore_all,
 };
 
 #[must_use]
 pub fn name(target: &Target) -> String {
-    cachebench_runner::targets::name(&target.into())
+    cachebench_targets::name(&target.into())
 }
 
 pub fn permit(plan: &Plan) -> Result<(), TargetError> {
-    cachebench_runner::targets::permit(&plan.into())
+    cachebench_targets::permit(&plan.into())
 }
 
 pub fn reserve(plans: &[&Plan], interrupt: &StopFlag) -> Result<Reservation, TargetError> {
     let own: Vec<_> = plans.iter().map(|plan| (*plan).into()).collect();
-    cachebench_runner::targets::reserve(&own.iter().collect::<Vec<_>>(), interrupt)
+    cachebench_targets::reserve(&own.iter().collect::<Vec<_>>(), interrupt)
 }
 
 pub fn try_directive(target: &Target, directive: &Directive) -> Result<(), String> {
-    cachebench_runner::targets::try_directive(&target.into(), directive)
+    cachebench_targets::try_directive(&target.into(), directive)
 }
 
 pub mod admin_connection {
-    pub use cachebench_runner::targets::admin_connection::{Control, Info};
+    pub use cachebench_targets::admin_connection::{Control, Info};
 }
 
 pub mod calibrate_maxmemory {
@@ -38,7 +38,7 @@ pub mod calibrate_maxmemory {
     use crate::targets::TargetError;
     use crate::workload::plan::{Directive, Load, Plan, Variant};
 
-    pub use cachebench_runner::targets::calibrate_maxmemory::Calibration;
+    pub use cachebench_targets::calibrate_maxmemory::Calibration;
 
     pub fn calibrate(
         plan: &Plan,
@@ -53,7 +53,7 @@ pub mod calibrate_maxmemory {
                 .map_or(Ok(None), |keys| as_released(job, keys.open))
         };
         let own = trace.as_ref().zip(load.as_ref()).map(|(keys, load)| {
-            cachebench_runner::targets::calibrate_maxmemory::TraceKeys {
+            cachebench_targets::calibrate_maxmemory::TraceKeys {
                 load,
                 count: keys.count,
                 requests: keys.requests,
@@ -61,7 +61,7 @@ pub mod calibrate_maxmemory {
             }
         });
         let plan: cachebench_model::plan::Plan = plan.into();
-        cachebench_runner::targets::calibrate_maxmemory::calibrate(
+        cachebench_targets::calibrate_maxmemory::calibrate(
             &plan,
             (plan.variants.first(), None),
             wanted,
@@ -72,7 +72,7 @@ pub mod calibrate_maxmemory {
 
     #[must_use]
     pub fn directives(plan: &Plan, variant: Option<&Variant>) -> Vec<Directive> {
-        cachebench_runner::targets::calibrate_maxmemory::directives(&plan.into(), variant)
+        cachebench_targets::calibrate_maxmemory::directives(&plan.into(), variant)
     }
 
     #[derive(Clone, Copy)]
@@ -90,13 +90,13 @@ pub mod external {
     use crate::targets::{Control, TargetError};
     use crate::workload::plan::Endpoint;
 
-    pub use cachebench_runner::targets::external::connect_to_masters;
+    pub use cachebench_targets::external::connect_to_masters;
 
     pub fn connect(endpoint: &Endpoint) -> Result<(Access, Control), TargetError> {
-        cachebench_runner::targets::external::connect(&endpoint.into())
+        cachebench_targets::external::connect(&endpoint.into())
     }
 }
 
 pub mod memory_overhead {
-    pub use cachebench_runner::targets::memory_overhead::MemoryOverhead;
+    pub use cachebench_targets::memory_overhead::MemoryOverhead;
 }

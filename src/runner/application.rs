@@ -5,7 +5,6 @@ use super::last_second::LastSecond;
 use super::repetition::RepetitionState;
 use super::repetition::jobs::job;
 use super::{Event, Run, RunEnd, RunError};
-use crate::targets::{ClusterControl, Control, ServerSwitch, Wait};
 use cachebench_application::Application;
 use cachebench_application::ApplicationExt as _;
 use cachebench_application::OriginExt as _;
@@ -13,6 +12,8 @@ use cachebench_application::origin::Origin;
 use cachebench_loadgen::{Access, LoadError, PhaseProgress, PhaseResult};
 use cachebench_model::plan::{self, ApplicationAction, ClusterAction, ClusterNode, Load};
 use cachebench_model::recording::warning::Kind;
+use cachebench_targets::ClusterFaultsExt as _;
+use cachebench_targets::{ClusterControl, Control, ServerSwitch, Wait};
 
 /// The node of a distributed cache that events stop.
 const FIRST: ClusterNode = ClusterNode::Master(1);

@@ -3,12 +3,12 @@
 use std::borrow::Cow;
 
 use super::RunError;
-use crate::targets::detect_cluster::{Topology, topology};
-use crate::targets::{self, TargetError};
 use cachebench_loadgen::StopFlag;
 use cachebench_model::OperationExt as _;
 use cachebench_model::plan::{Endpoint, Operation, Plan, Target, TraceFormat};
 use cachebench_model::recording::records::PhaseRecord;
+use cachebench_targets::detect_cluster::{Topology, topology};
+use cachebench_targets::{self as targets, TargetError};
 use cachebench_workload::cluster_conflicts;
 
 /// Returns `plan`, with `cluster: true` if its target is a node of a cluster, and with a note if it is a replica.

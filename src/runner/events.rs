@@ -1,12 +1,13 @@
 //! Starts events, such as failovers, at their times during a phase. Each event has its own thread.
 
+use cachebench_targets::ClusterFaultsExt as _;
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use crate::targets::{ClusterControl, Wait};
 use cachebench_model::plan::{Event, Plan};
 use cachebench_model::recording::records::EventRecord;
+use cachebench_targets::{ClusterControl, Wait};
 
 /// Minimum waiting time before an event. Even an event without a delay thus notices that the phase has ended.
 const MOMENT: Duration = Duration::from_micros(1);

@@ -1,12 +1,12 @@
 //! Explains evictions that the writes of a workload do not, and tells if a flood has caused none.
 
-use crate::targets::Info;
 use cachebench_model::OperationExt as _;
 use cachebench_model::plan::{Directive, Phase, Plan};
 use cachebench_model::recording::records::Repetition;
 use cachebench_model::recording::warning::Warning;
 use cachebench_model::stats::format;
 use cachebench_support::words::counted;
+use cachebench_targets::Info;
 
 /// The share of the keys that reads may evict without an explanation. Each new connection evicts a few from a full server.
 const REMARKABLE: f64 = 0.01;

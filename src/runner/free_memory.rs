@@ -3,14 +3,13 @@
 //! A run is refused in advance only if it certainly cannot fit, would strand too many pages of a memcached, or if the server hides what
 //! would have to be watched. Every other run is watched, and stopped when its allowance runs out.
 
+use cachebench_targets::CleanUpExt as _;
+use cachebench_targets::GuardExt as _;
 use std::ops::{ControlFlow, Range};
 
 use super::key_names::for_each_replayed_write;
 use super::stranded_pages::{self, WrittenClasses};
 use super::{RunError, key_memory};
-use crate::targets::{
-    ADMINISTRATION_BYTES, Demand, RunningTarget, Shared, Sharing, TargetError, readers_max,
-};
 use cachebench_loadgen::MapExt as _;
 use cachebench_loadgen::StopFlag;
 use cachebench_loadgen::allowance::Shortage;
@@ -22,6 +21,9 @@ use cachebench_model::plan::{
     Capacity, Endpoint, KeyDistribution, Load, Operation, PhaseEnd, Plan, ValueOptions,
 };
 use cachebench_model::stats::format;
+use cachebench_targets::{
+    ADMINISTRATION_BYTES, Demand, RunningTarget, Shared, Sharing, TargetError, readers_max,
+};
 use cachebench_traces::Traces;
 use cachebench_traffic::{KeyNames, ValueGenerator};
 use cachebench_workload::permission::{generates_writes, may_store};

@@ -2,10 +2,10 @@
 
 use std::ops::ControlFlow;
 
-use crate::targets::KeyList;
 use cachebench_loadgen::replay::Databases;
 use cachebench_loadgen::replay::writes::{Tell, for_each_write};
 use cachebench_model::plan::{Load, Operation, Plan};
+use cachebench_targets::KeyList;
 use cachebench_traces::Traces;
 use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
 use cachebench_traffic::phase::regenerated_commands::RegeneratedCommands;

@@ -33,7 +33,6 @@ mod shown_errors;
 mod slot_load;
 mod stalls;
 mod stranded_pages;
-pub mod targets;
 mod threads;
 mod to_recording;
 mod unclear_reads;
@@ -43,7 +42,6 @@ mod warnings;
 
 pub use ab_test::TimingExt;
 pub use parts::MeetingExt;
-pub use targets::admin_connection::{ControlExt, InfoExt};
 
 use cachebench_model::host;
 use cachebench_model::plan::modes::Mode;
@@ -60,7 +58,6 @@ pub use repetition::complete_optimums;
 pub use threads::threads;
 
 use crate::parts::Meeting;
-use crate::targets::{Reservation, TargetError};
 use cachebench_application::origin::Origin;
 use cachebench_loadgen::StopFlagExt as _;
 use cachebench_model::plan::Plan;
@@ -68,6 +65,7 @@ use cachebench_model::recording::records::{
     Outcome, Recording, Repetition, SCHEMA, Server, VariantRecord,
 };
 use cachebench_model::recording::warning::{self, Warning};
+use cachebench_targets::{self as targets, Reservation, TargetError};
 use cachebench_traces::LookExt as _;
 use cachebench_traces::Traces;
 use cachebench_verdicts::gate::expectations;

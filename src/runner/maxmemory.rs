@@ -1,12 +1,12 @@
 //! Finds the `maxmemory` setting with which a given number of keys fits.
 
 use super::{Event, Run, RunEnd, repetition, warnings};
-use crate::targets::TargetError;
-use crate::targets::calibrate_maxmemory;
-use crate::targets::calibrate_maxmemory::{Calibration, TraceKeys};
 use cachebench_loadgen::Job;
 use cachebench_loadgen::StopFlag;
 use cachebench_model::plan::{Action, Capacity, Plan, Servers, Variant};
+use cachebench_targets::TargetError;
+use cachebench_targets::calibrate_maxmemory;
+use cachebench_targets::calibrate_maxmemory::{Calibration, TraceKeys};
 use cachebench_traces::Traces;
 use cachebench_traces::stored_keys::stored_keys;
 
@@ -148,7 +148,7 @@ pub(super) fn missed(wanted: u64, found: Calibration) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::targets::memory_overhead::MemoryOverhead;
+    use cachebench_targets::memory_overhead::MemoryOverhead;
 
     #[test]
     fn a_limit_with_too_many_keys_is_rejected_with_the_causes() {

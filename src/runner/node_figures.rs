@@ -1,10 +1,11 @@
 //! Measures during a phase what only several servers have: moved keys and the lag of replicas.
 
-use crate::targets::{ReplicaLag, RunningTarget};
 use cachebench_loadgen::moved_keys::Placement;
 use cachebench_model::plan::{KeySpace, Phase, Plan};
 use cachebench_model::recording::counts::{Lag, Portion};
 use cachebench_model::recording::records::Repetition;
+use cachebench_targets::ReplicaLagExt as _;
+use cachebench_targets::{ReplicaLag, RunningTarget};
 
 pub(super) struct NodeFigures {
     /// The index of the first of the phases that run together.

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use crate::targets::KeyNumbers;
 use cachebench_loadgen::written_keys::{is_regenerated, written_keys};
 use cachebench_model::OperationExt as _;
 use cachebench_model::command_table::Command;
 use cachebench_model::plan::{Argument, Effect, Load, Operation, Plan, Ttl};
 use cachebench_model::recording::records::{PhaseRecord, Repetition};
+use cachebench_targets::KeyNumbers;
 use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
 
 /// memcached lets keys expire up to a second early.

@@ -1,16 +1,18 @@
 //! Completes a plan with data that it only names: the sizes of values in files, and the names of keys that are in the server.
 
+use cachebench_targets::ExistingKeysExt as _;
+use cachebench_targets::RunningTargetExt as _;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use xxhash_rust::xxh3::Xxh3;
 
 use super::RunError;
-use crate::targets::{self, RunningTarget, TargetError};
 use cachebench_loadgen::StopFlag;
 use cachebench_model::plan::{
     ExistingKeys, GeneratedValues, HistogramBucket, Plan, SizeDistribution, Values,
 };
+use cachebench_targets::{self as targets, RunningTarget, TargetError};
 use cachebench_traffic::Texts;
 use cachebench_traffic::phase::value_file;
 

@@ -3,13 +3,14 @@
 use super::repetition::RepetitionState;
 use super::warnings::OFF;
 use super::{Run, RunEnd};
-use crate::targets::memcached::pages::{IdlePages, Pages};
 use cachebench_loadgen::StopFlag;
 use cachebench_model::plan::Endpoint;
 use cachebench_model::recording::records::FigureKind;
 use cachebench_model::recording::warning::{Kind, Warning};
 use cachebench_model::stats::format;
 use cachebench_support::words::counted;
+use cachebench_targets::PagesExt as _;
+use cachebench_targets::memcached::pages::{IdlePages, Pages};
 
 /// More size classes than these are counted instead of named.
 const CLASSES_MAX: usize = 4;

@@ -7,10 +7,11 @@ use super::Run;
 use super::own_count::{OwnRemovals, acknowledged_keys};
 use super::repetition::RepetitionState;
 use super::warnings::{OFF, about_keys};
-use crate::targets::Removals;
 use cachebench_model::recording::records::Repetition;
 use cachebench_model::recording::warning::{Kind, Warning};
 use cachebench_model::stats::format;
+use cachebench_targets::Removals;
+use cachebench_targets::RemovalsExt as _;
 
 const AGAIN: &str = "The hit ratio and the survival are too low; run the workload again when nobody else changes the server";
 

@@ -1,5 +1,10 @@
 //! Runs one repetition of a variant: starts the server, runs the phases, and looks up the surviving keys.
 
+use cachebench_targets::CleanUpExt as _;
+use cachebench_targets::FailoverWatchExt as _;
+use cachebench_targets::InfoSamplerExt as _;
+use cachebench_targets::LocalSocketExt as _;
+use cachebench_targets::RunningTargetExt as _;
 mod afterwards;
 mod checks;
 mod concurrent;
@@ -28,8 +33,6 @@ use super::key_names;
 use super::slot_load::SlotLoad;
 use super::threads::threads;
 use super::{Event, Run, RunEnd, RunError, stalls, tell_failure, warnings};
-use crate::targets::calibrate_maxmemory::directives;
-use crate::targets::{Info, LocalSocket, Removals, RunningTarget, Watch};
 use cachebench_loadgen::AckedWritesExt as _;
 use cachebench_loadgen::acked_writes::AckedWrites;
 use cachebench_loadgen::applied_writes::AppliedWrites;
@@ -39,6 +42,8 @@ use cachebench_model::OperationExt as _;
 use cachebench_model::plan::{Directive, Load, Plan, Target};
 use cachebench_model::recording::records::{PhaseRecord, Repetition};
 use cachebench_model::recording::warning::Kind;
+use cachebench_targets::calibrate_maxmemory::directives;
+use cachebench_targets::{Info, LocalSocket, Removals, RunningTarget, Watch};
 use cachebench_traffic::Births;
 use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
 use cachebench_traffic::rng::derive;
@@ -171,7 +176,7 @@ impl Run<'_> {
             self.server = Some(described);
             let untold = server.missing_data().map_err(|error| self.stop(error))?;
             self.warn(untold);
-        } else if target.is_spawned() || crate::targets::has_memory_like(&directives) {
+        } else if target.is_spawned() || cachebench_targets::has_memory_like(&directives) {
             // Redis allocates 24 KB at the first use of a command, which would leave less room for keys only in the first variant.
             (server.identify(&self.plan.target)).map_err(|error| self.stop(error))?;
         }

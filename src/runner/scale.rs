@@ -1,13 +1,17 @@
 //! Scales a workload to the memory limit of an external server, for `capacity` with `scale: true`.
 
+use cachebench_targets::CleanUpExt as _;
+use cachebench_targets::FillExt as _;
+use cachebench_targets::FreeMemoryExt as _;
+use cachebench_targets::RunningTargetExt as _;
 use std::time::Duration;
 
 use super::{Observer, RunError, free_memory, key_memory};
-use crate::targets::{self, RunningTarget, TargetError};
 use cachebench_loadgen::StopFlag;
 use cachebench_model::limits;
 use cachebench_model::plan::{Operation, Plan, Scaling, Ttl};
 use cachebench_model::stats::format;
+use cachebench_targets::{self as targets, RunningTarget, TargetError};
 use cachebench_traces::Traces;
 use cachebench_traffic::phase::encode::Encoder;
 use cachebench_traffic::{KeyNames, ValueGenerator};

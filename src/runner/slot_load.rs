@@ -6,7 +6,6 @@ use std::time::Instant;
 
 use super::recovery::Recovery;
 use super::unplanned_failovers::UnplannedFailovers;
-use crate::targets::FailoverWatch;
 use cachebench_loadgen::MapExt as _;
 use cachebench_loadgen::PhaseResult;
 use cachebench_loadgen::cluster::Map;
@@ -16,6 +15,7 @@ use cachebench_model::recording::packed_columns::pack_numbers;
 use cachebench_model::recording::records::{
     ClusterLoad, ClusterSlice, EventRecord, HotSlot, SlotsRecord,
 };
+use cachebench_targets::FailoverWatch;
 
 /// Initial length in seconds of the time slices for which requests are counted.
 const FIRST_WIDTH_S: f64 = 0.1;

@@ -4,10 +4,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::targets::{Shared, Sharing};
 use cachebench_loadgen::allowance::Slabs;
 use cachebench_loadgen::memcached::stored_key_bytes;
 use cachebench_model::plan::{Operation, Plan};
+use cachebench_targets::{Shared, Sharing};
 use cachebench_traffic::{KeyNames, ValueGenerator};
 
 /// The sizes of this many keys of a phase take some milliseconds, and miss only classes with a few keys in 100,000.

@@ -1,12 +1,12 @@
 //! Converts the measurements of the load generator to the records of a recording.
 
+use cachebench_targets::CpuTimesExt as _;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use hdrhistogram::Histogram;
 
 use crate::shown_errors;
-use crate::targets::{CpuTimes, RunningTarget};
 use cachebench_loadgen::PhaseResult;
 use cachebench_loadgen::cluster::RedirectCounts;
 use cachebench_loadgen::counters::MeasuredExt as _;
@@ -20,6 +20,7 @@ use cachebench_model::recording::records::{
     ClusterRecord, FanOutRecord, Interval, Latency, PhaseRecord,
 };
 use cachebench_support::system::CpuQuota;
+use cachebench_targets::{CpuTimes, RunningTarget};
 
 const SECONDS_PER_NS: f64 = 1e-9;
 

@@ -3,11 +3,11 @@
 //! HGET returns nil for a missing key and for a missing field, but only the first is a miss. Asking for the key would change the load,
 //! so the load generator counts such replies as misses, and the server's own counters then tell how many of them were hits.
 
-use crate::targets::RunningTarget;
 use cachebench_loadgen::counters::Fields;
 use cachebench_model::OperationLookupExt as _;
 use cachebench_model::plan::{KeySpace, Operation, Phase};
 use cachebench_model::recording::records::{PhaseRecord, Repetition};
+use cachebench_targets::RunningTarget;
 
 /// The server may count so many further lookups, because a run on an external server reads a key of its own.
 const OWN_LOOKUPS_MAX: u64 = 16;

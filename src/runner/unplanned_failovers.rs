@@ -2,11 +2,11 @@
 
 use std::time::{Duration, Instant};
 
-use crate::targets::{Failover, FailoverWatch};
 use cachebench_loadgen::MapExt as _;
 use cachebench_loadgen::cluster::{Interruption, Map};
 use cachebench_loadgen::server_address::Peer;
 use cachebench_model::recording::records::EventRecord;
+use cachebench_targets::{Failover, FailoverWatch};
 
 /// A replica gives up CLUSTER FAILOVER after this many seconds, so a later failover has another cause.
 const MANUAL_FAILOVER_S: f64 = 5.0;

@@ -4,9 +4,6 @@ use std::cmp::Reverse;
 use std::time::Duration;
 
 use super::maxmemory;
-use crate::targets::Info;
-use crate::targets::calibrate_maxmemory::Calibration;
-use crate::targets::memory_overhead::MemoryOverhead;
 use cachebench_model::plan::memcached_options::{PAGE_BYTES, PAGES_MIN};
 use cachebench_model::plan::{Directive, Load, Plan, Target};
 use cachebench_model::recording::records::{FigureKind, PhaseRecord, Sample, SurvivalRecord};
@@ -14,6 +11,9 @@ use cachebench_model::recording::starved::{BUSY, Competitor};
 use cachebench_model::recording::warning::{EVERYTHING, Kind, Warning};
 use cachebench_model::stats::format;
 use cachebench_support::words::counted;
+use cachebench_targets::Info;
+use cachebench_targets::calibrate_maxmemory::Calibration;
+use cachebench_targets::memory_overhead::MemoryOverhead;
 
 pub(super) fn of_plan(text: String) -> Warning {
     if Plan::NO_EVENTS.iter().any(|start| text.starts_with(start)) {

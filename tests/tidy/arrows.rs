@@ -17,8 +17,7 @@ const BORDERS: &[(&str, Arrows)] = &[
     ("src/model", ("stats", &["plan", "recording::records"])),
     ("src/traces", ("trace", &[])),
     ("src/application", ("origin", &[])),
-    ("src/runner", ("targets", &[])),
-    ("src/runner", ("parts", &["targets"])),
+    ("src/runner", ("parts", &[])),
     ("src", ("command_line", &[])),
 ];
 
@@ -193,7 +192,7 @@ const PRIVILEGES: &[Privilege] = &[
     (
         &["embedded_server"],
         &[
-            "runner::targets",
+            "targets",
             "command_line",
             "capture::names",
             "capture::rdb",

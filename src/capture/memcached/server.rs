@@ -4,7 +4,7 @@ use std::io::{self, BufReader, BufWriter, ErrorKind, Write};
 use std::net::{TcpStream, ToSocketAddrs};
 use std::time::{Duration, Instant};
 
-use cachebench_runner::StopFlag;
+use cachebench_loadgen::StopFlag;
 use cachebench_sizing::advice::LOG_BYTES_MAX;
 use cachebench_traces::trace::memcached_watch::{field, next_line, skipped};
 

@@ -6,7 +6,7 @@ use super::harm::Observation;
 use crate::CaptureError;
 use crate::info::refused_writes;
 use crate::topology::Server;
-use cachebench_runner::targets::{Control, Info};
+use cachebench_targets::{Control, Info};
 
 /// The time between two readings. Redis 7.0 logs less than 1 MB of values in that time.
 pub(super) const READING_INTERVAL: Duration = Duration::from_millis(50);

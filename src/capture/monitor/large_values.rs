@@ -2,8 +2,8 @@
 //! memory at once, and evicts keys for it before anybody can react.
 
 use super::harm::Observation;
-use cachebench_runner::InfoExt as _;
-use cachebench_runner::targets::Info;
+use cachebench_targets::Info;
+use cachebench_targets::InfoExt as _;
 
 /// MONITOR prints 161 of the 256 bytes as escapes such as `\x00`, so a compressed value takes about
 /// three times its size.

@@ -15,7 +15,7 @@ use super::watch::Watch;
 use crate::CaptureError;
 use crate::topology::{Server, without_advice};
 use cachebench_loadgen::{StopFlag, open_connection};
-use cachebench_runner::targets::TargetError;
+use cachebench_targets::TargetError;
 
 /// Maximum number of received bytes that wait for the disk.
 const QUEUED_BYTES_MAX: usize = 256 << 20;

@@ -11,7 +11,7 @@ use crate::node::Reads;
 use crate::topology::{Server, without_advice};
 use cachebench_loadgen::StopFlag;
 use cachebench_model::stats::format;
-use cachebench_runner::targets::BufferAllowance;
+use cachebench_targets::BufferAllowance;
 
 /// A server whose usual traffic is known, so that its log can begin.
 pub struct Prepared<'a> {

@@ -8,8 +8,8 @@ use super::gauge::Reading;
 use super::harm::{Comparison, Harm, Observation};
 use crate::info::refused_writes;
 use cachebench_model::stats::format;
-use cachebench_runner::targets::BufferAllowance;
 use cachebench_sizing::capture::LogCost;
+use cachebench_targets::BufferAllowance;
 
 pub(super) struct Watch {
     epoch: Instant,

@@ -11,10 +11,10 @@ use crate::node::{Node, Question, Reads};
 use crate::topology::Topology;
 use crate::{CaptureError, info, key_memory};
 use cachebench_loadgen::server_address::Peer;
-use cachebench_runner::InfoExt as _;
-use cachebench_runner::targets::{Info, product};
 use cachebench_sizing::policy::Policy;
 use cachebench_sizing::watch::record::{AccessSource, Lookups, Poll};
+use cachebench_targets::InfoExt as _;
+use cachebench_targets::{Info, product};
 
 /// With a larger share of the lookups on replicas, or of keys with shared integers, the masters do not show which keys are read.
 const UNSEEN_SHARE_MAX: f64 = 0.1;

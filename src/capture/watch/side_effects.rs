@@ -1,7 +1,7 @@
 //! Questions that change which keys a server evicts if they are repeated, so that a watch must do without them.
 
 use crate::node::Question;
-use cachebench_runner::targets::{Info, product};
+use cachebench_targets::{Info, product};
 
 /// Returns such a question, and a remark for the user. `decay_minutes` asks the server for its `lfu-decay-time`.
 pub(super) fn harmful_question(

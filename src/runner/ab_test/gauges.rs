@@ -1,13 +1,15 @@
 //! Reads the memory and the CPU time of the servers in an A/B test.
 
+use cachebench_targets::CpuTimesExt as _;
+use cachebench_targets::RunningTargetExt as _;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::servers::{AbServers, Instance};
 use crate::StopFlag;
-use crate::targets::{CpuTimes, Info, RunningTarget};
 use cachebench_loadgen::server_address::Peer;
 use cachebench_support::system::RunQueueDelay;
+use cachebench_targets::{CpuTimes, Info, RunningTarget};
 
 /// Time for a few runs of a server's background tasks, which free the hash table of keys that were just deleted.
 const SETTLE: Duration = Duration::from_millis(300);

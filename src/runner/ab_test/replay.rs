@@ -11,11 +11,11 @@ use super::gauges::{Gauges, Usage};
 use super::servers::AbServers;
 use super::timed::{AbRun, SLICE_IN_MEDIANS, resized};
 use crate::RunError;
-use crate::targets::Info;
 use cachebench_loadgen::InterleavedLoadExt as _;
 use cachebench_loadgen::schedule::nanoseconds;
 use cachebench_loadgen::{InterleavedLoad, SliceResult, ThreadUsage, TraceReplay};
 use cachebench_model::plan::{Action, Phase};
+use cachebench_targets::Info;
 use cachebench_verdicts::gate::ab_decision::PAIRS_A_LAUNCH;
 use cachebench_verdicts::gate::{CacheFigures, Replayed};
 

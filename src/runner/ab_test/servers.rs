@@ -1,15 +1,16 @@
 //! The servers of one launch of an A/B test. The ordinary runner starts them, and sends them the phases before the measured one.
 
+use cachebench_targets::RunningTargetExt as _;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::preparation::with_requests;
 use crate::repetition::RepetitionState;
-use crate::targets::RunningTarget;
 use crate::{NoObserver, Run, RunEnd, RunError, StopFlag, to_recording};
 use cachebench_model::plan::{Action, Phase, Plan};
 use cachebench_model::recording::records::Server;
 use cachebench_support::system::{ProcessTree, bind_threads};
+use cachebench_targets::RunningTarget;
 use cachebench_traces::Traces;
 
 /// The baseline or the candidate.

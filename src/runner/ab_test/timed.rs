@@ -4,6 +4,7 @@
 //! measured: short periods in which all servers get the same requests. With equal times instead, a faster server would
 //! hold more keys, and so have more hits, more memory and more evictions.
 
+use cachebench_targets::GuardExt as _;
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::{Duration, Instant};

@@ -168,9 +168,9 @@ mod tests {
     use super::super::meeting_server::MeetingServer;
     use super::super::server_clock::ServerClock;
     use super::*;
-    use crate::targets::LocalMeetingServer;
     use cachebench_loadgen::StopFlag;
     use cachebench_model::plan::Endpoint;
+    use cachebench_targets::LocalMeetingServer;
 
     fn part(rank: u32, endpoint: &Endpoint) -> Meeting {
         let mut server = MeetingServer::connect(endpoint, "run").unwrap();

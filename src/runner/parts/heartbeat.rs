@@ -7,8 +7,8 @@ use std::time::Duration;
 use super::barrier::{BEGUN, SILENCE, STOP, Stop, lost_field};
 use super::meeting_server::{KEPT_S, Key, MeetingServer};
 use super::{PartsError, name};
-use crate::targets::TargetError;
 use cachebench_loadgen::StopFlag;
+use cachebench_targets::TargetError;
 
 /// Time between two signs of life.
 const INTERVAL: Duration = Duration::from_millis(500);

@@ -3,6 +3,7 @@
 //! Part 1 opens a session, in which every part writes who it is. When all are there, part 1 compares them and decides for
 //! all whether the run can begin. Parts may start in any order, also before the meeting server.
 
+use cachebench_targets::MeetingServerExt as _;
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{DefaultHasher, Hash, Hasher as _};
 use std::thread;
@@ -14,11 +15,11 @@ use super::measured::Measured;
 use super::meeting_server::{KEPT_S, Key, MeetingServer};
 use super::server_clock::ServerClock;
 use super::{Invitation, Meeting, Member, PartsError, name, own_threads};
-use crate::targets::{Control, LocalMeetingServer, TargetError, external};
 use cachebench_loadgen::StopFlag;
 use cachebench_loadgen::server_address::Peer;
 use cachebench_model::plan::{Plan, Target};
 use cachebench_stored::plan::frozen;
+use cachebench_targets::{Control, LocalMeetingServer, TargetError, external};
 
 /// Time between two attempts to reach the meeting server.
 const RETRY: Duration = Duration::from_millis(200);

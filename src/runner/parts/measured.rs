@@ -3,10 +3,10 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::targets::{Control, external};
 use cachebench_loadgen::Access;
 use cachebench_loadgen::AccessExt as _;
 use cachebench_model::plan::{Plan, Target};
+use cachebench_targets::{Control, external};
 
 /// The measured server, as one part sees it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -7,10 +7,10 @@ use std::collections::BTreeMap;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use crate::targets::{Control, TargetError, external};
 use cachebench_loadgen::LoadError;
 use cachebench_loadgen::resp::value::FromReply;
 use cachebench_model::plan::Endpoint;
+use cachebench_targets::{Control, TargetError, external};
 
 use super::PartsError;
 

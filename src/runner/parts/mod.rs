@@ -23,10 +23,10 @@ use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 
-use crate::targets::{LocalMeetingServer, TargetError};
 use cachebench_loadgen::{StopFlag, SubscriberShare};
 use cachebench_model::plan::{Endpoint, Plan, Threads};
 use cachebench_model::recording::records::PartRecord;
+use cachebench_targets::{LocalMeetingServer, TargetError};
 use cachebench_traffic::worker_share;
 use heartbeat::Heartbeat;
 use measured::Measured;

@@ -1,9 +1,9 @@
 //! What is looked up after the last phase: surviving keys and lost writes.
 
+use cachebench_targets::ProbeKeysExt as _;
 use std::time::Duration;
 
 use crate::evictions;
-use crate::targets::TargetError;
 use crate::{Event, Run, RunEnd, warnings};
 use cachebench_loadgen::AckedWritesExt as _;
 use cachebench_loadgen::StoredValue;
@@ -14,6 +14,7 @@ use cachebench_loadgen::durability::lost_writes;
 use cachebench_loadgen::durability::possible::Circumstances;
 use cachebench_loadgen::journal::Journal;
 use cachebench_model::plan::{Client, CountingKey, Operation};
+use cachebench_targets::TargetError;
 use cachebench_traffic::KeyNames;
 use cachebench_traffic::survival::score;
 

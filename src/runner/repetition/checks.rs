@@ -2,12 +2,12 @@
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use crate::targets::Info;
-use crate::targets::calibrate_maxmemory::directives;
-use crate::targets::memory_overhead::MemoryOverhead;
 use crate::{Run, RunEnd, evictions, warnings};
 use cachebench_model::plan::{Capacity, Directive, Phase};
 use cachebench_model::recording::warning::{Kind, Warning};
+use cachebench_targets::Info;
+use cachebench_targets::calibrate_maxmemory::directives;
+use cachebench_targets::memory_overhead::MemoryOverhead;
 use cachebench_verdicts::assumed_rate;
 use cachebench_workload::POLICY;
 use cachebench_workload::nominal_rate;

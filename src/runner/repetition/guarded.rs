@@ -1,12 +1,13 @@
 //! What a repetition does about the allowance of a server with keys of others.
 
+use cachebench_targets::GuardExt as _;
 use std::time::Duration;
 
 use super::RepetitionState;
-use crate::targets::{RunningTarget, TargetError};
 use crate::{Run, RunEnd, free_memory};
 use cachebench_model::recording::records::FigureKind;
 use cachebench_model::recording::warning::{Concern, Kind, Warning};
+use cachebench_targets::{RunningTarget, TargetError};
 
 /// Returns for how long requests have waited for the allowance so far.
 pub(super) fn waited(server: &RunningTarget) -> Duration {

@@ -2,6 +2,8 @@
 //! and clears the server, reads INFO, lets events happen, and looks up the surviving keys. The others only send their
 //! requests, and hand in their results.
 
+use cachebench_targets::AttachExt as _;
+use cachebench_targets::RunningTargetExt as _;
 use std::cell::{Cell, RefCell};
 use std::time::{Duration, Instant};
 
@@ -9,13 +11,13 @@ use super::super::warnings;
 use super::super::{Event, Run, RunEnd, RunError};
 use super::{RepetitionState, record_slot_load};
 use crate::parts::{Contribution, END, LostPart, Meeting, PartsError, Step};
-use crate::targets::RunningTarget;
 use cachebench_loadgen::KeyHistoryExt as _;
 use cachebench_loadgen::StopFlag;
 use cachebench_model::recording::merge::add_repetition;
 use cachebench_model::recording::records::PhaseRecord;
 use cachebench_model::recording::warning::{Kind, Warning};
 use cachebench_model::stats::format::seconds;
+use cachebench_targets::RunningTarget;
 
 /// Largest difference between the clocks of two parts without a remark. LRU clocks of servers tick once a second.
 const CLOCK_ERROR_MAX: Duration = Duration::from_millis(50);

@@ -2,6 +2,7 @@
 
 use cachebench_loadgen::{Job, Limits, LoadError, TraceReplay};
 use cachebench_model::plan::{Client, Load, Phase, Plan, Threads};
+use cachebench_targets::RunningTargetExt as _;
 use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
 use cachebench_workload::nominal_rate;
 

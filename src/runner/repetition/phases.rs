@@ -1,5 +1,6 @@
 //! Runs the phases of a repetition, and records their results.
 
+use cachebench_targets::LocalSocketExt as _;
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -14,8 +15,6 @@ use crate::node_figures::NodeFigures;
 use crate::outages;
 use crate::slot_load::SlotLoad;
 use crate::stalls;
-use crate::targets::calibrate_maxmemory::calibrated_start;
-use crate::targets::{ClusterControl, RunningTarget, SharedCore};
 use crate::threads::needs_one_core;
 use crate::to_recording::{Counters, Seen};
 use crate::unclear_reads::ServerReads;
@@ -28,6 +27,8 @@ use cachebench_model::OperationExt as _;
 use cachebench_model::plan::{Action, Capacity, Phase, PhaseEnd};
 use cachebench_model::recording::counts::Portion;
 use cachebench_model::recording::warning::{Kind, Warning};
+use cachebench_targets::calibrate_maxmemory::calibrated_start;
+use cachebench_targets::{ClusterControl, RunningTarget, SharedCore};
 use cachebench_traffic::phase::own_data::OwnData;
 
 use super::RepetitionState;

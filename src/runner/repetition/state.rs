@@ -6,13 +6,13 @@ use std::time::Instant;
 
 use crate::events::MissedEvent;
 use crate::slot_load::SlotLoad;
-use crate::targets::RunningTarget;
 use cachebench_application::Application;
 use cachebench_loadgen::TraceReplayExt as _;
 use cachebench_loadgen::replay::{Batching, Databases, TraceReplay};
 use cachebench_loadgen::server_address::Peer;
 use cachebench_loadgen::{KeyHistory, Share, SubscriberShare};
 use cachebench_model::recording::records::Repetition;
+use cachebench_targets::RunningTarget;
 use cachebench_traffic::Births;
 
 /// The state of the repetition that is running.

@@ -6,8 +6,6 @@ use std::ops::Range;
 use super::causes::{self, CONNECTIONS, Clues};
 use super::senders::{OwnCommands, first_word};
 use super::window::Window;
-use crate::targets::Polled;
-use crate::targets::slowlog::{self, SlowCommand};
 use cachebench_loadgen::Access;
 use cachebench_loadgen::server_address::Peer;
 use cachebench_model::plan::Plan;
@@ -15,6 +13,8 @@ use cachebench_model::recording::outages::OutageKind;
 use cachebench_model::recording::records::{Interval, PhaseRecord, Repetition};
 use cachebench_model::recording::stalls::{APART_S, Blame, Cause, Sender, Stall};
 use cachebench_model::server_counters::Counter;
+use cachebench_targets::Polled;
+use cachebench_targets::slowlog::{self, SlowCommand};
 use cachebench_workload::permission::prefix_of;
 
 /// Another trial of a search has had its rate for about this long around a stall.

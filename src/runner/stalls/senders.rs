@@ -3,10 +3,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::targets::slowlog::SlowCommand;
 use cachebench_model::OperationExt as _;
 use cachebench_model::plan::Plan;
 use cachebench_model::recording::stalls::Sender;
+use cachebench_targets::slowlog::SlowCommand;
 
 /// Scripts can send any command.
 const SCRIPTS: [&str; 6] = [

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use crate::targets::polls::{Polls, Step};
 use cachebench_model::recording::stalls::{SLOW_MIN_NS, Stall};
 use cachebench_model::server_counters::Counter;
+use cachebench_targets::polls::{Polls, Step};
 
 /// The usual growth of a counter is its median over this many intervals between polls: the nearest ones without a stall.
 const CALM_STEPS: usize = 31;

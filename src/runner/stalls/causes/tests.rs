@@ -1,9 +1,9 @@
 //! Tests the causes on counters that are made up, so that the true cause is known.
 
 use super::*;
-use crate::targets::polls::{Poll, Polls};
 use cachebench_model::recording::fixture::stall;
 use cachebench_model::server_counters::ServerCounters;
+use cachebench_targets::polls::{Poll, Polls};
 
 /// A server with a steady load of GETs that is polled every 160 ms, and stalls from 2.0 to 2.2 s.
 #[derive(Clone, Copy, Default)]
