@@ -10,7 +10,7 @@ use cachebench_model::server_memory::ServerVersion;
 use cachebench_sizing::SizingErrorExt as _;
 use cachebench_sizing::advice::ServerKind;
 use cachebench_sizing::capture::Capture;
-use cachebench_sizing::evidence::{Given, PatternOptions, Sources};
+use cachebench_sizing::evidence::{Given, PatternOptions, Sources, server_kind};
 use cachebench_sizing::fitted::Fitted;
 use cachebench_sizing::growth;
 use cachebench_sizing::key_growth::KeyGrowth;
@@ -122,7 +122,7 @@ impl Loaded {
     }
 
     pub fn server_kind(&self) -> ServerKind {
-        ServerKind::of(
+        server_kind(
             self.sampled.capture.as_ref().or(self.sizes.as_ref()),
             self.log.as_ref(),
         )

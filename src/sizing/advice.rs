@@ -1,10 +1,8 @@
 //! What to do for a better answer, in the words of the user's kind of server.
 
-use cachebench_support::words::{self, monitor_risk};
+use std::time::Duration;
 
-use super::capture::Capture;
-use super::log::Log;
-use super::watch::length::rounded_up;
+use cachebench_support::words::{self, monitor_risk};
 
 /// The largest log that a capture of memcached writes.
 pub const LOG_BYTES_MAX: u64 = 1 << 30;
@@ -22,14 +20,6 @@ pub enum ServerKind {
 }
 
 impl ServerKind {
-    pub fn of(capture: Option<&Capture>, log: Option<&Log>) -> Self {
-        if capture.is_some_and(|capture| capture.slabs.is_some()) {
-            Self::Memcached
-        } else {
-            log.map_or(Self::Redis, |log| log.server_kind)
-        }
-    }
-
     pub fn url(self) -> &'static str {
         match self {
             Self::Redis => "redis://HOST",
@@ -111,6 +101,14 @@ impl FullMemcached {
             )
         }
     }
+}
+
+pub(crate) fn rounded_up(seconds: f64) -> Duration {
+    let unit = [86_400.0, 3600.0, 300.0]
+        .into_iter()
+        .find(|unit| seconds >= 2.0 * unit)
+        .unwrap_or(60.0);
+    Duration::from_secs(((seconds / unit).ceil().max(1.0) * unit) as u64)
 }
 
 #[cfg(test)]

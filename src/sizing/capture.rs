@@ -6,8 +6,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::account::ReportedMemory;
+use super::chance::FIGURE_ERROR_MAX;
 use super::key_sample::{KeySample, SampledKey};
-use super::reading::FIGURE_ERROR_MAX;
 use super::watch::record::{Lookups, Watch};
 use cachebench_model::server_memory::{ServerMemory, ServerVersion};
 use cachebench_model::stats::format;

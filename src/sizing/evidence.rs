@@ -93,9 +93,17 @@ pub struct Sources<'a> {
     pub options: &'a dyn Fn(&str) -> PatternOptions,
 }
 
+pub fn server_kind(capture: Option<&Capture>, log: Option<&Log>) -> ServerKind {
+    if capture.is_some_and(|capture| capture.slabs.is_some()) {
+        ServerKind::Memcached
+    } else {
+        log.map_or(ServerKind::Redis, |log| log.server_kind)
+    }
+}
+
 impl Sources<'_> {
     pub fn server_kind(&self) -> ServerKind {
-        ServerKind::of(self.sized(), self.log)
+        server_kind(self.sized(), self.log)
     }
 
     /// The sample that shows the sizes of keys.

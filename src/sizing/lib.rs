@@ -26,6 +26,7 @@ pub mod evidence;
 mod expired;
 mod falling_fit;
 pub mod fitted;
+mod fixed_keys;
 #[cfg(any(test, feature = "fixtures"))]
 #[allow(
     clippy::unwrap_used,

@@ -3,6 +3,7 @@
 //! The classes of the model are touched at random times, so they always have some short pauses, which hit in any cache. Where a log has
 //! clearly more long pauses than the fitted classes explain, its own pauses set the least misses and keys.
 
+use super::chance::FIGURE_ERROR_MAX;
 use super::chance::is_more;
 use super::forecast::Row;
 use super::key_growth::KeyGrowth;
@@ -11,7 +12,6 @@ use super::model::grid::Grid;
 use super::model::members::Members;
 use super::model::rows::gaps_below;
 use super::pauses::Observed;
-use super::reading::FIGURE_ERROR_MAX;
 
 /// The pauses are kept in this many groups of equal size, so that each is 1% of the touches.
 const GROUPS: usize = 100;

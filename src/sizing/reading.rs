@@ -1,6 +1,7 @@
 //! Turns the sources into the counts that the model is fitted to. Where they can be read in several ways, the way that fits best is
 //! taken.
 
+use super::chance::FIGURE_ERROR_MAX;
 use super::evidence::{Known, Sources};
 use super::key_growth::KeyGrowth;
 use super::log::{Log, Logged};
@@ -25,8 +26,6 @@ const FASTEST_SAMPLED: f64 = 4.0;
 pub(super) const FULL: [f64; 2] = [0.8, 0.3];
 /// A reading with a lower [`Attempt::score`] is not compared with others.
 const GOOD_SCORE: f64 = 3.0;
-/// The model may miss a figure of the server by this share, besides chance.
-pub(super) const FIGURE_ERROR_MAX: f64 = 0.1;
 /// With a higher misfit, readings are tried that leave a part of the sources unexplained.
 const MISFIT_DOUBTED: f64 = 20.0;
 /// The misfit of a pattern counts if it has this share of the keys.

@@ -2,12 +2,13 @@
 
 use super::advice::{Advice, ServerKind};
 use super::capture::unreached_replicas;
+use super::chance::FIGURE_ERROR_MAX;
 use super::evidence::{SizesFrom, Sources};
 use super::fitted::{Fitted, MISFIT_NOTED};
 use super::key_growth::KeyGrowth;
 use super::pattern_names::names;
 use super::popularity::ASSUMED_HOTTEST;
-use super::reading::{Attempt, FIGURE_ERROR_MAX, Reader};
+use super::reading::{Attempt, Reader};
 use cachebench_model::server_memory::unmeasured;
 use cachebench_model::stats::format;
 

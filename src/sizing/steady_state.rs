@@ -3,13 +3,13 @@
 use super::advice::{Advice, ServerKind};
 use super::anchor::Anchor;
 use super::answer::{Curve, CurvePoint};
+use super::chance::FIGURE_ERROR_MAX;
 use super::fitted::{Fitted, FittedPattern};
 use super::forecast::{Forecast, Scenario};
 use super::model::members::{Between, Members};
 use super::outlook::Observation;
 use super::outlook::{Outlook, PolicyCurve};
 use super::policy::Policy;
-use super::reading::FIGURE_ERROR_MAX;
 use super::reading::FULL;
 
 /// The factor by which the odds of a miss may be off in a rough estimate. On real servers, they were by 3 to 7.

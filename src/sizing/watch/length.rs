@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::advice::FullMemcached;
+use crate::advice::{FullMemcached, rounded_up};
 use cachebench_support::words;
 
 /// On production traces, twice the memory is observed after 2 to 4 turnovers, and four times after 5 to 10.
@@ -14,14 +14,6 @@ const ADVISED_MAX: f64 = 8.0;
 /// The time to judge a `multiple` of the memory of a server that evicts as many keys as it has in `turnover_s`.
 pub fn length_for(multiple: f64, turnover_s: f64) -> Duration {
     rounded_up((1.0 + TURNOVERS_PER_MULTIPLE * (multiple - 1.0)) * turnover_s)
-}
-
-pub(crate) fn rounded_up(seconds: f64) -> Duration {
-    let unit = [86_400.0, 3600.0, 300.0]
-        .into_iter()
-        .find(|unit| seconds >= 2.0 * unit)
-        .unwrap_or(60.0);
-    Duration::from_secs(((seconds / unit).ceil().max(1.0) * unit) as u64)
 }
 
 /// What is needed to advise a watch of a server that evicts.

@@ -5,10 +5,10 @@ use super::length::Turnover;
 use super::miss_costs::MissCosts;
 use super::observed::Observed;
 use super::record::Lookups;
+use crate::chance::FIGURE_ERROR_MAX;
 use crate::evidence::{Sources, WITHOUT_TTL};
 use crate::fitted::Fitted;
 use crate::policy::Policy;
-use crate::reading::FIGURE_ERROR_MAX;
 use cachebench_model::stats::format;
 
 /// The hit ratio is shown for so many periods, and the busiest of as many, each of at least a minute, is today's busiest time.
