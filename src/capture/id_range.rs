@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use cachebench_sizing::capture::KeyKind;
+use cachebench_sizing::sample::capture::KeyKind;
 
 /// The oldest third of so many keys spans about 94% of their range.
 const KEYS_MIN: usize = 100;

@@ -1,7 +1,7 @@
 //! What replies to INFO tell about a server: those of a capture, and those that a user has saved in files.
 
 use super::key_memory;
-use cachebench_sizing::capture::{Activity, MasterMemory};
+use cachebench_sizing::sample::capture::{Activity, MasterMemory};
 use cachebench_targets::InfoExt as _;
 use cachebench_targets::{Info, usable_limit};
 

@@ -1,7 +1,7 @@
 //! The memory of sampled keys, corrected so that all keys together need what the server reports.
 
-use cachebench_sizing::account::TABLE_BYTES_MAX;
-use cachebench_sizing::capture::CHANCE_MAX;
+use cachebench_sizing::sample::account::TABLE_BYTES_MAX;
+use cachebench_sizing::sample::capture::CHANCE_MAX;
 use cachebench_targets::Info;
 
 /// Returns the memory of all keys with their values and hash tables in bytes, or `None` if the server does not report its memory.

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use cachebench_model::server_memory::ServerMemory;
-use cachebench_sizing::key_sample::KeySample;
+use cachebench_sizing::sample::key_sample::KeySample;
 
 /// Maximum number of patterns with a mean size of their own.
 const PATTERNS_MAX: usize = 50;
@@ -54,7 +54,7 @@ impl KeySizes {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use cachebench_sizing::key_sample::{SCHEMA, SampledKey};
+    use cachebench_sizing::sample::key_sample::{SCHEMA, SampledKey};
 
     #[test]
     fn a_key_has_the_mean_size_of_its_pattern() {

@@ -9,9 +9,9 @@ use super::topology::Topology;
 use super::{CaptureError, names};
 use cachebench_loadgen::StopFlag;
 use cachebench_model::stats::format;
-use cachebench_sizing::account::table_bytes_max;
-use cachebench_sizing::capture::{Capture, FoundKey, HotKey, KeyKind};
-use cachebench_sizing::key_sample::SampledKey;
+use cachebench_sizing::sample::account::table_bytes_max;
+use cachebench_sizing::sample::capture::{Capture, FoundKey, HotKey, KeyKind};
+use cachebench_sizing::sample::key_sample::SampledKey;
 use cachebench_traces::key_pattern::{printable_name, with_short_ids};
 
 /// A large key has at least this part of the memory. The second is for a key outside the patterns, of whose kind the sample says nothing.

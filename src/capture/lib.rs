@@ -1,6 +1,6 @@
 //! Samples the keys of a production server or of an RDB file, so that the size of a cache can be planned from them.
 //!
-//! The result is a [`KeySample`](cachebench_sizing::key_sample::KeySample). A server gets only commands that read, at a steady
+//! The result is a [`KeySample`](cachebench_sizing::sample::key_sample::KeySample). A server gets only commands that read, at a steady
 //! rate, and none of them changes the idle time of a key: [`server`] lists them. [`monitor`] records the commands of all clients
 //! instead, which is a burden for the server and therefore has to be asked for.
 

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
-use cachebench_sizing::capture::{Capture, KeyKind};
+use cachebench_sizing::sample::capture::{Capture, KeyKind};
 use cachebench_traffic::slot::{self, SLOTS};
 
 /// Keys in fewer hash slots do not show which slots their server has.

@@ -1,7 +1,7 @@
 //! Reads from INFO what a node uses its memory for.
 
 use cachebench_model::stats::format;
-use cachebench_sizing::account::{ReportedMemory, Use};
+use cachebench_sizing::sample::account::{ReportedMemory, Use};
 use cachebench_targets::Info;
 
 /// For each use, the sums of fields that give its size. The first sum of which INFO has a field counts.

@@ -9,8 +9,8 @@ use super::node::Reads;
 use super::pasted::{self, Fields};
 use super::{bandwidth, reported_memory};
 use cachebench_model::stats::format;
-use cachebench_sizing::account::ReportedMemory;
-use cachebench_sizing::capture::{Activity, MasterMemory};
+use cachebench_sizing::sample::account::ReportedMemory;
+use cachebench_sizing::sample::capture::{Activity, MasterMemory};
 use cachebench_targets::Info;
 use cachebench_targets::InfoExt as _;
 

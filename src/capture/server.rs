@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use super::bandwidth::Meter;
 use super::node::{Answers, Node, Reads};
-use cachebench_sizing::account::ReportedMemory;
+use cachebench_sizing::sample::account::ReportedMemory;
 
 use super::replica::{self, Replica};
 use super::topology::{Server, Topology};
@@ -17,8 +17,8 @@ use super::{CaptureError, id_range, info, key_memory, names};
 use cachebench_loadgen::StopFlag;
 use cachebench_model::plan::Endpoint;
 use cachebench_model::stats::format;
-use cachebench_sizing::capture::{Activity, Capture, unreached_replicas};
-use cachebench_sizing::key_sample::{KeySample, SCHEMA, SampledKey};
+use cachebench_sizing::sample::capture::{Activity, Capture, unreached_replicas};
+use cachebench_sizing::sample::key_sample::{KeySample, SCHEMA, SampledKey};
 use cachebench_targets::{Info, product};
 use cachebench_traces::key_pattern;
 
@@ -362,7 +362,7 @@ impl<'a> Sampler<'a> {
         &mut self,
     ) -> (
         Vec<String>,
-        BTreeMap<String, cachebench_sizing::capture::KeyKind>,
+        BTreeMap<String, cachebench_sizing::sample::capture::KeyKind>,
     ) {
         let names: Vec<_> = self
             .sampled

@@ -9,7 +9,7 @@ use super::terminal;
 use cachebench_files::own_files::set_aside;
 use cachebench_files::write::write_file;
 use cachebench_planning::workload_writer::{Prediction, SALE_FILE, SMALL_SALE_FILE, Traffic};
-use cachebench_sizing::plan::Planned;
+use cachebench_sizing::order::plan::Planned;
 
 /// Writes the workloads into `folder`, and returns their paths. If the sale is too large for one, a warning says so.
 pub(super) fn write(planned: &Planned, folder: &Path) -> anyhow::Result<Vec<PathBuf>> {

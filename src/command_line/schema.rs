@@ -15,8 +15,8 @@ use cachebench_report::gate::Explained;
 use cachebench_report::metric_values::WithMetrics;
 use cachebench_report::schema_of;
 use cachebench_report::trend::History;
-use cachebench_sizing::capture::Capture;
 use cachebench_sizing::details::DetailedAnswer;
+use cachebench_sizing::sample::capture::Capture;
 use cachebench_traces::usage::table::KeyTable;
 use cachebench_workload as workload;
 

@@ -29,7 +29,7 @@ use cachebench_report::outlook::Prediction;
 use cachebench_report::simulation::{RangedCache, Simulation};
 use cachebench_runner::needs;
 use cachebench_simulator::{self as simulate, CacheSetting, CacheSize, Policy, variants};
-use cachebench_sizing::outlook::Observation;
+use cachebench_sizing::predict::outlook::Observation;
 use cachebench_support::input::BadInput;
 use cachebench_traces::usage::table::KeyTable;
 use cachebench_workload::{self as workload, Overrides};

@@ -7,7 +7,7 @@ use cachebench_planning::loaded::Loaded;
 use cachebench_report::figures::ExpectationFigures;
 use cachebench_report::outlook::Prediction;
 use cachebench_simulator::Policy;
-use cachebench_sizing::outlook::Outlook;
+use cachebench_sizing::predict::outlook::Outlook;
 use cachebench_sizing::words;
 use cachebench_support::input::BadInput;
 use cachebench_workload::{self as workload, objectives};

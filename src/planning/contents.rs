@@ -8,12 +8,12 @@ use cachebench_capture::names;
 use cachebench_capture::saved::{Master, Saved};
 use cachebench_model::server_memory::ServerVersion;
 use cachebench_model::stats::format;
-use cachebench_sizing::capture::FoundKey;
-use cachebench_sizing::capture::{
-    Capture, HotKey, UNSIZED_VALUES, WeightedKey, unreached_replicas,
-};
 use cachebench_sizing::contents::{Contents, Counters, equally_weighted};
 use cachebench_sizing::policy::Policy;
+use cachebench_sizing::sample::capture::FoundKey;
+use cachebench_sizing::sample::capture::{
+    Capture, HotKey, UNSIZED_VALUES, WeightedKey, unreached_replicas,
+};
 use cachebench_support::input::BadInput;
 use cachebench_traces::key_pattern::printable_name;
 use cachebench_traces::reactions::SampledSizes;

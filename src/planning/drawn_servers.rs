@@ -6,13 +6,13 @@ use rand::rngs::Xoshiro256PlusPlus as Random;
 use rand::{RngExt as _, SeedableRng as _};
 
 use cachebench_model::server_memory::ServerVersion;
-use cachebench_sizing::capture::{Activity, Capture};
 use cachebench_sizing::contents::{Contents, equally_weighted};
-use cachebench_sizing::evidence::{Given, PatternOptions, Sources};
-use cachebench_sizing::fitted::Fitted;
-use cachebench_sizing::key_sample::{KeySample, SampledKey};
-use cachebench_sizing::outlook::Outlook;
-use cachebench_sizing::watch::record::{
+use cachebench_sizing::fit::evidence::{Given, PatternOptions, Sources};
+use cachebench_sizing::fit::fitted::Fitted;
+use cachebench_sizing::predict::outlook::Outlook;
+use cachebench_sizing::sample::capture::{Activity, Capture};
+use cachebench_sizing::sample::key_sample::{KeySample, SampledKey};
+use cachebench_sizing::sample::watch::record::{
     Access, AccessSource, KeyState, Lookups, Poll, Segment, Watch,
 };
 

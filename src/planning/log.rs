@@ -9,9 +9,9 @@ use cachebench_model::plan::{self, Load, PhaseEnd, Plan, RecordedTrace, TraceFor
 use cachebench_model::server_memory::ServerVersion;
 use cachebench_simulator::{LogFindings, for_each_command_use, for_each_use};
 use cachebench_sizing::advice::ServerKind;
-use cachebench_sizing::capture::Capture;
 use cachebench_sizing::log::Log;
-use cachebench_sizing::touches::{KeyUse, TouchCollector};
+use cachebench_sizing::log::touches::{KeyUse, TouchCollector};
+use cachebench_sizing::sample::capture::Capture;
 use cachebench_support::input::BadInput;
 use cachebench_traces::Traces;
 use cachebench_traces::reactions::{Reactions, Sample};

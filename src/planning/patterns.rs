@@ -6,9 +6,9 @@ use embedded_server::text::glob;
 
 use cachebench_capture::names::as_glob;
 use cachebench_sizing::KeyGrowthExt as _;
-use cachebench_sizing::capture::{Capture, largest};
-use cachebench_sizing::evidence::PatternOptions;
+use cachebench_sizing::fit::evidence::PatternOptions;
 use cachebench_sizing::key_growth::KeyGrowth;
+use cachebench_sizing::sample::capture::{Capture, largest};
 use cachebench_support::input::BadInput;
 use cachebench_support::words;
 use cachebench_traces::key_pattern;

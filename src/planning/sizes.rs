@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::patterns::{Groups, matcher};
 use cachebench_model::ValuesExt as _;
 use cachebench_model::plan::{Plan, TraceFormat, Ttl};
-use cachebench_sizing::capture::Capture;
-use cachebench_sizing::evidence::Unshown;
-use cachebench_sizing::key_sample::SampledKey;
+use cachebench_sizing::fit::evidence::Unshown;
+use cachebench_sizing::sample::capture::Capture;
+use cachebench_sizing::sample::key_sample::SampledKey;
 use cachebench_traffic::ValueGenerator;
 
 /// The number of values that stand for those of a workload.

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use cachebench_model::stats::format;
-use cachebench_sizing::capture::Capture;
+use cachebench_sizing::sample::capture::Capture;
 use cachebench_traces::trace::LogStart;
 
 /// A guess at how far the clock of a server is from that of the capturing machine, at most.
@@ -152,7 +152,7 @@ fn gap_s(capture: &Capture, time_us: u64) -> Option<f64> {
 mod tests {
     use super::Relation::{Distant, Fits, Stale};
     use super::*;
-    use cachebench_sizing::capture::{Activity, CapturedLog};
+    use cachebench_sizing::sample::capture::{Activity, CapturedLog};
 
     const WEEK_S: i64 = 7 * 24 * 3600;
 

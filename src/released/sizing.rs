@@ -34,13 +34,13 @@ pub mod error {
 }
 
 pub mod key_sample {
-    pub use cachebench_sizing::key_sample::{KeySample, SCHEMA, SampledKey};
+    pub use cachebench_sizing::sample::key_sample::{KeySample, SCHEMA, SampledKey};
 }
 
 pub mod plan;
 
 pub mod price_list {
-    pub use cachebench_sizing::price_list::{NodeType, PriceListError, read_price_list};
+    pub use cachebench_sizing::order::price_list::{NodeType, PriceListError, read_price_list};
 }
 
 pub mod sampled_keys;

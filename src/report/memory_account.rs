@@ -3,9 +3,9 @@
 use cachebench_model::stats::format;
 use cachebench_plot::Plot;
 use cachebench_plot::memory_account::{self, Bar};
-use cachebench_sizing::account::{Account, Item, Use};
 use cachebench_sizing::advice::ServerKind;
 use cachebench_sizing::contents::Contents;
+use cachebench_sizing::sample::account::{Account, Item, Use};
 use cachebench_support::words::counted;
 
 use super::document::{Section, TableOf, literal};

@@ -9,7 +9,7 @@ use cachebench_plot::Plot;
 use cachebench_plot::plan::{policies, watch};
 use cachebench_sizing::answer::CurvePoint;
 use cachebench_sizing::answer::Estimate;
-use cachebench_sizing::outlook::{Outlook, PolicyCurve};
+use cachebench_sizing::predict::outlook::{Outlook, PolicyCurve};
 use cachebench_sizing::words;
 
 const TITLE: &str = "Which policy and how much memory?";
@@ -551,7 +551,7 @@ impl<'a> Cache<'a> {
 mod tests {
     use super::*;
     use cachebench_sizing::answer::Curve;
-    use cachebench_sizing::watch::length::Turnover;
+    use cachebench_sizing::sample::watch::length::Turnover;
 
     const MIB: f64 = 1_048_576.0;
 

@@ -1,7 +1,7 @@
 //! The slab classes of a memcached: the sentences about a starved one, and the table of all.
 
 use cachebench_model::stats::format;
-use cachebench_sizing::slabs::{Slabs, Starved};
+use cachebench_sizing::sample::slabs::{Slabs, Starved};
 use cachebench_support::words::counted;
 
 use super::document::{Cell, Section, TableOf};

@@ -11,7 +11,7 @@ use super::request::{KEEP, Kind, Request};
 use super::value_sizes::ValueSizes;
 use cachebench_model::plan::Plan;
 use cachebench_model::server_memory::ServerMemory;
-use cachebench_sizing::touches::{Action, KeyUse};
+use cachebench_sizing::log::touches::{Action, KeyUse};
 use cachebench_traces::Traces;
 
 /// A function that returns the class of a key from its name. The caller chooses the classes, for example by how keys grow with

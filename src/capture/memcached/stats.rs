@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use cachebench_model::plan::memcached_options::PAGE_BYTES;
 use cachebench_model::stats::format;
-use cachebench_sizing::account::{ReportedMemory, Use};
-use cachebench_sizing::capture::{Activity, MasterMemory};
-use cachebench_sizing::slabs::{SlabClass, Slabs};
+use cachebench_sizing::sample::account::{ReportedMemory, Use};
+use cachebench_sizing::sample::capture::{Activity, MasterMemory};
+use cachebench_sizing::sample::slabs::{SlabClass, Slabs};
 
 /// Far more than 63 classes have.
 const FIELDS_MAX: usize = 20_000;

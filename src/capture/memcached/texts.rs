@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::io::{self, BufRead};
 
 use cachebench_model::stats::format;
-use cachebench_sizing::capture::{CHANCE_MAX, Capture, WeightedKey};
-use cachebench_sizing::key_sample::{KeySample, SCHEMA, SampledKey};
-use cachebench_sizing::slabs::{SlabClass, Slabs};
+use cachebench_sizing::sample::capture::{CHANCE_MAX, Capture, WeightedKey};
+use cachebench_sizing::sample::key_sample::{KeySample, SCHEMA, SampledKey};
+use cachebench_sizing::sample::slabs::{SlabClass, Slabs};
 use cachebench_support::input::{BadInput, decode};
 use cachebench_traces::key_pattern;
 use cachebench_traces::trace::memcached_watch::{field, key, next_line};
@@ -367,7 +367,10 @@ impl Texts {
         })
     }
 
-    fn kinds(&self, keys: &[WeightedKey]) -> BTreeMap<String, cachebench_sizing::capture::KeyKind> {
+    fn kinds(
+        &self,
+        keys: &[WeightedKey],
+    ) -> BTreeMap<String, cachebench_sizing::sample::capture::KeyKind> {
         let content = Content {
             value_type: "string".into(),
             ..Content::default()
@@ -383,7 +386,7 @@ impl Texts {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use cachebench_sizing::account::Use;
+    use cachebench_sizing::sample::account::Use;
 
     fn capture(stats: &str, dump: &str) -> Result<Capture, BadInput> {
         let (mut texts, text) = (

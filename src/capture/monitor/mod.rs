@@ -24,7 +24,7 @@ use cachebench_loadgen::StopFlag;
 use cachebench_loadgen::StopFlagExt as _;
 use cachebench_model::plan::Endpoint;
 use cachebench_model::stats::format;
-use cachebench_sizing::capture::LogCost;
+use cachebench_sizing::sample::capture::LogCost;
 use cachebench_targets::InfoExt as _;
 use cachebench_targets::{TargetError, external};
 pub use harm::USUAL_SHARE_MIN;

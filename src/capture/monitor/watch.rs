@@ -8,7 +8,7 @@ use super::gauge::Reading;
 use super::harm::{Comparison, Harm, Observation};
 use crate::info::refused_writes;
 use cachebench_model::stats::format;
-use cachebench_sizing::capture::LogCost;
+use cachebench_sizing::sample::capture::LogCost;
 use cachebench_targets::BufferAllowance;
 
 pub(super) struct Watch {

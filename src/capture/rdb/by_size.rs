@@ -5,8 +5,8 @@ use rand::rngs::Xoshiro256PlusPlus;
 use rand::{RngExt as _, SeedableRng as _};
 
 use super::{Drawn, KEYS_MAX, SEED};
-use cachebench_sizing::capture::WeightedKey;
-use cachebench_sizing::key_sample::SampledKey;
+use cachebench_sizing::sample::capture::WeightedKey;
+use cachebench_sizing::sample::key_sample::SampledKey;
 use cachebench_traces::key_pattern;
 
 pub(super) struct BySize {

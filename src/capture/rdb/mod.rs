@@ -26,8 +26,8 @@ use super::id_range;
 use super::names::{self, Content};
 use cachebench_model::server_memory::unmeasured;
 use cachebench_model::stats::format;
-use cachebench_sizing::capture::{Capture, UNSIZED_VALUES, WeightedKey};
-use cachebench_sizing::key_sample::{KeySample, SCHEMA, SampledKey};
+use cachebench_sizing::sample::capture::{Capture, UNSIZED_VALUES, WeightedKey};
+use cachebench_sizing::sample::key_sample::{KeySample, SCHEMA, SampledKey};
 use cachebench_traces::key_pattern;
 
 /// Maximum number of sampled keys.

@@ -90,7 +90,7 @@ pub(super) fn opaque_type(value: &Value, why: &FileError) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use cachebench_sizing::capture::Capture;
+    use cachebench_sizing::sample::capture::Capture;
 
     fn dump(key: &[u8]) -> Capture {
         super::super::capture(&[b"REDIS0012", key, b"\xff\0\0\0\0\0\0\0\0"].concat()[..]).unwrap()

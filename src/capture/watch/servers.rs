@@ -12,7 +12,7 @@ use crate::topology::Topology;
 use crate::{CaptureError, info, key_memory};
 use cachebench_loadgen::server_address::Peer;
 use cachebench_sizing::policy::Policy;
-use cachebench_sizing::watch::record::{AccessSource, Lookups, Poll};
+use cachebench_sizing::sample::watch::record::{AccessSource, Lookups, Poll};
 use cachebench_targets::InfoExt as _;
 use cachebench_targets::{Info, product};
 

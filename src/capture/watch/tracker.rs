@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use cachebench_model::stats::counts::SIGMAS;
 use cachebench_sizing::policy::Policy;
-use cachebench_sizing::watch::record::{Access, KeyState, Poll};
+use cachebench_sizing::sample::watch::record::{Access, KeyState, Poll};
 
 /// Idle times are whole seconds of a clock that lags by up to 0.1 s, and replies take time too.
 const CLOCK_ERROR_S: f64 = 1.5;

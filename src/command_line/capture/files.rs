@@ -11,8 +11,8 @@ use cachebench_capture::CaptureError;
 use cachebench_capture::monitor::Recorded;
 use cachebench_files::write::{Saved, WriteError, standard_stream, write_file};
 use cachebench_planning::stale_logs::is_named_after;
-use cachebench_sizing::capture::{Capture, CapturedLog, LogCost};
-use cachebench_sizing::key_sample;
+use cachebench_sizing::sample::capture::{Capture, CapturedLog, LogCost};
+use cachebench_sizing::sample::key_sample;
 use cachebench_traces::trace::LogStart;
 
 /// A sampled key takes about half of this in the file.

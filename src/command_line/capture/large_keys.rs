@@ -8,7 +8,7 @@ use cachebench_capture::topology::Topology;
 use cachebench_loadgen::StopFlag;
 use cachebench_model::plan::Endpoint;
 use cachebench_model::stats::format;
-use cachebench_sizing::capture::Capture;
+use cachebench_sizing::sample::capture::Capture;
 
 use crate::command_line::terminal;
 

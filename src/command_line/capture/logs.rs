@@ -14,7 +14,7 @@ use cachebench_files::write::Saved;
 use cachebench_loadgen::StopFlagExt as _;
 use cachebench_model::stats::format;
 use cachebench_runner::StopFlag;
-use cachebench_sizing::capture::{Capture, LogCost};
+use cachebench_sizing::sample::capture::{Capture, LogCost};
 use cachebench_support::input::BadInput;
 
 /// Records the logs while `sample` runs, into files next to `path`. A log that fails is a remark, because the sample is of use without it.

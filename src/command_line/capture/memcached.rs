@@ -10,7 +10,7 @@ use cachebench_model::plan::{Address, Endpoint, Tls};
 use cachebench_model::stats::format;
 use cachebench_runner::StopFlag;
 use cachebench_sizing::advice::LOG_BYTES_MAX;
-use cachebench_sizing::capture::Capture;
+use cachebench_sizing::sample::capture::Capture;
 use cachebench_support::input::BadInput;
 
 use super::files;

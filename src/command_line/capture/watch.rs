@@ -8,10 +8,10 @@ use crate::command_line::terminal;
 use cachebench_capture::watch::Watcher;
 use cachebench_model::stats::format;
 use cachebench_runner::StopFlag;
-use cachebench_sizing::capture::Capture;
+use cachebench_sizing::sample::capture::Capture;
+use cachebench_sizing::sample::watch::length::length_for;
+use cachebench_sizing::sample::watch::record::Lookups;
 use cachebench_sizing::watch::census::Census;
-use cachebench_sizing::watch::length::length_for;
-use cachebench_sizing::watch::record::Lookups;
 use cachebench_support::words;
 
 /// The file is saved this often, or after each twentieth of the time so far, so a killed watch loses little.

@@ -2,7 +2,7 @@
 
 use cachebench_model::plan::KeyType;
 use cachebench_model::server_memory::{ServerMemory, ServerVersion};
-use cachebench_sizing::capture::KeyKind;
+use cachebench_sizing::sample::capture::KeyKind;
 use cachebench_traces::execution::{EventKind, Execution};
 use cachebench_traces::trace::{Action, Exchange, Request};
 use cachebench_workload::traffic_commands;

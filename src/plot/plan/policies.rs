@@ -9,7 +9,7 @@ use crate::labels::{self, Entry};
 use crate::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
 use crate::svg::Svg;
 use crate::theme::{self, Ink};
-use cachebench_sizing::outlook::{Outlook, PolicyCurve};
+use cachebench_sizing::predict::outlook::{Outlook, PolicyCurve};
 
 /// The axis shows the `sizes` in bytes and today's server. Returns `None` without either.
 pub fn draw(outlook: &Outlook, sizes: &[f64]) -> Option<Svg> {

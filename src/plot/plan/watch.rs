@@ -8,7 +8,7 @@ use crate::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
 use crate::svg::Svg;
 use crate::theme::{self, Ink};
 use cachebench_model::stats::format;
-use cachebench_sizing::outlook::Observation;
+use cachebench_sizing::predict::outlook::Observation;
 use cachebench_sizing::words;
 
 const HEIGHT: f64 = 170.0;

@@ -3,11 +3,11 @@
 use super::source::Source;
 use cachebench_sizing::answer::Answer;
 use cachebench_sizing::error::SizingError;
-use cachebench_sizing::evidence::{Given, PatternOptions, Sources};
-use cachebench_sizing::fitted::Fitted;
-use cachebench_sizing::plan::{Planned, Wishes, check, plan_with};
+use cachebench_sizing::fit::evidence::{Given, PatternOptions, Sources};
+use cachebench_sizing::fit::fitted::Fitted;
+use cachebench_sizing::order::plan::{Planned, Wishes, check, plan_with};
 
-pub use cachebench_sizing::plan::PlanRequest;
+pub use cachebench_sizing::order::plan::PlanRequest;
 
 /// Says how much cache is needed for the expected traffic. Keys that are requested again soon are taken to be requested by
 /// different visitors. If the model does not reproduce today's server, no order satisfies the goal, and the first note says why.

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use cachebench_sizing::capture::{Capture, largest};
 use cachebench_sizing::error::SizingError;
-use cachebench_sizing::evidence::Given;
+use cachebench_sizing::fit::evidence::Given;
+use cachebench_sizing::fit::sampled_keys::check_sample;
 use cachebench_sizing::key_growth::KeyGrowth;
-use cachebench_sizing::key_sample::KeySample;
-use cachebench_sizing::sampled_keys::check_sample;
+use cachebench_sizing::sample::capture::{Capture, largest};
+use cachebench_sizing::sample::key_sample::KeySample;
 
-pub use cachebench_sizing::sampled_keys::KEYS_MIN;
+pub use cachebench_sizing::fit::sampled_keys::KEYS_MIN;
 
 /// A sample of keys with idle times.
 #[derive(Debug, Clone)]

@@ -7,12 +7,12 @@ use super::source::Source;
 use super::usage_profile::UsageProfile;
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_sizing::answer::{Answer, Curve, Estimate, Goal, MemoryPartKind};
-use cachebench_sizing::capture::Capture;
-use cachebench_sizing::evidence::{Given, PatternOptions, Sources};
-use cachebench_sizing::fitted::Fitted;
-use cachebench_sizing::key_sample::{KeySample, SampledKey};
-use cachebench_sizing::plan::{Wishes, plan_with};
-use cachebench_sizing::price_list::read_price_list;
+use cachebench_sizing::fit::evidence::{Given, PatternOptions, Sources};
+use cachebench_sizing::fit::fitted::Fitted;
+use cachebench_sizing::order::plan::{Wishes, plan_with};
+use cachebench_sizing::order::price_list::read_price_list;
+use cachebench_sizing::sample::capture::Capture;
+use cachebench_sizing::sample::key_sample::{KeySample, SampledKey};
 
 const KEYS: usize = 3000;
 const KEY_BYTES: u32 = 200;

@@ -5,9 +5,9 @@ use std::borrow::Cow;
 use super::access_log::{Access, KeyGrowth};
 use cachebench_sizing::SizingErrorExt as _;
 use cachebench_sizing::error::SizingError;
-use cachebench_sizing::evidence::UNSIZED_MAX;
+use cachebench_sizing::fit::evidence::UNSIZED_MAX;
 use cachebench_sizing::log::Log;
-use cachebench_sizing::touches::{Action, KeyUse, TouchCollector};
+use cachebench_sizing::log::touches::{Action, KeyUse, TouchCollector};
 
 /// The keys have no names, so those with each of [`KeyGrowth::ALL`] are one pattern.
 const PATTERNS: [&str; KeyGrowth::ALL.len()] = ["*", "same", "per_visitor", "flash"];

@@ -9,9 +9,9 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::record::{Access, KeyState, Lookups, Poll, Segment};
-use crate::capture::Capture;
 use crate::chance::{ENOUGH, is_more};
+use crate::sample::capture::Capture;
+use crate::sample::watch::record::{Access, KeyState, Lookups, Poll, Segment};
 
 /// A segment is counted in at most so many periods.
 const PERIODS: usize = 60;
@@ -384,7 +384,7 @@ impl<'a> Census<'a> {
     }
 
     /// The memory of the keys without a TTL at the end, as a multiple of today's.
-    pub(super) fn lasting(&self) -> f64 {
+    pub(crate) fn lasting(&self) -> f64 {
         let at_end = |counted: &Counted<'_>| {
             Some(
                 counted

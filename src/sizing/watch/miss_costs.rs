@@ -1,10 +1,10 @@
 //! What a server counts when a key is missing. A lookup may be repeated before the key is stored, and some keys are stored without one.
 
-use super::record::{Lookups, Watch};
-use crate::capture::Capture;
-use crate::costs::Costs;
-use crate::fitted::Fitted;
+use crate::fit::fitted::Fitted;
 use crate::log::Log;
+use crate::log::costs::Costs;
+use crate::sample::capture::Capture;
+use crate::sample::watch::record::{Lookups, Watch};
 
 #[derive(Debug, Clone)]
 pub(crate) struct MissCosts {
@@ -15,7 +15,7 @@ pub(crate) struct MissCosts {
 }
 
 impl MissCosts {
-    pub(super) fn of_log(watch: &Watch, fitted: &Fitted, log: &Log) -> Self {
+    pub(crate) fn of_log(watch: &Watch, fitted: &Fitted, log: &Log) -> Self {
         let misses = |name: &String| {
             let pattern = fitted.patterns.iter().find(|pattern| pattern.name == *name);
             pattern.map_or(1.0, |pattern| {
@@ -53,7 +53,7 @@ impl MissCosts {
     }
 
     /// Sets that take less memory than the other keys are taken to be indexes of these, which are written without a lookup.
-    pub(super) fn of_sample(watch: &Watch, capture: &Capture) -> Self {
+    pub(crate) fn of_sample(watch: &Watch, capture: &Capture) -> Self {
         let is_set = |pattern: &String| {
             capture
                 .kinds

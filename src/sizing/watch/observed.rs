@@ -7,10 +7,10 @@ use std::cell::RefCell;
 
 use super::census::{Census, Counted, KNOWN_SHARE_MIN, Period};
 use super::miss_costs::{MissCosts, misses_per_refill};
-use super::record::AccessSource;
 use super::traffic::{self, PATTERNS};
 use crate::answer::Estimate;
 use crate::policy::Policy;
+use crate::sample::watch::record::AccessSource;
 use crate::scaled_traffic::{Replay, ScaledTraffic};
 
 const SIZES_PER_DOUBLING: f64 = 3.0;

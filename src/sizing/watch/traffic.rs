@@ -4,8 +4,8 @@ use rand::rngs::Xoshiro256PlusPlus as Random;
 use rand::{RngExt as _, SeedableRng as _};
 
 use super::census::Counted;
-use super::record::{Access, AccessSource, KeyState, Poll};
 use crate::model::members::quantile;
+use crate::sample::watch::record::{Access, AccessSource, KeyState, Poll};
 use crate::scaled_traffic::{ScaledTraffic, Touch};
 
 /// The misses are counted for each period and pattern.

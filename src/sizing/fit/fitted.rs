@@ -1,0 +1,690 @@
+//! The model that was fitted to today's traffic, with how well it fits.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::rc::Rc;
+
+use super::anchor::Anchor;
+use super::evidence::{self, Known, PatternOptions, Sources};
+use super::network::Network;
+use super::reading::{Attempt, Reader, Reading};
+use super::sampled_keys::check_sample;
+use super::sizes_by_use::SizesByUse;
+use super::source_notes::{caveats, peak_notes, source_notes};
+use super::today::{Disagreement, Today};
+use super::uncertainty::Uncertainty;
+use super::watched::Watched;
+use crate::SizingErrorExt as _;
+use crate::advice::{FullMemcached, ServerKind};
+use crate::answer::{Basis, SourceKind};
+use crate::details::{Compared, TodayCheck};
+use crate::error::SizingError;
+use crate::key_growth::KeyGrowth;
+use crate::log::Log;
+use crate::log::costs::Costs;
+use crate::log::footprint_curve::Footprints;
+use crate::log::pauses::{Observed, Pauses};
+use crate::model::Shape;
+use crate::model::day::Day;
+use crate::model::fit::Quantity;
+use crate::model::grid::Grid;
+use crate::model::members::{MEMBERS, Members};
+use crate::model::rows::PRECISION;
+use crate::policy::Policy;
+use crate::predict::collections::Executed;
+use crate::predict::forecast::Tables;
+use crate::predict::other_policy::ExtraMisses;
+use crate::predict::peak::burst_share;
+use crate::predict::periodic::Periodic;
+use crate::predict::reference::Reference;
+use crate::sample::calibration::Calibration;
+use crate::sample::capture::Capture;
+use crate::sample::watch::length::Turnover;
+use crate::scaled_traffic::Replay;
+use cachebench_model::server_memory::ServerVersion;
+use cachebench_model::stats::format;
+
+/// If more than this share of a catalogue's touches goes to keys that are popular only for a while, it matters who repeats requests.
+pub(crate) const PASSING_MAX: f64 = 0.25;
+/// With a higher misfit, the traffic is clearly not that of the model.
+pub(crate) const MISFIT_NOTED: f64 = 5.0;
+/// A sample is explained by writes only if at least this share of the stored keys follows a miss, or if the server was just filled.
+const MISSED_MIN: f64 = 0.5;
+
+/// The classes of a pattern with their keys.
+#[derive(Debug, Clone)]
+pub(crate) struct Population {
+    pub(crate) grid: Grid,
+    pub(crate) keys: Vec<Members>,
+    /// The classes describe this number of times the recorded traffic.
+    pub(crate) traffic: f64,
+}
+
+/// One pattern of the model.
+#[derive(Debug, Clone)]
+pub(crate) struct FittedPattern {
+    pub(crate) name: String,
+    pub(crate) options: PatternOptions,
+    pub(crate) shape: Shape,
+    pub(crate) population: Population,
+    /// The traffic of the sale if each visitor repeats only his own requests; absent if that makes no difference.
+    pub(crate) repeated_by_visitor: Option<Population>,
+    /// Its keys on today's server and the mean memory of each there; 0 keys without a sample.
+    pub(crate) keys_today: f64,
+    pub(crate) bytes_today: f64,
+    /// Its reads and misses per second during the recording, where they are known.
+    pub(crate) reads_per_s: Option<f64>,
+    pub(crate) misses_per_s: Option<f64>,
+    pub(crate) costs: Costs,
+    pub(crate) pauses: Pauses,
+    pub(crate) periodic: Option<Periodic>,
+    /// Whether a log reads its keys, but does not show what follows a miss.
+    pub(crate) lacks_misses: bool,
+    /// The touches per second that each key gets from traffic that does not grow.
+    pub(crate) constant_per_s: f64,
+    pub(crate) by_use: SizesByUse,
+    pub(crate) executed: Option<Executed>,
+    /// See [`burst_share`].
+    pub(crate) burst_share: f64,
+    /// Present if its keys are a fixed set.
+    pub(crate) fixed: Option<FixedKeys>,
+}
+
+/// Keys that the server neither evicts nor fills after misses.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct FixedKeys {
+    pub(crate) new_per_s: f64,
+    /// The most keys that can be added; absent without a known bound.
+    pub(crate) room: Option<f64>,
+    /// The idle times of the sampled keys in ascending order.
+    pub(crate) idle_s: Vec<f64>,
+}
+
+/// The model of today's traffic.
+#[derive(Debug, Clone)]
+pub struct Fitted {
+    pub(crate) patterns: Vec<FittedPattern>,
+    pub(crate) other_misses: Members,
+    /// The share of all reads that does not grow.
+    pub(crate) constant_share: f64,
+    pub(crate) today: Today,
+    pub(crate) day: Day,
+    pub(crate) basis: Basis,
+    pub(crate) network: Network,
+    pub(crate) server: ServerVersion,
+    pub(crate) server_kind: ServerKind,
+    /// The memory of one of today's nodes that belongs to no key, if it was measured.
+    pub(crate) other_bytes: Option<u64>,
+    pub(crate) clients: Option<u64>,
+    /// By how much the memory of today's keys rose during the sample.
+    pub(crate) rise_bytes: f64,
+    /// See [`Attempt::passing`].
+    pub(crate) passing: f64,
+    /// The memory of large keys that the sample has missed.
+    pub(crate) unsampled_bytes: f64,
+    pub(crate) policy: Option<Policy>,
+    pub(crate) maxmemory_bytes: Option<u64>,
+    pub(crate) reading: Reading,
+    /// Whether the log is a generated workload whose keys stay equally popular.
+    pub(crate) is_steady: bool,
+    /// For how long today's server keeps a key that is not used, or without a sample the length of the log.
+    pub(crate) age_s: f64,
+    /// The share of the stored keys that follows a miss, which is 1 unless the reading has writes.
+    pub(crate) missed_share: f64,
+    pub(crate) uncertainty: Uncertainty,
+    pub(crate) footprints: Option<Footprints>,
+    pub(crate) check: TodayCheck,
+    /// What the user should know about the sources, as complete sentences.
+    pub notes: Vec<String>,
+    /// Warnings about bursts and peak hours that exceed the modelled request rate.
+    pub peak_notes: Vec<String>,
+    /// Further notes, which only concern an order for more traffic.
+    pub(crate) order_notes: Vec<String>,
+    /// What must be said before any answer, because it can make that wrong.
+    pub caveat: Option<String>,
+    /// Present if the model must not be used.
+    pub disagreement: Option<Disagreement>,
+    pub(crate) tables: RefCell<Tables>,
+    pub(crate) masters: f64,
+    pub(crate) anchor: Option<Anchor>,
+    pub(crate) watched: Option<Rc<Watched>>,
+    /// Present if today's server evicts.
+    pub(crate) turnover: Option<Turnover>,
+    /// The references that were computed so far, by policy.
+    pub(crate) references: RefCell<BTreeMap<String, Rc<Reference>>>,
+    pub(crate) replay: Replay,
+    /// The comparisons of policies with LRU that were simulated so far.
+    pub(crate) policy_trials: RefCell<BTreeMap<String, Option<ExtraMisses>>>,
+}
+
+impl Fitted {
+    /// Fits the model to all sources, for a sale with `traffic_factor` times today's traffic.
+    ///
+    /// # Errors
+    ///
+    /// When the sources lack something that is needed.
+    pub fn new(sources: &Sources<'_>, traffic_factor: f64) -> Result<Self, SizingError> {
+        SizingError::check_traffic_factor(traffic_factor)?;
+        let Some(flaw) = flaw_of_log(sources, traffic_factor) else {
+            return Self::of_all(sources, traffic_factor);
+        };
+        let sample = Sources {
+            log: None,
+            ..sources.clone()
+        };
+        match Self::of_all(&sample, traffic_factor) {
+            Ok(mut fitted) if fitted.disagreement.is_none() => {
+                // The advice must know the log that was of no use.
+                fitted.turnover = fitted.turnover.map(|turnover| Turnover {
+                    memcached: fitted.full_memcached(sources),
+                    ..turnover
+                });
+                fitted.notes.insert(
+                    0,
+                    format!("The model is made from the sample alone, because the log {flaw}."),
+                );
+                Ok(fitted)
+            }
+            _ => {
+                let mut fitted = Self::of_all(sources, traffic_factor)?;
+                let note = format!(
+                    "The log {flaw}. It is used anyway, because the sample alone is not enough."
+                );
+                fitted.notes.insert(0, note);
+                Ok(fitted)
+            }
+        }
+    }
+
+    fn of_all(sources: &Sources<'_>, traffic_factor: f64) -> Result<Self, SizingError> {
+        let mut fitted = Self::fit(sources, traffic_factor)?;
+        if fitted.today.other_traffic(sources).is_none() && fitted.disagreement.is_none() {
+            fitted.anchor = fitted.find_anchor();
+        }
+        if fitted.disagreement.is_none() {
+            let counted = sources.capture.and_then(Capture::turnover_s);
+            fitted.turnover = fitted.reading.evicts.then_some(Turnover {
+                seconds: counted.unwrap_or(fitted.age_s),
+                watched_s: 0.0,
+                memcached: fitted.full_memcached(sources),
+            });
+            fitted.add_watch(sources);
+        }
+        for caveat in caveats(sources, &fitted) {
+            fitted.add_caveat(&caveat);
+        }
+        Ok(fitted)
+    }
+
+    fn full_memcached(&self, sources: &Sources<'_>) -> Option<FullMemcached> {
+        (self.server_kind == ServerKind::Memcached).then(|| FullMemcached {
+            keys: sources.keys() / self.masters,
+            reads_per_s: self.today.reads_per_s / self.masters,
+            logged_s: sources.log.map_or(0.0, |log| log.seconds),
+            logged_reads: sources.log.map_or(0.0, Log::reads),
+            logged_keys: sources.log.map_or(0.0, |log| log.keys.len() as f64),
+        })
+    }
+
+    pub(crate) fn add_caveat(&mut self, sentence: &str) {
+        self.caveat = Some(
+            self.caveat
+                .as_ref()
+                .map_or(sentence.to_owned(), |first| format!("{first} {sentence}")),
+        );
+    }
+
+    fn fit(sources: &Sources<'_>, traffic_factor: f64) -> Result<Self, SizingError> {
+        match (sources.log, sources.capture) {
+            (Some(log), _) => log.check_length(traffic_factor)?,
+            (None, Some(capture)) => check_sample(capture, &sources.given)?,
+            (None, None) => return Err(SizingError::NoRate),
+        }
+        let stretched = at_given_rate(sources);
+        let log = stretched.as_ref().or(sources.log);
+        let today = Today::new(sources, log)?.at_least_as_counted(sources);
+
+        let patterns = evidence::patterns(sources)?;
+        let reader = Reader {
+            sources,
+            log,
+            patterns: &patterns,
+            today: &today,
+        };
+        let attempt = reader.best();
+        let mut fitted = Self::from_attempt(&reader, &attempt);
+        fitted.spread_constant_traffic();
+        let passing = attempt.passing;
+        let misfit = attempt.misfit.0;
+        if let Some(log) = log {
+            if passing > PASSING_MAX && traffic_factor > 1.0 {
+                fitted.add_repeats(&reader, traffic_factor * today.busier);
+            }
+            let is_unusual = passing > PASSING_MAX || misfit > MISFIT_NOTED;
+            if is_unusual && !attempt.reading.uses_sample && fitted.only_evicts() {
+                fitted.footprints = Some(fitted.footprints(log, sources));
+            }
+        }
+        let disagreement = today.contradiction(sources, &patterns);
+
+        fitted.disagreement = disagreement.or_else(|| fitted.too_few_misses());
+        fitted.check = fitted.compare(&reader, &attempt);
+        if attempt.reading.uses_sample && !sources.is_dump {
+            fitted.discount_expired();
+        }
+        let notes = source_notes(&reader, &attempt, &fitted);
+        fitted.notes.extend(notes);
+        fitted.peak_notes = peak_notes(&fitted);
+        fitted.order_notes = Vec::from_iter(
+            fitted
+                .network
+                .note(reader.log.is_some(), fitted.server_kind),
+        );
+        fitted.admit_misfit(&attempt);
+        Ok(fitted)
+    }
+
+    fn from_attempt(reader: &Reader<'_>, attempt: &Attempt) -> Self {
+        let (sources, today, reading) = (reader.sources, reader.today, attempt.reading);
+        let stored = attempt.fit.expected(Quantity::Misses, None).median();
+        let misses = today.misses_per_s().filter(|_| reading.has_writes);
+        let missed_share = misses.map_or(1.0, |misses| (misses / stored).min(1.0));
+        let patterns = (0..reader.patterns.len())
+            .map(|place| FittedPattern::new(reader, attempt, place, missed_share));
+        let patterns: Vec<FittedPattern> = patterns.collect();
+        let activity = sources.capture.and_then(|one| one.activity.as_ref());
+        Self {
+            other_misses: match misses {
+                Some(misses) => Members::all((misses - stored).max(0.0)),
+                None => beyond_chance(attempt.fit.other_misses, stored, today.seconds),
+            },
+            today: today.clone(),
+            constant_share: 0.0,
+            day: reading.day.shown_in(attempt.fit.age),
+            basis: basis(reader, &patterns),
+            network: Network::of(reader, &patterns),
+            server: sources.server,
+            server_kind: sources.server_kind(),
+            other_bytes: sources
+                .capture
+                .and_then(crate::sample::capture::Capture::other_bytes_of_node),
+            clients: activity.and_then(|one| one.clients),
+            rise_bytes: activity.and_then(|one| one.rise_bytes).unwrap_or(0) as f64
+                / sources.coverage(),
+            passing: attempt.passing,
+            unsampled_bytes: sources.capture.map_or(0.0, |one| {
+                Calibration::of(one).unsampled_bytes / sources.coverage()
+            }),
+            policy: sources.policy(),
+            maxmemory_bytes: sources.maxmemory_bytes(),
+            reading,
+            is_steady: reader.log.is_some_and(|log| log.is_steady),
+            age_s: attempt.fit.age.max(
+                reader
+                    .log
+                    .filter(|_| !reading.uses_sample)
+                    .map_or(0.0, |log| log.seconds),
+            ),
+            missed_share,
+            uncertainty: Uncertainty::of(reader, attempt, missed_share),
+            footprints: None,
+            check: TodayCheck::default(),
+            notes: Vec::new(),
+            caveat: None,
+            disagreement: None,
+            tables: RefCell::default(),
+            peak_notes: Vec::new(),
+            order_notes: Vec::new(),
+            masters: sources.nodes(),
+            anchor: None,
+            watched: None,
+            turnover: None,
+            references: RefCell::default(),
+            replay: sources.replay,
+            policy_trials: RefCell::default(),
+            patterns,
+        }
+    }
+
+    fn add_repeats(&mut self, reader: &Reader<'_>, layers: f64) {
+        for (pattern, known) in self.patterns.iter_mut().zip(reader.patterns) {
+            let is_catalogue = matches!(known.options.growth, KeyGrowth::Same | KeyGrowth::Unknown);
+            if is_catalogue && pattern.fixed.is_none() && layers > 1.0 {
+                pattern.repeated_by_visitor =
+                    reader.layered(known, layers).map(|(grid, fit)| Population {
+                        grid,
+                        keys: fit.keys.into_iter().flatten().collect(),
+                        traffic: layers,
+                    });
+            }
+        }
+    }
+
+    /// Whether keys leave the cache only by eviction.
+    pub(crate) fn only_evicts(&self) -> bool {
+        self.patterns.iter().all(|one| {
+            let usage = one.population.grid.usage;
+            !one.has_ttl() && usage.deletes < 0.001 && usage.stores == 1.0 && one.fixed.is_none()
+        })
+    }
+
+    pub(crate) fn footprints(&self, log: &Log, sources: &Sources<'_>) -> Footprints {
+        // For each pattern of the log: its growth, the mean memory of a key, and what the log's own sizes lack of that.
+        let mut by_place = [(KeyGrowth::Same, 0.0, None); 256];
+        for logged in &log.patterns {
+            if let Some(own) = self.patterns.iter().find(|one| one.name == logged.name) {
+                let mean = logged.bytes.iter().sum::<f64>() / logged.bytes.len().max(1) as f64;
+                let tables = sources
+                    .sized()
+                    .is_none()
+                    .then_some(own.shape.memory_bytes - mean);
+                by_place[usize::from(logged.place)] =
+                    (own.options.growth, own.shape.memory_bytes, tables);
+            }
+        }
+        Footprints::new(log, |number| {
+            let key = &log.keys[number as usize];
+            let (growth, mean, tables) = by_place[usize::from(key.pattern)];
+            let own = tables
+                .filter(|_| key.bytes > 0)
+                .map(|tables| f64::from(key.bytes) + tables);
+            (growth, own.unwrap_or(mean))
+        })
+    }
+
+    /// Writes explain a sample with few misses only if the keys were loaded recently. Otherwise the hit ratio may as well be wrong,
+    /// unless the server has counted it during the sample.
+    fn too_few_misses(&self) -> Option<Disagreement> {
+        let has_expired = |one: &FittedPattern| one.population.grid.longest_ttl_s() <= self.age_s;
+        let is_turning_over = self.reading.evicts || self.patterns.iter().any(has_expired);
+        let misses_per_s = self
+            .today
+            .misses_per_s()
+            .filter(|_| self.today.removed_per_s.is_none())?;
+        (is_turning_over && self.missed_share < MISSED_MIN).then_some(Disagreement::TooFewMisses {
+            server_kind: self.server_kind,
+            hit_ratio: self.today.hit_ratio?,
+            misses_per_s,
+            stored_per_s: self.stored_per_s(),
+        })
+    }
+
+    /// The keys that are stored per second according to the idle times.
+    pub(crate) fn stored_per_s(&self) -> f64 {
+        let stored = self.patterns.iter().map(|one| {
+            let Population { grid, keys, .. } = &one.population;
+            let mut sum = Members::ZERO;
+            for (class, keys) in grid.classes.iter().zip(keys) {
+                sum.add_scaled(grid.effect(*class, self.age_s).misses_per_s, keys);
+            }
+            sum.median()
+        });
+        stored.sum()
+    }
+
+    fn admit_misfit(&mut self, attempt: &Attempt) {
+        let Some((figure, model)) = attempt.missed_figure() else {
+            return;
+        };
+        let what = match figure.quantity {
+            Quantity::Keys => "keys",
+            Quantity::Misses => "misses per second",
+            Quantity::Removed => "new keys per second",
+        };
+        self.admit(what, model, figure.value);
+    }
+
+    /// Widens the intervals by as much as the model misses a figure of the server, and says so.
+    fn admit(&mut self, what: &str, model: f64, server: f64) {
+        self.uncertainty.widen(model, server);
+        self.notes.push(format!(
+            "The model has {} {what}, but today's server has {}, so the intervals are wider. Before you rely on it, run the \
+             application's own load test on a server of this size.",
+            format::estimated_count(model), format::estimated_count(server)
+        ));
+    }
+
+    /// Puts the figures of the model next to those of the server.
+    fn compare(&mut self, reader: &Reader<'_>, attempt: &Attempt) -> TodayCheck {
+        let reads_per_s = self.today.reads_per_s;
+        let logged = reader.patterns.iter().map(|one| reader.logged_misses(one));
+        let logged: Option<f64> = logged.sum();
+        let misses = self.today.misses_per_s().or(logged);
+        let further = self.today.further_misses_per_s;
+        let hit_ratio = |misses: f64| (1.0 - (misses + further) / reads_per_s).clamp(0.0, 1.0);
+        let keys: f64 = self.patterns.iter().map(|one| one.keys_today).sum();
+        let memory: f64 = self
+            .patterns
+            .iter()
+            .map(|one| one.keys_today * one.shape.memory_bytes)
+            .sum();
+        let mut check = TodayCheck {
+            memory_bytes: (keys > 0.0).then_some(memory + self.unsampled_bytes),
+            misfit: attempt.misfit.0,
+            network_mbit_per_s: self.network.mbit_per_s,
+            ..TodayCheck::default()
+        };
+        let model_misses = if attempt.reading.uses_sample {
+            let expected = |quantity| attempt.fit.expected(quantity, None).median();
+            let fixed = self.patterns.iter().filter(|one| one.fixed.is_some());
+            check.keys = Some(Compared {
+                server: keys,
+                model: expected(Quantity::Keys) + fixed.map(|one| one.keys_today).sum::<f64>(),
+            });
+            let growth_per_s = attempt.server.as_ref().and_then(|one| one.growth_per_s);
+            check.removed_per_s = self.today.removed_per_s.map(|server| Compared {
+                server,
+                model: (expected(Quantity::Removed) - growth_per_s.unwrap_or(0.0)).max(0.0),
+            });
+            let of_patterns = self.patterns.iter().filter_map(|one| one.misses_per_s);
+            Some(of_patterns.sum::<f64>() + self.other_misses.median())
+        } else {
+            self.misses_without_sample(reader, &mut check, misses.map(|misses| misses + further))
+                .map(|all| all - further)
+        };
+        check.hit_ratio = misses.zip(model_misses).map(|(server, model)| Compared {
+            server: hit_ratio(server),
+            model: hit_ratio(model),
+        });
+        check
+    }
+
+    /// Returns the misses per second that a model of a log has with today's memory, if that is known. Widens the intervals if they
+    /// lack the `counted` ones, or if no memory at all reaches those.
+    fn misses_without_sample(
+        &mut self,
+        reader: &Reader<'_>,
+        check: &mut TodayCheck,
+        counted: Option<f64>,
+    ) -> Option<f64> {
+        let is_given = reader.sources.given.hit_ratio.is_some();
+        let counted =
+            counted.filter(|_| is_given || reader.log.is_some_and(|log| log.is_of_server))?;
+        let curve = self
+            .forecast(&self.scenario_of_today(1.0 / self.today.busier))
+            .curve(self);
+        let limit = reader
+            .sources
+            .given
+            .maxmemory_bytes
+            .filter(|bytes| *bytes > 0);
+        let memory = check.memory_bytes.or(limit.map(|bytes| bytes as f64));
+        let model = curve.at(memory.unwrap_or(f64::INFINITY)).misses;
+        let ratio = counted / self.today.reads_per_s;
+        let is_too_high = ratio < model.low && (is_given || memory.is_some());
+        if is_too_high || memory.is_some() && ratio > model.high {
+            let what = if memory.is_some() {
+                "misses per second"
+            } else {
+                "misses per second even with unlimited memory"
+            };
+            self.admit(what, model.value * self.today.reads_per_s, counted);
+        }
+        check.memory_bytes = memory.or_else(|| curve.bytes_for(|point| point.misses.value, ratio));
+        memory.map(|_| model.value * self.today.reads_per_s)
+    }
+}
+
+impl FittedPattern {
+    fn new(reader: &Reader<'_>, attempt: &Attempt, place: usize, missed_share: f64) -> Self {
+        let known = &reader.patterns[place];
+        let is_fixed = |one: &&Known<'_>| Reader::is_fixed(one, attempt.reading);
+        let mut keys = attempt.fit.keys[place].clone();
+        let mut misses_per_s = reader.logged_misses(known);
+        if let Some((closed, log)) = known.closed_keys().zip(reader.log) {
+            close(&mut keys, closed / log.coverage);
+        }
+        if is_fixed(&known) {
+            close(&mut keys, known.keys);
+        } else if attempt.reading.uses_sample {
+            misses_per_s =
+                Some(attempt.fit.expected(Quantity::Misses, Some(place)).median() * missed_share);
+        }
+        let reads = |log: &Log| {
+            known
+                .logged
+                .map_or(0.0, |one| log.per_s(one.habits.lookups))
+        };
+        let is_alone = reader.patterns.len() == 1;
+        let (logged, grid) = (reader.log.zip(known.logged), &attempt.observed[place].grid);
+        let (pauses, periodic) = with_pauses(reader, known, grid, &keys).unwrap_or_default();
+        Self {
+            pauses,
+            periodic,
+            name: known.name.clone(),
+            options: known.options,
+            shape: known.shape.clone(),
+            population: Population {
+                grid: grid.clone(),
+                keys,
+                traffic: 1.0,
+            },
+            repeated_by_visitor: None,
+            costs: logged.map(|(log, one)| log.costs(one)).unwrap_or_default(),
+            lacks_misses: known.logged.is_some_and(|one| one.habits.lacks_misses()),
+            constant_per_s: 0.0,
+            keys_today: known.keys,
+            bytes_today: known.bytes_today,
+            reads_per_s: reader
+                .log
+                .map(reads)
+                .or(is_alone.then_some(reader.today.reads_per_s)),
+            misses_per_s,
+            by_use: known.by_use.clone(),
+            executed: Executed::of(reader, place),
+            burst_share: logged.map_or(0.0, |(log, logged)| {
+                burst_share(log, logged, known.usage.ttl_s)
+            }),
+            fixed: is_fixed(&known).then(|| FixedKeys {
+                new_per_s: reader.new_fixed_keys_per_s(known, attempt.reading),
+                room: reader.room_for_keys(known),
+                idle_s: known.idle_s.clone(),
+            }),
+        }
+    }
+
+    pub(crate) fn has_ttl(&self) -> bool {
+        self.population
+            .grid
+            .ttls
+            .iter()
+            .any(|(ttl_s, _)| ttl_s.is_finite())
+    }
+}
+
+/// Shrinks the misses that no pattern explains, to nothing if they are within two standard deviations of the counted ones. They grow
+/// faster with the traffic than any others, so chance in a small count would weigh much.
+fn beyond_chance(misses: Members, all_per_s: f64, seconds: f64) -> Members {
+    // In a large count, they make up for the errors of the model rather than for chance.
+    let variance = (all_per_s / seconds - (PRECISION * all_per_s).powi(2)).max(0.0);
+    misses.times((1.0 - 4.0 * variance / misses.median().powi(2)).max(0.0))
+}
+
+/// Says why the log would make a plan from the sample worse.
+fn flaw_of_log(sources: &Sources<'_>, traffic_factor: f64) -> Option<String> {
+    let log = sources.log.filter(|_| sources.capture.is_some())?;
+    if let Some(slowdown) = sources.capture?.log_cost.and_then(|cost| cost.slowdown()) {
+        return Some(slowdown);
+    }
+    if log.check_length(traffic_factor).is_err() {
+        return Some("has too few requests".to_owned());
+    }
+    let share = Today::new(sources, Some(log)).ok()?.logged_share(sources)?;
+    Some(format!(
+        "has only {} of the reads per second that the server counted, so it lacks some nodes or is from a quieter time",
+        format::percent(share)
+    ))
+}
+
+/// Changes the slowest classes, which come first, so that there are `all` keys.
+fn close(keys: &mut [Members], all: f64) {
+    for member in 0..MEMBERS {
+        let mut left = all;
+        for class in keys.iter_mut().rev() {
+            class[member] = class[member].min(left);
+            left -= class[member];
+        }
+        if let Some(slowest) = keys.first_mut() {
+            slowest[member] += left;
+        }
+    }
+}
+
+/// Returns the log at the rate that the user has given, unless its own times matter. Then that rate means more traffic.
+fn at_given_rate(sources: &Sources<'_>) -> Option<Log> {
+    let (log, rate) = (sources.log?, sources.given.requests_per_s?);
+    let times_matter = log.has_times
+        && (log.has_ttls()
+            || sources.given.unshown.ttl_s.is_some()
+            || log.is_of_server && sources.capture.is_some());
+    (!times_matter && rate.is_finite() && rate > 0.0).then(|| log.at_rate(rate))
+}
+
+fn basis(reader: &Reader<'_>, patterns: &[FittedPattern]) -> Basis {
+    let (sources, requests_per_s) = (reader.sources, reader.today.requests_per_s);
+    let Some(log) = sources.log else {
+        let bytes: f64 = patterns
+            .iter()
+            .map(|one| one.keys_today * one.bytes_today)
+            .sum();
+        return Basis {
+            source: SourceKind::KeySample,
+            observations: (sources.sampled_share() * sources.keys()).round() as u64,
+            keys: sources.keys().round() as u64,
+            duration_s: 0.0,
+            requests_per_s,
+            mean_key_bytes: bytes / sources.keys(),
+        };
+    };
+    let keys = reader
+        .patterns
+        .iter()
+        .map(|one| one.logged.map_or(0.0, |logged| logged.keys));
+    let bytes = keys
+        .clone()
+        .zip(patterns)
+        .map(|(keys, one)| keys * one.shape.memory_bytes);
+    let keys: f64 = keys.sum();
+    let tables = sources.server.memory().table_bytes(keys as u64) as f64;
+    Basis {
+        source: SourceKind::Requests,
+        observations: log.requests,
+        keys: keys as u64,
+        duration_s: if log.has_rate { log.seconds } else { 0.0 },
+        requests_per_s,
+        mean_key_bytes: (bytes.sum::<f64>() - tables).max(keys) / keys,
+    }
+}
+
+/// Compares the fitted `keys` with the pauses in the log.
+fn with_pauses(
+    reader: &Reader<'_>,
+    known: &Known<'_>,
+    grid: &Grid,
+    keys: &[Members],
+) -> Option<(Pauses, Option<Periodic>)> {
+    let (log, logged) = reader.log.zip(known.logged)?;
+    let observed = Observed::new(log, logged);
+    let periodic = Periodic::find(&observed, &grid.classes, keys);
+    Some((Pauses::new(&observed, &grid.classes, keys), periodic))
+}

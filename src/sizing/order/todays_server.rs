@@ -1,0 +1,92 @@
+//! Whether today's server is enough for the sale, and whether the recommended one was observed.
+
+use super::margin::cautious;
+use super::orders::NODE_REQUESTS_PER_S;
+use super::situation::{ALIKE, Outcome, Situation};
+use crate::answer::{Estimate, Goal};
+use crate::details::{TodaysServer, Verdict};
+use crate::miss_curve::hits;
+use crate::predict::forecast::Scenario;
+
+impl Situation<'_> {
+    /// Returns `None` if no source shows today's `maxmemory`. `hopeful` has the better answers to the open questions.
+    pub(crate) fn todays_server(
+        &self,
+        outcome: &Outcome,
+        hopeful: &Scenario,
+        node_requests_per_s: Option<f64>,
+    ) -> Option<TodaysServer> {
+        let mut server = self.judge(outcome, node_requests_per_s)?;
+        if hopeful != outcome.scenario()
+            && let Some(other) = self
+                .outcome(hopeful)
+                .and_then(|other| self.judge(&other, node_requests_per_s))
+        {
+            server.is_worst_case = server.database_per_s.value > ALIKE * other.database_per_s.value;
+            if other.memory != server.memory {
+                server.memory = Verdict::Undecided;
+            }
+        }
+        Some(server)
+    }
+
+    fn judge(&self, outcome: &Outcome, node_requests_per_s: Option<f64>) -> Option<TodaysServer> {
+        let (fitted, sale, maxmemory_bytes) =
+            (self.fitted, &outcome.sale, self.fitted.maxmemory_bytes?);
+        let bytes = match fitted.today_bytes().filter(|_| fitted.turnover.is_some()) {
+            Some(full) => full,
+            None if maxmemory_bytes == 0 => f64::INFINITY,
+            None => maxmemory_bytes as f64 - sale.server_bytes * fitted.masters,
+        };
+        let (point, holds_keys) = (sale.curve.at(bytes), bytes >= sale.least_bytes);
+        let [value, low, high] = [
+            point.database.value,
+            point.database.low,
+            point.database.high,
+        ]
+        .map(|share| share * sale.reads_per_s);
+        let (load, satisfies) = (
+            Estimate { value, low, high },
+            sale.satisfies(self.goal, bytes),
+        );
+        let is_unobserved = self.advised_watch(outcome, 2.0 * bytes).is_some();
+        let memory = match self.goal {
+            _ if bytes < outcome.forecast.least_at_best_bytes => Verdict::NotEnough,
+            Goal::DatabaseLimitPerS(limit) if load.low > limit => Verdict::NotEnough,
+            Goal::DatabaseLimitPerS(limit) if satisfies && cautious(load) <= limit => {
+                Verdict::Enough
+            }
+            Goal::NearBestHitRatio(difference)
+                if sale.curve.last().misses.high + difference < point.misses.value =>
+            {
+                Verdict::NotEnough
+            }
+            Goal::NearBestHitRatio(_) if satisfies && !is_unobserved => Verdict::Enough,
+            _ => Verdict::Undecided,
+        };
+        let busiest_per_s =
+            sale.requests_per_s() * sale.busiest_share(fitted.masters.round() as u32);
+        Some(TodaysServer {
+            maxmemory_bytes,
+            memory,
+            is_worst_case: false,
+            holds_keys,
+            is_fast_enough: busiest_per_s <= node_requests_per_s.unwrap_or(NODE_REQUESTS_PER_S),
+            hit_ratio: hits(point.misses),
+            database_per_s: load,
+        })
+    }
+
+    /// Returns the command that would observe a cache with so many `bytes` in the sale, unless the sources show it.
+    pub(crate) fn advised_watch(&self, outcome: &Outcome, bytes: f64) -> Option<String> {
+        let fitted = self.fitted;
+        let multiple = bytes / fitted.copies(outcome.scenario()) / fitted.today_bytes()?;
+        let reach = fitted.watched.as_ref().map_or(1.0, |watched| watched.reach);
+        Some(
+            fitted
+                .turnover
+                .filter(|_| multiple > reach)?
+                .command(multiple),
+        )
+    }
+}

@@ -1,0 +1,89 @@
+//! Traffic that does not grow in a sale. It is taken to be spread evenly over the keys of its pattern, as that of a crawler is, so it
+//! is most of what the rarely used keys get.
+
+use super::forecast::Scenario;
+use crate::fit::fitted::{Fitted, FittedPattern};
+use crate::model::bisection::least;
+use crate::model::formulas::Rates;
+use crate::model::members::Members;
+
+impl FittedPattern {
+    /// The touches per second of all keys, of which at most `most` count for each key.
+    fn touches_up_to(&self, most: f64) -> f64 {
+        let mut sum = Members::ZERO;
+        for (class, keys) in self
+            .population
+            .grid
+            .classes
+            .iter()
+            .zip(&self.population.keys)
+        {
+            sum.add_scaled(
+                (class.touches + class.deaths) * (most / class.touches).min(1.0),
+                keys,
+            );
+        }
+        sum.median()
+    }
+}
+
+impl Fitted {
+    /// The share of all reads that a pattern gets. A sample shows it only roughly.
+    fn share_of(&self, pattern: &FittedPattern) -> f64 {
+        let reads = |one: &FittedPattern| {
+            one.reads_per_s
+                .unwrap_or_else(|| one.touches_up_to(f64::INFINITY))
+        };
+        reads(pattern)
+            / self
+                .patterns
+                .iter()
+                .map(reads)
+                .sum::<f64>()
+                .max(f64::MIN_POSITIVE)
+    }
+
+    /// Finds the touches per second that each key gets from the traffic that does not grow.
+    pub(crate) fn spread_constant_traffic(&mut self) {
+        for place in 0..self.patterns.len() {
+            let pattern = &self.patterns[place];
+            let (share, of_all) = (pattern.options.constant_share, self.share_of(pattern));
+            if share == 0.0 {
+                continue;
+            }
+            let wanted = share
+                * pattern
+                    .touches_up_to(f64::INFINITY)
+                    .max(of_all * self.today.reads_per_s / pattern.costs.misses);
+            self.patterns[place].constant_per_s = least(self.today.requests_per_s.sqrt(), |root| {
+                pattern.touches_up_to(root * root) >= wanted
+            })
+            .powi(2);
+            self.constant_share += share * of_all;
+        }
+    }
+
+    /// The traffic of a scenario divided by the recorded one, if this share of it does not grow.
+    pub(crate) fn factor(&self, scenario: &Scenario, constant_share: f64) -> f64 {
+        let constant = if scenario.is_today {
+            0.0
+        } else {
+            constant_share
+        };
+        (constant + (1.0 - constant) * scenario.factor) * self.today.busier
+    }
+
+    /// The factor by which the traffic of a class in [`Scenario::population`] grows.
+    pub(crate) fn class_factor(
+        &self,
+        scenario: &Scenario,
+        pattern: &FittedPattern,
+        class: &Rates,
+    ) -> f64 {
+        let traffic = scenario.population(pattern).traffic;
+        self.factor(
+            scenario,
+            (pattern.constant_per_s * traffic / class.touches).min(1.0),
+        ) / traffic
+    }
+}

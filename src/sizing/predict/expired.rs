@@ -1,0 +1,138 @@
+//! The keys that have expired and still take memory, until a touch, an eviction or the server's cycle removes them.
+
+use crate::fit::fitted::Fitted;
+use crate::model::formulas::{Rates, ramp};
+use crate::model::grid::Grid;
+use cachebench_model::expired_keys::round_s;
+
+/// The number of times after the expiry for which keys are counted.
+const WAITS: usize = 24;
+
+/// The time between two of them, which doubles from a millisecond to hours.
+fn span_s(step: usize) -> f64 {
+    f64::from(1_u32 << step) / 1000.0
+}
+
+/// The keys of a pattern that expire per second.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Expiring {
+    per_s: f64,
+    /// The sum of their idle times when they expire.
+    idle_s: f64,
+    /// Those that nobody has touched since, in each [`span_s`].
+    untouched: [f64; WAITS],
+}
+
+impl Expiring {
+    /// One key of a class per second.
+    pub(crate) fn of(grid: &Grid, rates: Rates) -> Self {
+        let ttls = grid.ttls.iter().filter(|(ttl_s, _)| ttl_s.is_finite());
+        let ttl_s: f64 = ttls.map(|(ttl_s, share)| ttl_s * share).sum();
+        let (renewing, events) = (
+            grid.usage.renews * rates.touches,
+            rates.touches + rates.deaths,
+        );
+        let in_use = (-(renewing + rates.deaths) * ttl_s)
+            .exp()
+            .max(f64::MIN_POSITIVE);
+        let in_use = in_use / (in_use + rates.deaths * ramp(renewing + rates.deaths, ttl_s));
+        let returns = in_use * rates.touches / events;
+        Self {
+            per_s: 1.0,
+            idle_s: in_use * ramp(rates.touches - renewing, ttl_s) + (1.0 - in_use) * ttl_s,
+            untouched: std::array::from_fn(|step| {
+                let span_s = span_s(step);
+                1.0 - returns + returns * (-events * span_s).exp() * ramp(events, span_s) / span_s
+            }),
+        }
+    }
+
+    pub(crate) fn add(&mut self, factor: f64, other: &Self) {
+        if factor * other.per_s > 0.0 {
+            self.per_s += factor * other.per_s;
+            self.idle_s += factor * other.idle_s;
+            for (sum, more) in self.untouched.iter_mut().zip(other.untouched) {
+                *sum += factor * more;
+            }
+        }
+    }
+
+    /// Leaves out the keys that a cache with this age has evicted.
+    fn within(mut self, age_s: f64) -> Self {
+        let mut left_s = age_s - self.idle_s / self.per_s.max(f64::MIN_POSITIVE);
+        for (step, untouched) in self.untouched.iter_mut().enumerate() {
+            *untouched *= (left_s / span_s(step)).clamp(0.0, 1.0);
+            left_s -= span_s(step);
+        }
+        self
+    }
+
+    /// The keys that the cycle finds in a round of this length, and those that wait for it at any time.
+    fn found_and_waiting(&self, round_s: f64) -> [f64; 2] {
+        let (mut left_s, mut step, mut found, mut waiting) = (round_s, 0, 0.0, 0.0);
+        while left_s > 0.0 && step < WAITS {
+            let seconds = span_s(step).min(left_s);
+            found += self.untouched[step] * seconds;
+            waiting += self.untouched[step] * seconds * (left_s - seconds / 2.0) / round_s;
+            (left_s, step) = (left_s - seconds, step + 1);
+        }
+        [found, waiting]
+    }
+}
+
+/// Returns the expired keys of each pattern in a cache with this age, and with so many `living` keys that have a TTL.
+///
+/// The cache counts as one node. Each of several nodes has a cycle of its own, so they keep fewer.
+pub(crate) fn waiting(
+    patterns: impl Iterator<Item = Expiring>,
+    living: f64,
+    age_s: f64,
+) -> Vec<f64> {
+    let patterns: Vec<Expiring> = patterns.map(|one| one.within(age_s)).collect();
+    let mut all = Expiring::default();
+    patterns.iter().for_each(|one| all.add(1.0, one));
+    let round_s = match all.untouched[0] > 0.0 {
+        true => round_s(living, |seconds| all.found_and_waiting(seconds)[0]),
+        false => 0.0,
+    };
+    patterns
+        .iter()
+        .map(|one| one.found_and_waiting(round_s)[1])
+        .collect()
+}
+
+impl Fitted {
+    /// INFO counts expired keys and a sample has none. If they are larger or smaller than the others, the difference was taken for
+    /// unsampled keys or for an error of the sampled sizes, and would count again in each forecast.
+    pub(crate) fn discount_expired(&mut self) {
+        let Some(all_bytes) = self.check.memory_bytes else {
+            return;
+        };
+        let today = self.forecast(&self.scenario_of_today(1.0 / self.today.busier));
+        let sampled_bytes = all_bytes - self.unsampled_bytes;
+        let mean = sampled_bytes / self.patterns.iter().map(|one| one.keys_today).sum::<f64>();
+        let room = if self.reading.evicts {
+            all_bytes
+        } else {
+            f64::INFINITY
+        };
+        let has_expired = self
+            .patterns
+            .iter()
+            .enumerate()
+            .filter(|(_, one)| one.population.grid.longest_ttl_s() <= self.age_s);
+        let more: f64 = has_expired
+            .map(|(place, one)| {
+                today.of_pattern(place, room, |row| &row.expired).median()
+                    * (one.shape.memory_bytes - mean)
+            })
+            .sum();
+        if self.unsampled_bytes > 0.0 {
+            self.unsampled_bytes = (self.unsampled_bytes - more).max(0.0);
+        } else {
+            for pattern in &mut self.patterns {
+                pattern.shape.memory_bytes *= sampled_bytes / (sampled_bytes + more);
+            }
+        }
+    }
+}

@@ -1,0 +1,19 @@
+//! Computes what caches of all sizes do with some traffic, from the model and from what a watch has observed.
+
+pub(crate) mod collections;
+pub(crate) mod constant_traffic;
+pub(crate) mod expired;
+pub(crate) mod forecast;
+pub(crate) mod invariants;
+pub(crate) mod mismatch;
+pub(crate) mod other_policy;
+pub mod outlook;
+pub(crate) mod peak;
+pub(crate) mod periodic;
+pub(crate) mod policy_rows;
+pub(crate) mod queries;
+pub(crate) mod reference;
+pub(crate) mod self_test;
+pub(crate) mod steady_state;
+pub(crate) mod traffic_model;
+pub(crate) mod unobserved;

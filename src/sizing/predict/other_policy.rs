@@ -1,0 +1,82 @@
+//! What an eviction policy changes, compared with the LRU of the formulas.
+//!
+//! Both policies get the same [scaled traffic](crate::scaled_traffic) in caches of the same size. Only the difference of their misses is
+//! used, in which the chance of the requests cancels.
+
+use std::collections::BTreeMap;
+
+use crate::key_growth::KeyGrowth;
+use crate::model::members::{MEMBERS, Members};
+use crate::model::{Class, Pattern};
+use crate::policy::Policy;
+use crate::scaled_traffic::{Replay, ScaledTraffic};
+
+/// The classes let popular keys go out of use at once, but real interest may fade slowly, which favours policies that count uses. Both
+/// readings are simulated if such keys get more than this share of the touches.
+const FADING_SHARE_MIN: f64 = 0.1;
+
+/// The patterns that a policy may evict, each with the place of the fitted pattern that it is a part of.
+pub(crate) struct Evictable {
+    pub(crate) places: Vec<usize>,
+    pub(crate) patterns: Vec<Pattern>,
+}
+
+/// For the place of each pattern, its additional misses as a share of all misses under LRU. The members go from one reading to the other.
+pub(crate) type ExtraMisses = BTreeMap<usize, Members>;
+
+impl Evictable {
+    /// Compares `policy` with LRU in the cache in which LRU evicts after `age_s` idle seconds.
+    pub(crate) fn extra_misses(
+        &self,
+        policy: &Policy,
+        age_s: f64,
+        replay: Replay,
+    ) -> Option<ExtraMisses> {
+        let lru = if policy.evicts_only_with_ttl() {
+            Policy::keys_with_ttl()
+        } else {
+            Policy::all_keys()
+        };
+        let compare = |patterns: &[Pattern]| {
+            let traffic = ScaledTraffic::draw(patterns, age_s);
+            let (usual, own) = (replay(&traffic, &lru.0)?, replay(&traffic, &policy.0)?);
+            let all = f64::from(usual.iter().sum::<u32>().max(1));
+            Some(Vec::from_iter(own.into_iter().zip(usual).map(
+                |(own, usual)| (f64::from(own) - f64::from(usual)) / all,
+            )))
+        };
+        let abrupt = compare(&self.patterns)?;
+        let lasting = self
+            .lasting(age_s)
+            .map_or_else(|| Some(abrupt.clone()), |patterns| compare(&patterns))?;
+        let mut extra = ExtraMisses::new();
+        for (place, (abrupt, lasting)) in self.places.iter().zip(abrupt.into_iter().zip(lasting)) {
+            let between = Members::of(|member| {
+                abrupt + (lasting - abrupt) * member as f64 / (MEMBERS - 1) as f64
+            });
+            extra.entry(*place).or_default().add_scaled(1.0, &between);
+        }
+        Some(extra)
+    }
+
+    /// Returns the patterns with lasting keys in place of the shared ones that die, and with keys that are used once for their first misses.
+    fn lasting(&self, age_s: f64) -> Option<Vec<Pattern>> {
+        let (mut patterns, mut fading, mut all) = (self.patterns.clone(), 0.0, 0.0);
+        for pattern in &mut patterns {
+            let mut births_per_s = 0.0;
+            for class in &mut pattern.classes {
+                all += class.all_touches_per_s();
+                if pattern.growth != KeyGrowth::PerVisitor && class.deaths_per_s > 0.0 {
+                    fading += class.all_touches_per_s();
+                    births_per_s += class.keys * std::mem::take(&mut class.deaths_per_s);
+                }
+            }
+            pattern.classes.push(Class {
+                keys: births_per_s * age_s,
+                touches_per_s: 0.0,
+                deaths_per_s: 1.0 / age_s,
+            });
+        }
+        (fading > FADING_SHARE_MIN * all).then_some(patterns)
+    }
+}

@@ -1,0 +1,103 @@
+//! Keys that are used on a schedule, such as by a job that walks through them.
+//!
+//! The classes of the model are touched at random times, so they always have some short pauses, which hit in any cache. Where a log has
+//! clearly more long pauses than the fitted classes explain, its own pauses set the least misses and keys.
+
+use super::forecast::Row;
+use crate::chance::FIGURE_ERROR_MAX;
+use crate::chance::is_more;
+use crate::key_growth::KeyGrowth;
+use crate::log::pauses::Observed;
+use crate::model::formulas::{Rates, ages};
+use crate::model::grid::Grid;
+use crate::model::members::Members;
+use crate::model::rows::gaps_below;
+
+/// The pauses are kept in this many groups of equal size, so that each is 1% of the touches.
+const GROUPS: usize = 100;
+
+/// Lengths of pauses in seconds, each with the number of such pauses that end per second.
+#[derive(Debug, Clone)]
+pub(crate) struct Periodic(Vec<(f64, f64)>);
+
+impl Periodic {
+    /// Returns nothing if the fitted `keys` of the `classes` explain the pauses.
+    pub(crate) fn find(log: &Observed, classes: &[Rates], keys: &[Members]) -> Option<Self> {
+        let seconds = log.seconds;
+        let is_unexplained = |age: f64| {
+            let mut misses = Members::ZERO;
+            for (class, keys) in classes.iter().zip(keys) {
+                let longer =
+                    gaps_below(*class, seconds, seconds) - gaps_below(*class, age, seconds);
+                misses.add_scaled(longer + class.deaths * seconds, keys);
+            }
+            let tolerated = FIGURE_ERROR_MAX * log.pauses_s.len() as f64;
+            is_more(log.longer_than(age), misses.median() / log.each + tolerated)
+        };
+        let mut shown = ages().take_while(|age| *age < seconds);
+        shown.any(is_unexplained).then(|| {
+            let groups = log.pauses_s.chunks(log.pauses_s.len().div_ceil(GROUPS));
+            // A log shows a pause only if it contains both of its ends.
+            let per_s = |group: &[f64]| {
+                group.len() as f64 * log.each / (seconds - group[0]).max(seconds / 2.0)
+            };
+            Self(groups.map(|group| (group[0], per_s(group))).collect())
+        })
+    }
+
+    /// Raises the `rows` of caches with these `ages` to what the pauses cause with `factor` times the traffic.
+    pub(crate) fn raise(
+        &self,
+        rows: &mut [Row],
+        ages: &[f64],
+        grid: &Grid,
+        (growth, factor): (KeyGrowth, f64),
+    ) {
+        let (faster, more) = match growth {
+            KeyGrowth::Same | KeyGrowth::Unknown => (factor, factor),
+            KeyGrowth::PerVisitor => (1.0, factor),
+            KeyGrowth::Flash => (1.0, 1.0),
+        };
+        let stays = grid.usage.stores * (1.0 - grid.usage.deletes).max(0.0);
+        for (row, age) in rows.iter_mut().zip(ages) {
+            let (mut misses, mut keys) = (0.0, 0.0);
+            for (ttl_s, share) in &grid.ttls {
+                for (pause_s, per_s) in &self.0 {
+                    let (pause_s, per_s) = (pause_s / faster, per_s * more * share);
+                    let (missed, stored_s) =
+                        after_pause(pause_s, *age, *ttl_s, grid.usage.renews > 0.0);
+                    misses += grid.usage.reads * per_s * missed;
+                    keys += stays * per_s * stored_s;
+                }
+            }
+            row.misses_per_s = Members::of(|member| row.misses_per_s[member].max(misses));
+            row.keys = Members::of(|member| row.keys[member].max(keys));
+        }
+    }
+}
+
+/// For a key that is touched every `pause_s`, returns the share of the touches that miss, and its mean time in the cache per touch.
+fn after_pause(pause_s: f64, age: f64, ttl_s: f64, is_sliding: bool) -> (f64, f64) {
+    if pause_s >= age.min(ttl_s) {
+        (1.0, age.min(ttl_s))
+    } else if is_sliding || ttl_s.is_infinite() {
+        (0.0, pause_s)
+    } else {
+        let touches = (ttl_s / pause_s).ceil();
+        (1.0 / touches, ttl_s / touches)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_key_hits_only_while_its_ttl_and_its_place_last() {
+        let every_100_s = |age, ttl_s, is_sliding| after_pause(100.0, age, ttl_s, is_sliding);
+        assert_eq!(every_100_s(1e6, 5.0, false), (1.0, 5.0));
+        assert_eq!(every_100_s(60.0, 360.0, false), (1.0, 60.0));
+        assert_eq!(every_100_s(1e6, 360.0, false), (0.25, 90.0));
+        assert_eq!(every_100_s(1e6, 360.0, true), (0.0, 100.0));
+    }
+}

@@ -1,0 +1,107 @@
+//! Turns the rows of a forecast, which are those of LRU, into those of its own policy.
+
+use super::forecast::{Forecast, Row};
+use super::other_policy::{Evictable, ExtraMisses};
+use crate::fit::fitted::Fitted;
+use crate::model::formulas::sampled_eviction_age;
+use crate::model::members::Members;
+use crate::policy::Policy;
+use crate::scaled_traffic::ScaledTraffic;
+
+/// Every third row is simulated, which is one for each doubling of the eviction age.
+const ROWS_PER_TRIAL: usize = 3;
+/// The policy makes no difference in a cache that evicts fewer keys than this for each miss.
+const EVICTED_SHARE_MIN: f64 = 0.001;
+/// Redis's clock for idle times counts whole seconds, so shorter ages are not simulated.
+const AGE_MIN_S: f64 = 1.0;
+
+impl Fitted {
+    /// Whether the simulator knows `policy`.
+    pub(crate) fn can_simulate(&self, policy: &Policy) -> bool {
+        let no_traffic = ScaledTraffic {
+            touches: Vec::new(),
+            patterns: 0,
+            cache_bytes: 1,
+        };
+        (self.replay)(&no_traffic, &policy.0).is_some()
+    }
+
+    pub(crate) fn apply_policy(&self, forecast: &mut Forecast) {
+        let places =
+            Vec::from_iter((0..self.patterns.len()).filter(|place| !forecast.protected[*place]));
+        let totals = |value: fn(&Row) -> &Members| {
+            forecast.sum(value, Members::ZERO, |place| places.contains(&place))
+        };
+        let (misses, evicted) = (
+            totals(|row| &row.misses_per_s),
+            totals(|row| &row.evicted_per_s),
+        );
+        let evicts = |row: usize| evicted[row].mean() > EVICTED_SHARE_MIN * misses[row].mean();
+        let roomy = (0..misses.len())
+            .find(|row| !evicts(*row))
+            .unwrap_or(misses.len().saturating_sub(1));
+        let tried = (0..roomy)
+            .step_by(ROWS_PER_TRIAL)
+            .filter(|row| forecast.ages[*row] >= AGE_MIN_S);
+        let mut trials = vec![(0, ExtraMisses::new())];
+        trials.extend(self.trials(forecast, &places, tried));
+        trials.push((roomy, ExtraMisses::new()));
+        for ((from, before), (until, after)) in trials.iter().zip(&trials[1..]) {
+            for (row, all) in misses.iter().enumerate().take(*until).skip(*from) {
+                let part = (row - from) as f64 / (until - from) as f64;
+                for place in &places {
+                    let mut share = before
+                        .get(place)
+                        .map_or(Members::ZERO, |share| share.times(1.0 - part));
+                    share.add_scaled(part, after.get(place).unwrap_or(&Members::ZERO));
+                    let rows = &mut forecast.patterns[*place];
+                    let (fewest, own) = (rows[roomy].misses_per_s, &mut rows[row]);
+                    let extra = Members::of(|member| {
+                        (share[member] * all[member])
+                            .max((fewest[member] - own.misses_per_s[member]).min(0.0))
+                    });
+                    own.misses_per_s.add_scaled(1.0, &extra);
+                    for figure in [&mut own.lost_per_s, &mut own.evicted_per_s] {
+                        *figure = Members::of(|member| (figure[member] + extra[member]).max(0.0));
+                    }
+                    forecast.policy_effects[row] += share.mean();
+                }
+            }
+        }
+    }
+
+    /// Scenarios with about the same traffic and the same TTLs share their trials.
+    fn trials(
+        &self,
+        forecast: &Forecast,
+        places: &[usize],
+        rows: impl Iterator<Item = usize>,
+    ) -> Vec<(usize, ExtraMisses)> {
+        let scenario = &forecast.scenario;
+        let parts = places.iter().flat_map(|place| {
+            let parts = self.patterns_of(forecast, *place, &Members::mean);
+            parts.into_iter().map(move |part| (*place, part))
+        });
+        let (places, patterns) = parts.unzip();
+        let evictable = Evictable { places, patterns };
+        let mut known = self.policy_trials.borrow_mut();
+        let trial = |row: usize| {
+            let doublings = scenario.factor.log2().round() as i32;
+            let name = format!(
+                "{} {row} {doublings} {:?}",
+                scenario.policy.0, scenario.ttls_s
+            );
+            let age_s = forecast.ages[row]
+                * if self.reading.is_exact {
+                    1.0
+                } else {
+                    sampled_eviction_age()
+                };
+            let extra = known
+                .entry(name)
+                .or_insert_with(|| evictable.extra_misses(&scenario.policy, age_s, self.replay));
+            Some((row, extra.clone()?))
+        };
+        rows.filter_map(trial).collect()
+    }
+}

@@ -1,0 +1,284 @@
+//! The best known curve of today's traffic: observed where a watch reaches, and continued beyond. Every other curve is the model's,
+//! corrected by how far the model is from this one.
+
+use std::rc::Rc;
+
+use super::forecast::{Forecast, Scenario};
+use super::unobserved::Continuation;
+use crate::answer::Estimate;
+use crate::fit::fitted::Fitted;
+use crate::fit::uncertainty::POLICY_EFFECT_ERROR;
+use crate::key_growth::KeyGrowth;
+use crate::miss_curve::{MissCurve, MissPoint, combined};
+use crate::policy::Policy;
+use crate::watch::observed::Point;
+
+/// The sizes beyond the observed ones: four for each doubling, up to 64 times the largest.
+const STEPS: i32 = 24;
+/// Keeps quotients of miss ratios finite.
+const TINY: f64 = 1e-9;
+
+#[derive(Debug)]
+pub(crate) struct Reference {
+    policy: Policy,
+    known: MissCurve,
+    model: MissCurve,
+    today_bytes: f64,
+    /// The smallest observed size, as a multiple of today's.
+    pub(crate) smallest: f64,
+}
+
+impl Fitted {
+    /// The memory of the keys on today's server.
+    pub(crate) fn today_bytes(&self) -> Option<f64> {
+        Some(self.check.memory_bytes? * self.watched.as_ref().map_or(1.0, |watched| watched.memory))
+    }
+
+    /// The traffic of the watch, or else of the sample, divided by that of today's busiest time.
+    pub(crate) fn observed_traffic(&self) -> f64 {
+        self.watched.as_ref().map_or(1.0, |watched| watched.traffic) / self.today.busier
+    }
+
+    pub(crate) fn is_observed(&self, policy: &Policy) -> bool {
+        self.watched.is_some()
+            && self
+                .reference(policy)
+                .is_some_and(|reference| reference.policy == self.replayed_policy(policy))
+    }
+
+    /// Returns that of today's policy if a watch does not show this one, and `None` if nothing is known better than by the model.
+    pub(crate) fn reference(&self, policy: &Policy) -> Option<Rc<Reference>> {
+        let policy = self.replayed_policy(policy);
+        if let Some(known) = self.references.borrow().get(&policy.0) {
+            return Some(Rc::clone(known));
+        }
+        let today_bytes = self
+            .today_bytes()
+            .filter(|bytes| *bytes > self.unsampled_bytes)?;
+        let points = match &self.watched {
+            Some(watched) => Some(watched.observed.curve(&policy)),
+            None if self.turnover.is_some() || self.anchor.is_some() => None,
+            None => return None,
+        };
+        let reference = if points.as_ref().is_some_and(Vec::is_empty) {
+            self.reference(&self.scenario(1.0).policy)?
+        } else {
+            let scenario = Scenario {
+                policy: policy.clone(),
+                ..self.scenario_of_today(self.observed_traffic())
+            };
+            let model = self.forecast(&scenario).modelled_curve(self);
+            let points = points.unwrap_or_else(|| {
+                vec![(1.0, self.as_measured(model.at(today_bytes).misses, &policy))]
+            });
+            Rc::new(Reference {
+                known: self.known_curve(&points, &model, today_bytes)?,
+                smallest: points.first()?.0,
+                policy: policy.clone(),
+                model,
+                today_bytes,
+            })
+        };
+        self.references
+            .borrow_mut()
+            .insert(policy.0, Rc::clone(&reference));
+        Some(reference)
+    }
+
+    /// A full server has the misses that it has measured, whatever the `model` says. One with room has no more, under any policy.
+    fn as_measured(&self, model: Estimate, policy: &Policy) -> Estimate {
+        let anchor = self
+            .anchor
+            .filter(|_| self.turnover.is_none() || self.policy.as_ref() == Some(policy));
+        anchor.map_or(model, |anchor| {
+            let [value, low, high] = [0.0, -1.0, 1.0]
+                .map(|side| (anchor.measured * (side * anchor.chance()).exp()).min(1.0));
+            match self.turnover {
+                Some(_) => Estimate { value, low, high },
+                None => Estimate {
+                    high: model.high.min(high).max(model.value),
+                    ..model
+                },
+            }
+        })
+    }
+
+    fn known_curve(
+        &self,
+        observed: &[Point],
+        model: &MissCurve,
+        today_bytes: f64,
+    ) -> Option<MissCurve> {
+        let unit = today_bytes - self.unsampled_bytes;
+        let bytes = |multiple: f64| self.unsampled_bytes + multiple * unit;
+        let (&(smallest, first), &(largest, edge)) = observed.first().zip(observed.last())?;
+        let mut curve = MissCurve::from_bytes(0.0, 0.0);
+        let add = |curve: &mut MissCurve, bytes: f64, misses| {
+            curve.push(MissPoint {
+                bytes,
+                misses,
+                ..model.last()
+            })
+        };
+
+        let (at_first, below) = (
+            model.at(bytes(smallest)).misses.value,
+            self.continuation(first),
+        );
+        for point in model
+            .points()
+            .iter()
+            .filter(|point| point.bytes < 0.999 * bytes(smallest))
+        {
+            let shifted = |ratio: f64, least: f64| {
+                (ratio + (first.value - at_first) * (1.0 - ratio) / (1.0 - at_first + TINY))
+                    .max(least)
+            };
+            let mut misses = combined(point.misses, first, shifted);
+            misses.high = misses
+                .high
+                .max(below.most_below(point.bytes / bytes(smallest), self.check.misfit));
+            add(&mut curve, point.bytes, misses);
+        }
+        let today = observed.iter().find(|(multiple, _)| *multiple >= 1.0)?.1;
+        for &(multiple, misses) in observed {
+            // By chance, a replay can miss less often in a smaller cache.
+            let least = if multiple < 1.0 { today } else { misses };
+            add(
+                &mut curve,
+                bytes(multiple),
+                combined(misses, least, f64::max),
+            );
+        }
+
+        let Some(beyond) = self.beyond((largest, edge), today.value, |multiple| {
+            curve.at(bytes(multiple)).misses.value
+        }) else {
+            return Some(curve);
+        };
+        let at_edge = model.at(bytes(largest)).misses.value;
+        for multiple in (1..=STEPS).map(|step| (f64::from(step) / 4.0).exp2()) {
+            let bytes = bytes(largest * multiple);
+            let modelled = combined(model.at(bytes).misses, edge, |ratio, _| {
+                (ratio + TINY) * edge.value / (at_edge + TINY)
+            });
+            let continued = self.turnover.map(|turnover| match turnover.memcached {
+                Some(_) => beyond.open_at(multiple, modelled),
+                None => beyond.at(multiple, modelled),
+            });
+            add(&mut curve, bytes, continued.unwrap_or(modelled));
+        }
+        Some(curve)
+    }
+
+    /// How the curve continues after its last observed point, or `None` if a watch has observed all sizes.
+    fn beyond(
+        &self,
+        (largest, edge): Point,
+        todays_misses: f64,
+        misses_at: impl Fn(f64) -> f64,
+    ) -> Option<Continuation> {
+        let mut beyond = self.continuation(edge);
+        let Some(watched) = &self.watched else {
+            return Some(beyond);
+        };
+        let from = (largest / 2.0).max(1.0);
+        let unavoidable = edge.value - todays_misses * watched.observed.unknown_share();
+        beyond.unavoidable = beyond.unavoidable.max(unavoidable);
+        watched
+            .reach
+            .is_finite()
+            .then(|| beyond.after(misses_at(from), (largest / from).log2()))
+    }
+
+    /// How many times as much memory keeps keys as long as today, because more visitors have more keys of their own.
+    pub(crate) fn copies(&self, scenario: &Scenario) -> f64 {
+        let (mut all, mut own) = (f64::MIN_POSITIVE, 0.0);
+        for pattern in &self.patterns {
+            let bytes = pattern.keys_today * pattern.bytes_today;
+            all += bytes;
+            own += bytes * f64::from(scenario.growth(pattern) == KeyGrowth::PerVisitor);
+        }
+        1.0 + own / all * (scenario.factor / self.observed_traffic() - 1.0)
+    }
+}
+
+impl Forecast {
+    /// Returns the misses of caches of all sizes.
+    pub(crate) fn curve(&self, fitted: &Fitted) -> MissCurve {
+        let (model, scenario) = (self.modelled_curve(fitted), &self.scenario);
+        let curve = match fitted.reference(&scenario.policy) {
+            Some(reference) => reference.correct(&model, self, fitted),
+            None => model,
+        };
+        match fitted
+            .today_bytes()
+            .filter(|_| fitted.unsampled_bytes > 0.0 && !scenario.policy.evicts_nothing())
+        {
+            Some(today_bytes) => curve.with_evictable(fitted.unsampled_bytes, today_bytes),
+            None => curve,
+        }
+    }
+}
+
+impl Reference {
+    fn correct(&self, model: &MissCurve, forecast: &Forecast, fitted: &Fitted) -> MissCurve {
+        let (scenario, copies) = (&forecast.scenario, fitted.copies(&forecast.scenario));
+        let fixed =
+            fitted.unsampled_bytes * (1.0 - copies) + forecast.appended_bytes.iter().sum::<f64>();
+        let in_scenario = |bytes: f64| fixed + bytes * copies;
+        let distance = match scenario.ttls_s.iter().all(Option::is_none) {
+            true => (scenario.factor / fitted.observed_traffic())
+                .log2()
+                .abs()
+                .min(1.0),
+            false => 1.0,
+        };
+        let level = (model.at(in_scenario(self.today_bytes)).misses.value + TINY)
+            / (self.model.at(self.today_bytes).misses.value + TINY);
+        let sizes = self
+            .known
+            .points()
+            .iter()
+            .map(|point| in_scenario(point.bytes));
+        let mut sizes = Vec::from_iter(sizes.chain(model.points().iter().map(|point| point.bytes)));
+        sizes.sort_unstable_by(f64::total_cmp);
+        let mut curve = MissCurve::from_bytes(0.0, 0.0);
+        for bytes in sizes {
+            let own = model.at(bytes);
+            let [known, usual] =
+                [&self.known, &self.model].map(|curve| curve.at((bytes - fixed) / copies).misses);
+            let change = (own.misses.value + TINY) / (usual.value + TINY);
+            // Where the model has hardly any misses left, their quotient says nothing about those that it lacks.
+            let value = own.misses.value
+                + (known.value - usual.value)
+                    * if known.value < usual.value {
+                        change
+                    } else {
+                        level.min(1.0)
+                    };
+            let of_policy = POLICY_EFFECT_ERROR * change.ln() * (1.0 - distance);
+            let corrected = |ratio: Estimate| {
+                let value = ((ratio.value + TINY) * value / (own.misses.value + TINY)).min(1.0);
+                let spread = |end: fn(Estimate) -> f64| {
+                    let [of_known, of_model] = [known, ratio]
+                        .map(|all| ((end(all) + TINY) / (all.value + TINY)).ln().abs());
+                    of_known.hypot(of_policy).max(distance * of_model).exp()
+                };
+                Estimate {
+                    value,
+                    low: value / spread(|all| all.low),
+                    high: (value * spread(|all| all.high)).min(1.0),
+                }
+            };
+            curve.push(MissPoint {
+                bytes,
+                keys: own.keys * bytes / own.bytes,
+                misses: corrected(own.misses),
+                database: corrected(own.database),
+                ..own
+            });
+        }
+        curve.filled_up_to(model.last().bytes)
+    }
+}
