@@ -55,24 +55,25 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         return Err(BadInput(message).into());
     }
     let step = LongStep::begin("analysing the traffic", false);
-    let fitted = arguments
+    let predictor = arguments
         .sources
         .read(PatternRules::default())?
-        .fit(1.0, |_, fitted| fitted)?;
-    if let Some(disagreement) = &fitted.disagreement {
+        .fit(1.0, |_, predictor| predictor)?;
+    if let Some(disagreement) = predictor.disagreement() {
         return Err(BadInput(disagreement.to_string()).into());
     }
-    fitted
-        .caveat
+    predictor
+        .notes
+        .caveats
         .iter()
         .for_each(|caveat| terminal::warning(caveat));
-    let model = fitted.model();
+    let model = predictor.model();
     let key_spaces = names::of(&model, arguments.sources.pattern_names);
-    let text = Traffic::today(&fitted, &model, &key_spaces)
+    let text = Traffic::today(&predictor, &model, &key_spaces)
         .workload()
         .map_err(|error| BadInput(error.to_string()))?;
     drop(step);
-    let notes = [fitted.notes.as_slice(), &fitted.peak_notes].concat();
+    let notes = [predictor.notes.sources.as_slice(), &predictor.notes.peaks].concat();
     let created = create(path, &text);
     if created.is_err() && !arguments.format.is_json() {
         terminal::result(text.trim_end())?;

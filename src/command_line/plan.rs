@@ -10,7 +10,6 @@ use super::png_args::PngArgs;
 use super::{Exit, plan_sale, run, terminal};
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_planning::patterns::PatternRules;
-use cachebench_planning::policy as plan_policy;
 use cachebench_planning::workload_writer::names;
 use cachebench_report::plan as report;
 use cachebench_report::plot_files::{ANSWER_FILE, Pngs};
@@ -207,25 +206,13 @@ fn planned(arguments: &Arguments) -> anyhow::Result<Result<Planned, Mismatch>> {
     let _step = LongStep::begin("analysing the traffic", false);
     let loaded = sources(arguments, rules, &mut request)?;
 
-    let planned = loaded.fit(request.traffic_factor, |sources, fitted| {
-        match fitted.mismatch() {
-            Some(mismatch) => Ok(Err(mismatch)),
-            None => plan_with(sources, &fitted, &request, &wishes).map(Ok),
-        }
+    let planned = loaded.fit(request.traffic_factor, |sources, predictor| match predictor
+        .mismatch()
+    {
+        Some(mismatch) => Ok(Err(mismatch)),
+        None => plan_with(sources, &predictor, &request, &wishes).map(Ok),
     })?;
-    let mut planned = match planned.map_err(|error| BadInput(error.to_string()))? {
-        Ok(planned) => planned,
-        mismatch => return Ok(mismatch),
-    };
-    // Beside a sample, the log is a short part of the life of a warm cache, and `simulate` compares the policies.
-    let note = loaded
-        .requests
-        .filter(|_| planned.details.today_check.keys.is_none())
-        .and_then(|requests| {
-            plan_policy::note(&requests, arguments.sources.trace.traces(), &planned.answer)
-        });
-    planned.answer.notes.extend(note);
-    Ok(Ok(planned))
+    Ok(planned.map_err(|error| BadInput(error.to_string()))?)
 }
 
 /// Reads the sources, and completes the `request` from them.

@@ -45,19 +45,23 @@ pub(super) fn policy_names(policies: &[Policy]) -> Result<Vec<String>, BadInput>
 
 /// Without `policies`, today's is compared with LRU and LFU.
 pub(super) fn outlook(loaded: &Loaded, policies: Vec<String>) -> Result<Outlook, BadInput> {
-    let fitted = LongStep::run("fitting a model of the traffic", false, || {
-        loaded.fit(1.0, |_, fitted| fitted)
-    })?;
-    if let Some(disagreement) = &fitted.disagreement {
-        return Err(BadInput(disagreement.to_string()));
-    }
+    let predictor = LongStep::run("fitting a model of the traffic", false, || {
+        loaded.fit(1.0, |_, predictor| match predictor.disagreement() {
+            Some(disagreement) => Err(BadInput(disagreement.to_string())),
+            None => Ok(predictor),
+        })?
+    });
+    let predictor = match predictor {
+        Ok(predictor) => predictor,
+        Err(error) => return loaded.watched_alone(&policies, &error.0).ok_or(error),
+    };
     let policies = if policies.is_empty() {
-        fitted.usual_policies()
+        predictor.usual_policies()
     } else {
         policies
     };
     let step = LongStep::begin("comparing the policies", false);
-    Ok(fitted.outlook(&policies, &|share| step.reached(share)))
+    Ok(predictor.outlook(&policies, &|share| step.reached(share)))
 }
 
 /// Checks the conditions in `texts`, which ask for the `goals`, in the cache that the answer names.

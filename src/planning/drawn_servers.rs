@@ -8,8 +8,8 @@ use rand::{RngExt as _, SeedableRng as _};
 use cachebench_model::server_memory::ServerVersion;
 use cachebench_sizing::contents::{Contents, equally_weighted};
 use cachebench_sizing::fit::evidence::{Given, PatternOptions, Sources};
-use cachebench_sizing::fit::fitted::Fitted;
 use cachebench_sizing::predict::outlook::Outlook;
+use cachebench_sizing::predict::predictor::Predictor;
 use cachebench_sizing::sample::capture::{Activity, Capture};
 use cachebench_sizing::sample::key_sample::{KeySample, SampledKey};
 use cachebench_sizing::sample::watch::record::{
@@ -219,11 +219,11 @@ fn outlook(capture: &Capture, policies: &[&str]) -> Outlook {
         replay: cachebench_simulator::scaled_model::misses,
         options: &|_| PatternOptions::default(),
     };
-    let fitted = Fitted::new(&sources, 1.0).unwrap();
+    let predictor = Predictor::new(&sources, 1.0).unwrap();
     let given = Vec::from_iter(policies.iter().map(|name| (*name).to_owned()));
-    fitted.outlook(
+    predictor.outlook(
         &if given.is_empty() {
-            fitted.usual_policies()
+            predictor.usual_policies()
         } else {
             given
         },

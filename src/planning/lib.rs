@@ -7,7 +7,6 @@ pub mod files;
 pub mod loaded;
 pub mod log;
 pub mod patterns;
-pub mod policy;
 mod sizes;
 pub mod stale_logs;
 pub mod steady_workload;

@@ -10,10 +10,12 @@ use cachebench_model::server_memory::ServerVersion;
 use cachebench_sizing::SizingErrorExt as _;
 use cachebench_sizing::advice::ServerKind;
 use cachebench_sizing::fit::evidence::{Given, PatternOptions, Sources, server_kind};
-use cachebench_sizing::fit::fitted::Fitted;
 use cachebench_sizing::key_growth::KeyGrowth;
 use cachebench_sizing::log::Log;
 use cachebench_sizing::log::growth;
+use cachebench_sizing::predict::outlook::Outlook;
+use cachebench_sizing::predict::predictor::Predictor;
+use cachebench_sizing::predict::watch_alone;
 use cachebench_sizing::sample::capture::Capture;
 use cachebench_support::input::BadInput;
 use cachebench_traces::Traces;
@@ -140,17 +142,8 @@ impl Loaded {
         options
     }
 
-    /// Fits the model for a sale with `traffic_factor` times today's traffic, and gives it to `then` with its sources.
-    ///
-    /// # Errors
-    ///
-    /// When the sources lack something. If they contradict each other or the model, [`Fitted::disagreement`] says so.
-    pub fn fit<T>(
-        &self,
-        traffic_factor: f64,
-        then: impl FnOnce(&Sources<'_>, Fitted) -> T,
-    ) -> Result<T, BadInput> {
-        let sources = Sources {
+    fn sources<'a>(&'a self, options: &'a dyn Fn(&str) -> PatternOptions) -> Sources<'a> {
+        Sources {
             log: self.log.as_ref(),
             capture: self.sampled.capture.as_ref(),
             is_dump: self.sampled.is_dump,
@@ -159,16 +152,44 @@ impl Loaded {
             server: self.server,
             convert: collections::converted,
             replay: cachebench_simulator::scaled_model::misses,
-            options: &|pattern| self.options(pattern),
-        };
-        let mut fitted =
-            Fitted::new(&sources, traffic_factor).map_err(|error| {
+            options,
+        }
+    }
+
+    /// What a watch says about today's traffic without a model, which is missing for this `reason`.
+    pub fn watched_alone(&self, policies: &[String], reason: &str) -> Option<Outlook> {
+        let mut outlook = watch_alone::outlook(
+            &self.sources(&|_| PatternOptions::default()),
+            policies,
+            reason,
+        )?;
+        outlook.notes.extend(self.sampled.notes.iter().cloned());
+        Some(outlook)
+    }
+
+    /// Fits the model for a sale with `traffic_factor` times today's traffic, and gives it to `then` with its sources.
+    ///
+    /// # Errors
+    ///
+    /// When the sources lack something. If they contradict each other or the model, [`Predictor::disagreement`] says so.
+    pub fn fit<T>(
+        &self,
+        traffic_factor: f64,
+        then: impl FnOnce(&Sources<'_>, Predictor) -> T,
+    ) -> Result<T, BadInput> {
+        let options = |pattern: &str| self.options(pattern);
+        let sources = self.sources(&options);
+        let mut predictor =
+            Predictor::new(&sources, traffic_factor).map_err(|error| {
             let is_idle = sources.capture.is_some_and(|capture| capture.sample.reads_per_s.is_some() && capture.sample.hit_ratio.is_none());
             let cause = if is_idle { "no client has read from the server during the capture; capture it again under its usual traffic. As it is, " } else { "" };
             BadInput(format!("{cause}{}", error.text(sources.server_kind())))
         })?;
-        fitted.notes.extend(self.sampled.notes.iter().cloned());
-        Ok(then(&sources, fitted))
+        predictor
+            .notes
+            .sources
+            .extend(self.sampled.notes.iter().cloned());
+        Ok(then(&sources, predictor))
     }
 }
 

@@ -239,7 +239,8 @@ impl<'a> Prediction<'a> {
         match self.outlook.advised_watch(cache.bytes) {
             Some(_) => "guess",
             None if is_observed => "watch",
-            None => "model",
+            None if self.outlook.has_model => "model",
+            None => "guess",
         }
     }
 

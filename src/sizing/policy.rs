@@ -13,6 +13,27 @@ impl Policy {
         Self("volatile-lru".to_owned())
     }
 
+    /// A cache that evicts nothing has LRU's misses at the sizes at which it accepts all writes.
+    pub(crate) fn replayed(&self) -> Self {
+        if self.evicts_nothing() {
+            Self::all_keys()
+        } else {
+            self.clone()
+        }
+    }
+
+    /// This policy, and LRU and LFU among the keys that it may evict, or among all keys if it `spares_many`.
+    pub(crate) fn with_rivals(self, spares_many: bool) -> Vec<String> {
+        let scope = if self.evicts_only_with_ttl() && !spares_many {
+            "volatile"
+        } else {
+            "allkeys"
+        };
+        let others = ["lru", "lfu"].map(|name| format!("{scope}-{name}"));
+        let others = others.into_iter().filter(|name| *name != self.0);
+        [self.0.clone()].into_iter().chain(others).collect()
+    }
+
     /// Whether a full server rejects writes instead.
     pub fn evicts_nothing(&self) -> bool {
         self.0 == "noeviction"

@@ -6,6 +6,7 @@ use rand::rngs::Xoshiro256PlusPlus as Random;
 use rand::{RngExt as _, SeedableRng as _};
 
 use super::model::{Class, Pattern};
+use super::policy::Policy;
 
 /// The same model always gives the same answer.
 const SEED: u64 = 1;
@@ -46,6 +47,15 @@ pub struct ScaledTraffic {
 
 /// Returns the misses of each pattern under the eviction policy with this name, or `None` if that cannot be simulated.
 pub type Replay = fn(&ScaledTraffic, &str) -> Option<Vec<u32>>;
+
+pub(crate) fn can_simulate(replay: Replay, policy: &Policy) -> bool {
+    let no_traffic = ScaledTraffic {
+        touches: Vec::new(),
+        patterns: 0,
+        cache_bytes: 1,
+    };
+    replay(&no_traffic, &policy.0).is_some()
+}
 
 /// A class with the index of its pattern.
 type Indexed = (usize, Class);

@@ -21,6 +21,11 @@ const BORDERS: &[(&str, Arrows)] = &[
     ("src", ("command_line", &[])),
 ];
 
+/// The stages of `src/sizing`. Each uses only earlier ones, and the other modules of the crate use none.
+const SIZING_STAGES: [&str; 7] = [
+    "sample", "log", "watch", "contents", "fit", "predict", "order",
+];
+
 /// Every module of the server crate, with the modules that it may use. A module may only use modules that come earlier
 /// in this list.
 const SERVER: &[Arrows] = &[
@@ -269,6 +274,28 @@ fn modules_keep_the_borders_within_their_crate() {
                     findings.push(format!("{}:{line}: uses `{used}`", module.file.display()));
                 }
             }
+        }
+    }
+    report(findings);
+}
+
+#[test]
+fn the_stages_of_sizing_use_only_earlier_ones() {
+    let stage = |path: &str| {
+        SIZING_STAGES
+            .iter()
+            .position(|stage| is_within(path, stage))
+    };
+    let mut findings = Vec::new();
+    for module in modules_of("src/sizing") {
+        let file = module.file.display();
+        for (line, used) in uses_of_own_crate(&module) {
+            if stage(&used) > stage(&module.path) {
+                findings.push(format!("{file}:{line}: uses `{used}` of a later stage"));
+            }
+        }
+        if !is_within(&module.path, "fit") && module.text.contains("impl Fitted {") {
+            findings.push(format!("{file}: only `fit` may give methods to `Fitted`"));
         }
     }
     report(findings);

@@ -18,11 +18,11 @@ use cachebench_model::server_memory::ServerVersion;
 use cachebench_sizing::advice::ServerKind;
 use cachebench_sizing::answer::Order;
 use cachebench_sizing::details::{KeySpaceName, PatternResult};
-use cachebench_sizing::fit::fitted::Fitted;
 use cachebench_sizing::model::{Model, Pattern};
 use cachebench_sizing::order::plan::Planned;
 use cachebench_sizing::order::start::Beginning;
 use cachebench_sizing::policy::Policy;
+use cachebench_sizing::predict::predictor::Predictor;
 use cachebench_workload::{self as workload, permission};
 use classes::Line;
 use requests::Requests;
@@ -112,9 +112,9 @@ impl<'a> Prediction<'a> {
 }
 
 impl<'a> Traffic<'a> {
-    /// Today's traffic, which is the `model` of `fitted`, on today's cache.
-    pub fn today(fitted: &Fitted, model: &'a Model, names: &'a [KeySpaceName]) -> Self {
-        let cache = fitted.cache();
+    /// Today's traffic, which is the `model` of `predictor`, on today's cache.
+    pub fn today(predictor: &Predictor, model: &'a Model, names: &'a [KeySpaceName]) -> Self {
+        let cache = predictor.cache();
         let ttls = model.patterns.iter().map(|one| one.usage.ttl_s);
         let longest_s = ttls.filter(|ttl_s| ttl_s.is_finite()).fold(0.0, f64::max);
         // Keys that neither expire nor are evicted pile up for as long as they have on today's server.
@@ -253,9 +253,9 @@ mod tests {
         let requests = Some((workload::parse(source).unwrap(), true));
         let (loaded, _) =
             Loaded::read(Default::default(), &Default::default(), requests, stated).unwrap();
-        let fitted = loaded.fit(1.0, |_, fitted| fitted).unwrap();
-        let model = fitted.model();
-        let text = Traffic::today(&fitted, &model, &names::of(&model, false))
+        let predictor = loaded.fit(1.0, |_, predictor| predictor).unwrap();
+        let model = predictor.model();
+        let text = Traffic::today(&predictor, &model, &names::of(&model, false))
             .workload()
             .unwrap();
         let plan = workload::parse(&text).unwrap();

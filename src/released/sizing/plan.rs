@@ -4,8 +4,8 @@ use super::source::Source;
 use cachebench_sizing::answer::Answer;
 use cachebench_sizing::error::SizingError;
 use cachebench_sizing::fit::evidence::{Given, PatternOptions, Sources};
-use cachebench_sizing::fit::fitted::Fitted;
 use cachebench_sizing::order::plan::{Planned, Wishes, check, plan_with};
+use cachebench_sizing::predict::predictor::Predictor;
 
 pub use cachebench_sizing::order::plan::PlanRequest;
 
@@ -44,12 +44,12 @@ pub fn plan(source: &Source, request: &PlanRequest) -> Result<Answer, SizingErro
         visitors_repeat: Some(false),
         ..Wishes::default()
     };
-    let fitted = Fitted::new(&sources, request.traffic_factor)?;
+    let predictor = Predictor::new(&sources, request.traffic_factor)?;
     let Planned {
         mut answer,
         details,
         ..
-    } = plan_with(&sources, &fitted, request, &wishes)?;
+    } = plan_with(&sources, &predictor, request, &wishes)?;
     answer
         .notes
         .extend(details.open_questions.iter().map(|open| {
@@ -58,7 +58,7 @@ pub fn plan(source: &Source, request: &PlanRequest) -> Result<Answer, SizingErro
                 open.question, open.answers[0].answer
             )
         }));
-    if let Some(disagreement) = fitted.disagreement {
+    if let Some(disagreement) = predictor.disagreement() {
         answer
             .notes
             .insert(0, format!("Do not rely on this answer: {disagreement}."));

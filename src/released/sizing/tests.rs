@@ -8,9 +8,9 @@ use super::usage_profile::UsageProfile;
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_sizing::answer::{Answer, Curve, Estimate, Goal, MemoryPartKind};
 use cachebench_sizing::fit::evidence::{Given, PatternOptions, Sources};
-use cachebench_sizing::fit::fitted::Fitted;
 use cachebench_sizing::order::plan::{Wishes, plan_with};
 use cachebench_sizing::order::price_list::read_price_list;
+use cachebench_sizing::predict::predictor::Predictor;
 use cachebench_sizing::sample::capture::Capture;
 use cachebench_sizing::sample::key_sample::{KeySample, SampledKey};
 
@@ -639,9 +639,9 @@ fn the_model_has_the_reads_of_today_and_of_the_sale() {
         replay: cachebench_simulator::scaled_model::misses,
         options: &|_| PatternOptions::default(),
     };
-    let fitted = Fitted::new(&sources, 4.0).unwrap();
-    let planned = plan_with(&sources, &fitted, &request(4.0), &Wishes::default()).unwrap();
-    for (model, reads_per_s) in [(fitted.model(), 1000.0), (planned.sale, 4000.0)] {
+    let predictor = Predictor::new(&sources, 4.0).unwrap();
+    let planned = plan_with(&sources, &predictor, &request(4.0), &Wishes::default()).unwrap();
+    for (model, reads_per_s) in [(predictor.model(), 1000.0), (planned.sale, 4000.0)] {
         let classes = model.patterns.iter().flat_map(|pattern| &pattern.classes);
         let touches: f64 = classes.map(|class| class.all_touches_per_s()).sum();
         assert!((touches / reads_per_s - 1.0).abs() < 0.03, "{touches}");

@@ -1,21 +1,15 @@
 //! The model that was fitted to today's traffic, with how well it fits.
 
-use std::cell::RefCell;
-use std::collections::BTreeMap;
-use std::rc::Rc;
-
-use super::anchor::Anchor;
-use super::evidence::{self, Known, PatternOptions, Sources};
+use super::evidence::{self, Given, Known, PatternOptions, Sources};
+use super::executed::{Executed, burst_share};
 use super::network::Network;
 use super::reading::{Attempt, Reader, Reading};
 use super::sampled_keys::check_sample;
 use super::sizes_by_use::SizesByUse;
-use super::source_notes::{caveats, peak_notes, source_notes};
+use super::source_notes::{Notes, peak_notes, source_notes};
 use super::today::{Disagreement, Today};
 use super::uncertainty::Uncertainty;
-use super::watched::Watched;
-use crate::SizingErrorExt as _;
-use crate::advice::{FullMemcached, ServerKind};
+use crate::advice::ServerKind;
 use crate::answer::{Basis, SourceKind};
 use crate::details::{Compared, TodayCheck};
 use crate::error::SizingError;
@@ -24,6 +18,8 @@ use crate::log::Log;
 use crate::log::costs::Costs;
 use crate::log::footprint_curve::Footprints;
 use crate::log::pauses::{Observed, Pauses};
+use crate::log::periodic::Periodic;
+use crate::miss_curve::MissCurve;
 use crate::model::Shape;
 use crate::model::day::Day;
 use crate::model::fit::Quantity;
@@ -31,16 +27,7 @@ use crate::model::grid::Grid;
 use crate::model::members::{MEMBERS, Members};
 use crate::model::rows::PRECISION;
 use crate::policy::Policy;
-use crate::predict::collections::Executed;
-use crate::predict::forecast::Tables;
-use crate::predict::other_policy::ExtraMisses;
-use crate::predict::peak::burst_share;
-use crate::predict::periodic::Periodic;
-use crate::predict::reference::Reference;
 use crate::sample::calibration::Calibration;
-use crate::sample::capture::Capture;
-use crate::sample::watch::length::Turnover;
-use crate::scaled_traffic::Replay;
 use cachebench_model::server_memory::ServerVersion;
 use cachebench_model::stats::format;
 
@@ -102,7 +89,7 @@ pub(crate) struct FixedKeys {
 
 /// The model of today's traffic.
 #[derive(Debug, Clone)]
-pub struct Fitted {
+pub(crate) struct Fitted {
     pub(crate) patterns: Vec<FittedPattern>,
     pub(crate) other_misses: Members,
     /// The share of all reads that does not grow.
@@ -134,107 +121,19 @@ pub struct Fitted {
     pub(crate) uncertainty: Uncertainty,
     pub(crate) footprints: Option<Footprints>,
     pub(crate) check: TodayCheck,
-    /// What the user should know about the sources, as complete sentences.
-    pub notes: Vec<String>,
-    /// Warnings about bursts and peak hours that exceed the modelled request rate.
-    pub peak_notes: Vec<String>,
-    /// Further notes, which only concern an order for more traffic.
-    pub(crate) order_notes: Vec<String>,
-    /// What must be said before any answer, because it can make that wrong.
-    pub caveat: Option<String>,
+    /// The misses per second that a server has counted, if only a log has shaped the model. See [`Self::compared_with`].
+    pub(crate) counted_misses: Option<f64>,
     /// Present if the model must not be used.
-    pub disagreement: Option<Disagreement>,
-    pub(crate) tables: RefCell<Tables>,
+    pub(crate) disagreement: Option<Disagreement>,
     pub(crate) masters: f64,
-    pub(crate) anchor: Option<Anchor>,
-    pub(crate) watched: Option<Rc<Watched>>,
-    /// Present if today's server evicts.
-    pub(crate) turnover: Option<Turnover>,
-    /// The references that were computed so far, by policy.
-    pub(crate) references: RefCell<BTreeMap<String, Rc<Reference>>>,
-    pub(crate) replay: Replay,
-    /// The comparisons of policies with LRU that were simulated so far.
-    pub(crate) policy_trials: RefCell<BTreeMap<String, Option<ExtraMisses>>>,
 }
 
 impl Fitted {
     /// Fits the model to all sources, for a sale with `traffic_factor` times today's traffic.
-    ///
-    /// # Errors
-    ///
-    /// When the sources lack something that is needed.
-    pub fn new(sources: &Sources<'_>, traffic_factor: f64) -> Result<Self, SizingError> {
-        SizingError::check_traffic_factor(traffic_factor)?;
-        let Some(flaw) = flaw_of_log(sources, traffic_factor) else {
-            return Self::of_all(sources, traffic_factor);
-        };
-        let sample = Sources {
-            log: None,
-            ..sources.clone()
-        };
-        match Self::of_all(&sample, traffic_factor) {
-            Ok(mut fitted) if fitted.disagreement.is_none() => {
-                // The advice must know the log that was of no use.
-                fitted.turnover = fitted.turnover.map(|turnover| Turnover {
-                    memcached: fitted.full_memcached(sources),
-                    ..turnover
-                });
-                fitted.notes.insert(
-                    0,
-                    format!("The model is made from the sample alone, because the log {flaw}."),
-                );
-                Ok(fitted)
-            }
-            _ => {
-                let mut fitted = Self::of_all(sources, traffic_factor)?;
-                let note = format!(
-                    "The log {flaw}. It is used anyway, because the sample alone is not enough."
-                );
-                fitted.notes.insert(0, note);
-                Ok(fitted)
-            }
-        }
-    }
-
-    fn of_all(sources: &Sources<'_>, traffic_factor: f64) -> Result<Self, SizingError> {
-        let mut fitted = Self::fit(sources, traffic_factor)?;
-        if fitted.today.other_traffic(sources).is_none() && fitted.disagreement.is_none() {
-            fitted.anchor = fitted.find_anchor();
-        }
-        if fitted.disagreement.is_none() {
-            let counted = sources.capture.and_then(Capture::turnover_s);
-            fitted.turnover = fitted.reading.evicts.then_some(Turnover {
-                seconds: counted.unwrap_or(fitted.age_s),
-                watched_s: 0.0,
-                memcached: fitted.full_memcached(sources),
-            });
-            fitted.add_watch(sources);
-        }
-        for caveat in caveats(sources, &fitted) {
-            fitted.add_caveat(&caveat);
-        }
-        Ok(fitted)
-    }
-
-    fn full_memcached(&self, sources: &Sources<'_>) -> Option<FullMemcached> {
-        (self.server_kind == ServerKind::Memcached).then(|| FullMemcached {
-            keys: sources.keys() / self.masters,
-            reads_per_s: self.today.reads_per_s / self.masters,
-            logged_s: sources.log.map_or(0.0, |log| log.seconds),
-            logged_reads: sources.log.map_or(0.0, Log::reads),
-            logged_keys: sources.log.map_or(0.0, |log| log.keys.len() as f64),
-        })
-    }
-
-    pub(crate) fn add_caveat(&mut self, sentence: &str) {
-        self.caveat = Some(
-            self.caveat
-                .as_ref()
-                .map_or(sentence.to_owned(), |first| format!("{first} {sentence}")),
-        );
-    }
-
-    fn fit(sources: &Sources<'_>, traffic_factor: f64) -> Result<Self, SizingError> {
+    pub(crate) fn new(
+        sources: &Sources<'_>,
+        traffic_factor: f64,
+    ) -> Result<(Self, Notes), SizingError> {
         match (sources.log, sources.capture) {
             (Some(log), _) => log.check_length(traffic_factor)?,
             (None, Some(capture)) => check_sample(capture, &sources.given)?,
@@ -268,20 +167,19 @@ impl Fitted {
         let disagreement = today.contradiction(sources, &patterns);
 
         fitted.disagreement = disagreement.or_else(|| fitted.too_few_misses());
-        fitted.check = fitted.compare(&reader, &attempt);
-        if attempt.reading.uses_sample && !sources.is_dump {
-            fitted.discount_expired();
-        }
-        let notes = source_notes(&reader, &attempt, &fitted);
-        fitted.notes.extend(notes);
-        fitted.peak_notes = peak_notes(&fitted);
-        fitted.order_notes = Vec::from_iter(
-            fitted
+        fitted.compare(&reader, &attempt);
+        let mut notes = Notes {
+            caveats: Vec::new(),
+            sources: source_notes(&reader, &attempt, &fitted),
+            peaks: peak_notes(&fitted),
+            order: fitted
                 .network
-                .note(reader.log.is_some(), fitted.server_kind),
-        );
-        fitted.admit_misfit(&attempt);
-        Ok(fitted)
+                .note(reader.log.is_some(), fitted.server_kind)
+                .into_iter()
+                .collect(),
+        };
+        notes.sources.extend(fitted.admit_misfit(&attempt));
+        Ok((fitted, notes))
     }
 
     fn from_attempt(reader: &Reader<'_>, attempt: &Attempt) -> Self {
@@ -329,19 +227,9 @@ impl Fitted {
             uncertainty: Uncertainty::of(reader, attempt, missed_share),
             footprints: None,
             check: TodayCheck::default(),
-            notes: Vec::new(),
-            caveat: None,
+            counted_misses: None,
             disagreement: None,
-            tables: RefCell::default(),
-            peak_notes: Vec::new(),
-            order_notes: Vec::new(),
             masters: sources.nodes(),
-            anchor: None,
-            watched: None,
-            turnover: None,
-            references: RefCell::default(),
-            replay: sources.replay,
-            policy_trials: RefCell::default(),
             patterns,
         }
     }
@@ -409,6 +297,17 @@ impl Fitted {
         })
     }
 
+    /// The model in which each stored key follows a miss, which [`Disagreement::TooFewMisses`] contradicts.
+    pub(crate) fn without_writes(mut self) -> Self {
+        let misses = self.stored_per_s() / self.today.reads_per_s;
+        self.missed_share = 1.0;
+        self.other_misses = Members::ZERO;
+        if let Some(hit_ratio) = &mut self.check.hit_ratio {
+            hit_ratio.model = (1.0 - misses).max(0.0);
+        }
+        self
+    }
+
     /// The keys that are stored per second according to the idle times.
     pub(crate) fn stored_per_s(&self) -> f64 {
         let stored = self.patterns.iter().map(|one| {
@@ -422,36 +321,32 @@ impl Fitted {
         stored.sum()
     }
 
-    fn admit_misfit(&mut self, attempt: &Attempt) {
-        let Some((figure, model)) = attempt.missed_figure() else {
-            return;
-        };
+    fn admit_misfit(&mut self, attempt: &Attempt) -> Option<String> {
+        let (figure, model) = attempt.missed_figure()?;
         let what = match figure.quantity {
             Quantity::Keys => "keys",
             Quantity::Misses => "misses per second",
             Quantity::Removed => "new keys per second",
         };
-        self.admit(what, model, figure.value);
+        Some(self.admit(what, model, figure.value))
     }
 
     /// Widens the intervals by as much as the model misses a figure of the server, and says so.
-    fn admit(&mut self, what: &str, model: f64, server: f64) {
+    fn admit(&mut self, what: &str, model: f64, server: f64) -> String {
         self.uncertainty.widen(model, server);
-        self.notes.push(format!(
+        format!(
             "The model has {} {what}, but today's server has {}, so the intervals are wider. Before you rely on it, run the \
              application's own load test on a server of this size.",
-            format::estimated_count(model), format::estimated_count(server)
-        ));
+            format::estimated_count(model),
+            format::estimated_count(server)
+        )
     }
 
     /// Puts the figures of the model next to those of the server.
-    fn compare(&mut self, reader: &Reader<'_>, attempt: &Attempt) -> TodayCheck {
-        let reads_per_s = self.today.reads_per_s;
+    fn compare(&mut self, reader: &Reader<'_>, attempt: &Attempt) {
         let logged = reader.patterns.iter().map(|one| reader.logged_misses(one));
         let logged: Option<f64> = logged.sum();
         let misses = self.today.misses_per_s().or(logged);
-        let further = self.today.further_misses_per_s;
-        let hit_ratio = |misses: f64| (1.0 - (misses + further) / reads_per_s).clamp(0.0, 1.0);
         let keys: f64 = self.patterns.iter().map(|one| one.keys_today).sum();
         let memory: f64 = self
             .patterns
@@ -464,7 +359,7 @@ impl Fitted {
             network_mbit_per_s: self.network.mbit_per_s,
             ..TodayCheck::default()
         };
-        let model_misses = if attempt.reading.uses_sample {
+        if attempt.reading.uses_sample {
             let expected = |quantity| attempt.fit.expected(quantity, None).median();
             let fixed = self.patterns.iter().filter(|one| one.fixed.is_some());
             check.keys = Some(Compared {
@@ -477,51 +372,69 @@ impl Fitted {
                 model: (expected(Quantity::Removed) - growth_per_s.unwrap_or(0.0)).max(0.0),
             });
             let of_patterns = self.patterns.iter().filter_map(|one| one.misses_per_s);
-            Some(of_patterns.sum::<f64>() + self.other_misses.median())
-        } else {
-            self.misses_without_sample(reader, &mut check, misses.map(|misses| misses + further))
-                .map(|all| all - further)
-        };
-        check.hit_ratio = misses.zip(model_misses).map(|(server, model)| Compared {
-            server: hit_ratio(server),
-            model: hit_ratio(model),
-        });
-        check
+            let model = of_patterns.sum::<f64>() + self.other_misses.median();
+            check.hit_ratio = misses.map(|server| self.hit_ratios(server, model));
+        } else if reader.sources.given.hit_ratio.is_some()
+            || reader.log.is_some_and(|log| log.is_of_server)
+        {
+            self.counted_misses = misses;
+        }
+        self.check = check;
     }
 
-    /// Returns the misses per second that a model of a log has with today's memory, if that is known. Widens the intervals if they
-    /// lack the `counted` ones, or if no memory at all reaches those.
-    fn misses_without_sample(
-        &mut self,
-        reader: &Reader<'_>,
-        check: &mut TodayCheck,
-        counted: Option<f64>,
-    ) -> Option<f64> {
-        let is_given = reader.sources.given.hit_ratio.is_some();
-        let counted =
-            counted.filter(|_| is_given || reader.log.is_some_and(|log| log.is_of_server))?;
-        let curve = self
-            .forecast(&self.scenario_of_today(1.0 / self.today.busier))
-            .curve(self);
-        let limit = reader
-            .sources
-            .given
-            .maxmemory_bytes
-            .filter(|bytes| *bytes > 0);
-        let memory = check.memory_bytes.or(limit.map(|bytes| bytes as f64));
+    /// Converts the misses per second that the model has to explain.
+    fn hit_ratios(&self, server: f64, model: f64) -> Compared {
+        let today = &self.today;
+        let [server, model] = [server, model].map(|misses| {
+            (1.0 - (misses + today.further_misses_per_s) / today.reads_per_s).clamp(0.0, 1.0)
+        });
+        Compared { server, model }
+    }
+
+    /// Completes the fit of a log alone, whose `curve` of today's traffic is to have the `counted` misses. Widens the intervals if
+    /// they lack these, or if no memory at all reaches them.
+    pub(crate) fn compared_with(
+        mut self,
+        curve: &MissCurve,
+        counted: f64,
+        given: &Given,
+        notes: &mut Notes,
+    ) -> Self {
+        let (reads_per_s, further) = (self.today.reads_per_s, self.today.further_misses_per_s);
+        let limit = given.maxmemory_bytes.filter(|bytes| *bytes > 0);
+        let memory = self.check.memory_bytes.or(limit.map(|bytes| bytes as f64));
         let model = curve.at(memory.unwrap_or(f64::INFINITY)).misses;
-        let ratio = counted / self.today.reads_per_s;
-        let is_too_high = ratio < model.low && (is_given || memory.is_some());
+        let ratio = (counted + further) / reads_per_s;
+        let is_too_high = ratio < model.low && (given.hit_ratio.is_some() || memory.is_some());
         if is_too_high || memory.is_some() && ratio > model.high {
             let what = if memory.is_some() {
                 "misses per second"
             } else {
                 "misses per second even with unlimited memory"
             };
-            self.admit(what, model.value * self.today.reads_per_s, counted);
+            notes.sources.insert(
+                0,
+                self.admit(what, model.value * reads_per_s, counted + further),
+            );
         }
-        check.memory_bytes = memory.or_else(|| curve.bytes_for(|point| point.misses.value, ratio));
-        memory.map(|_| model.value * self.today.reads_per_s)
+        self.check.memory_bytes =
+            memory.or_else(|| curve.bytes_for(|point| point.misses.value, ratio));
+        self.check.hit_ratio =
+            memory.map(|_| self.hit_ratios(counted, model.value * reads_per_s - further));
+        self
+    }
+
+    /// Completes the fit of a sample, whose keys were taken to need `more_bytes` than they do, because INFO counts expired keys.
+    pub(crate) fn without_expired(mut self, more_bytes: f64) -> Self {
+        let sampled_bytes = self.check.memory_bytes.unwrap_or(1.0);
+        if self.unsampled_bytes > 0.0 {
+            self.unsampled_bytes = (self.unsampled_bytes - more_bytes).max(0.0);
+        } else {
+            for pattern in &mut self.patterns {
+                pattern.shape.memory_bytes *= sampled_bytes / (sampled_bytes + more_bytes);
+            }
+        }
+        self
     }
 }
 
@@ -598,22 +511,6 @@ fn beyond_chance(misses: Members, all_per_s: f64, seconds: f64) -> Members {
     // In a large count, they make up for the errors of the model rather than for chance.
     let variance = (all_per_s / seconds - (PRECISION * all_per_s).powi(2)).max(0.0);
     misses.times((1.0 - 4.0 * variance / misses.median().powi(2)).max(0.0))
-}
-
-/// Says why the log would make a plan from the sample worse.
-fn flaw_of_log(sources: &Sources<'_>, traffic_factor: f64) -> Option<String> {
-    let log = sources.log.filter(|_| sources.capture.is_some())?;
-    if let Some(slowdown) = sources.capture?.log_cost.and_then(|cost| cost.slowdown()) {
-        return Some(slowdown);
-    }
-    if log.check_length(traffic_factor).is_err() {
-        return Some("has too few requests".to_owned());
-    }
-    let share = Today::new(sources, Some(log)).ok()?.logged_share(sources)?;
-    Some(format!(
-        "has only {} of the reads per second that the server counted, so it lacks some nodes or is from a quieter time",
-        format::percent(share)
-    ))
 }
 
 /// Changes the slowest classes, which come first, so that there are `all` keys.

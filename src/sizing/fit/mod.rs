@@ -1,9 +1,10 @@
 //! Turns the sources into a [`Fitted`](fitted::Fitted) model of today's traffic, which does not change afterwards.
 
-pub(crate) mod anchor;
+pub(crate) mod constant_traffic;
 pub(crate) mod counted_keys;
 pub mod evidence;
-pub mod fitted;
+pub(crate) mod executed;
+pub(crate) mod fitted;
 pub(crate) mod fixed_keys;
 pub(crate) mod key_shape;
 pub(crate) mod network;
@@ -11,7 +12,7 @@ pub(crate) mod pattern_names;
 pub(crate) mod reading;
 pub mod sampled_keys;
 pub(crate) mod sizes_by_use;
-pub(crate) mod source_notes;
+pub mod source_notes;
 pub mod today;
 pub(crate) mod uncertainty;
-pub(crate) mod watched;
+mod watched_growth;

@@ -4,16 +4,29 @@ use super::evidence::{SizesFrom, Sources};
 use super::fitted::{Fitted, MISFIT_NOTED};
 use super::pattern_names::names;
 use super::reading::{Attempt, Reader};
+use super::today::Today;
 use crate::advice::{Advice, ServerKind};
 use crate::chance::FIGURE_ERROR_MAX;
 use crate::key_growth::KeyGrowth;
 use crate::popularity::ASSUMED_HOTTEST;
 use crate::sample::capture::unreached_replicas;
+use crate::scaled_traffic::can_simulate;
 use cachebench_model::server_memory::unmeasured;
 use cachebench_model::stats::format;
 
-/// Returns what must be said before any answer.
-pub(crate) fn caveats(sources: &Sources<'_>, fitted: &Fitted) -> Vec<String> {
+/// What the user should know besides the figures, as complete sentences.
+#[derive(Debug, Clone, Default)]
+pub struct Notes {
+    /// What must be said before any answer, because it can make that wrong.
+    pub caveats: Vec<String>,
+    pub sources: Vec<String>,
+    /// About bursts and peak hours that exceed the modelled request rate.
+    pub peaks: Vec<String>,
+    /// What only concerns an order for more traffic.
+    pub(crate) order: Vec<String>,
+}
+
+pub(crate) fn caveats(sources: &Sources<'_>, is_watched: bool) -> Vec<String> {
     if sources.log.is_some_and(|log| {
         !log.is_of_server && !log.is_steady && log.keys.iter().all(|key| key.requests <= 1)
     }) {
@@ -23,7 +36,7 @@ pub(crate) fn caveats(sources: &Sources<'_>, fitted: &Fitted) -> Vec<String> {
             Advice::Log.text(sources.server_kind())
         )];
     }
-    let rough = (sources.log.is_none() && !sources.has_idle_times() && fitted.watched.is_none())
+    let rough = (sources.log.is_none() && !sources.has_idle_times() && !is_watched)
         .then(|| "This is a rough estimate: without idle times and without a log, nothing shows which keys are popular. Add a log from \
          `cachebench capture --with-log` or from `cachebench record`.".to_owned());
     let unreached = sources
@@ -31,7 +44,7 @@ pub(crate) fn caveats(sources: &Sources<'_>, fitted: &Fitted) -> Vec<String> {
         .and_then(|capture| unreached_replicas(&capture.unreached_replicas));
     let changed = sources
         .capture
-        .filter(|_| fitted.watched.is_none())
+        .filter(|_| !is_watched)
         .and_then(|capture| {
             capture.log_cost?.slowdown()?;
             Some(format!(
@@ -52,7 +65,7 @@ pub(crate) fn caveats(sources: &Sources<'_>, fitted: &Fitted) -> Vec<String> {
         unreached,
         starved,
         sources.capture.and_then(other_memory),
-        unknown_policy(fitted),
+        unknown_policy(sources),
         changed,
         rough,
     ]
@@ -105,14 +118,30 @@ pub(crate) fn source_notes(reader: &Reader<'_>, attempt: &Attempt, fitted: &Fitt
         .collect()
 }
 
+/// Says why the log would make a plan from the sample worse.
+pub(crate) fn flaw_of_log(sources: &Sources<'_>, traffic_factor: f64) -> Option<String> {
+    let log = sources.log.filter(|_| sources.capture.is_some())?;
+    if let Some(slowdown) = sources.capture?.log_cost.and_then(|cost| cost.slowdown()) {
+        return Some(slowdown);
+    }
+    if log.check_length(traffic_factor).is_err() {
+        return Some("has too few requests".to_owned());
+    }
+    let share = Today::new(sources, Some(log)).ok()?.logged_share(sources)?;
+    Some(format!(
+        "has only {} of the reads per second that the server counted, so it lacks some nodes or is from a quieter time",
+        format::percent(share)
+    ))
+}
+
 pub(crate) fn peak_notes(fitted: &Fitted) -> Vec<String> {
     let notes = [busier_hour(fitted), bursts(fitted)];
     notes.into_iter().flatten().collect()
 }
 
-fn unknown_policy(fitted: &Fitted) -> Option<String> {
-    let policy = fitted.policy.as_ref()?;
-    (!fitted.can_simulate(policy)).then(|| {
+fn unknown_policy(sources: &Sources<'_>) -> Option<String> {
+    let policy = sources.policy()?;
+    (!can_simulate(sources.replay, &policy)).then(|| {
         format!(
             "cachebench does not know the server's policy `{}`, so it cannot tell what other sizes give with it. The figures are for the policies that they name.",
             policy.0

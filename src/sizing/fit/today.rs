@@ -81,6 +81,8 @@ pub(crate) struct Today {
     /// The requests at the busiest time, and how many times as many these are as during the recording.
     pub(crate) requests_per_s: f64,
     pub(crate) busier: f64,
+    /// Whether the user has given that rate.
+    pub(crate) is_rate_given: bool,
     /// How many times those requests come in bursts.
     pub(crate) burst: f64,
     /// The hit ratio that the server has counted or the user has given.
@@ -146,7 +148,7 @@ impl Today {
             reads_per_s,
             further_misses_per_s: log.map_or(0.0, further),
             burst: peaks.burst,
-
+            is_rate_given: sources.given.requests_per_s.is_some(),
             requests_per_s,
             busier: requests_per_s / recorded,
             hit_ratio: sources.given.hit_ratio.or(counted_ratio),

@@ -7,6 +7,7 @@ pub(crate) mod footprint_curve;
 pub mod growth;
 pub(crate) mod habits;
 pub(crate) mod pauses;
+pub(crate) mod periodic;
 pub(crate) mod sampled_ttls;
 pub mod touches;
 pub(crate) mod window_counts;

@@ -27,7 +27,10 @@ pub(crate) fn assumptions(situation: &Situation<'_>, outcome: &Outcome) -> Vec<A
         node_bytes: node_bytes_needed(sale, situation.goal, order, situation.offers),
     };
     let other = |value: f64, other: Scenario| {
-        case(value, &situation.sale(&situation.fitted.forecast(&other)))
+        case(
+            value,
+            &situation.sale(&situation.predictor.forecast(&other)),
+        )
     };
     let with_factor = |factor: f64| {
         other(

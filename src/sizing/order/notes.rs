@@ -8,6 +8,7 @@ use crate::answer::{Goal, SourceKind};
 use crate::details::{Details, PatternResult};
 use crate::fit::pattern_names::names;
 use crate::key_growth::KeyGrowth;
+use crate::scaled_traffic::can_simulate;
 use cachebench_model::stats::format;
 
 /// A note says that the log is too short if the ordered cache keeps keys for this number of times its length.
@@ -51,13 +52,11 @@ pub(crate) fn notes(
         .into_iter()
         .flatten(),
     );
+    let of_sources = &situation.predictor.notes;
     notes.extend(
-        situation
-            .fitted
-            .notes
-            .iter()
-            .chain(&situation.fitted.peak_notes)
-            .chain(&situation.fitted.order_notes)
+        [&of_sources.sources, &of_sources.peaks, &of_sources.order]
+            .into_iter()
+            .flatten()
             .cloned(),
     );
     notes.extend(outcome.margin_note(situation.goal));
@@ -229,7 +228,7 @@ fn first_evictions(situation: &Situation<'_>, details: &Details) -> Option<Strin
 
 fn other_policy(situation: &Situation<'_>, outcome: &Outcome) -> Option<String> {
     let policy = &outcome.scenario().policy;
-    (policy.differs_from_lru() && situation.fitted.can_simulate(policy)).then(|| {
+    (policy.differs_from_lru() && can_simulate(situation.predictor.replay, policy)).then(|| {
         format!(
             "The hit ratios include how `{}` differs from LRU in a simulation with its default settings. The start of the sale and \
              the memory of each pattern are computed for LRU.",

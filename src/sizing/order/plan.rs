@@ -9,6 +9,7 @@ use crate::error::SizingError;
 use crate::fit::evidence::Sources;
 use crate::fit::fitted::Fitted;
 use crate::predict::forecast::Scenario;
+use crate::predict::predictor::Predictor;
 
 use super::node_loss::node_loss;
 use super::notes::notes;
@@ -72,13 +73,15 @@ pub struct Planned {
 /// Computes the order from the model that was fitted to `sources`.
 pub fn plan_with(
     sources: &Sources<'_>,
-    fitted: &Fitted,
+    predictor: &Predictor,
     request: &PlanRequest,
     wishes: &Wishes,
 ) -> Result<Planned, SizingError> {
     check(request)?;
     let offers = offers(request, wishes);
+    let fitted = &predictor.fitted;
     let situation = Situation {
+        predictor,
         fitted,
         goal: request
             .database_limit_per_s
@@ -87,7 +90,7 @@ pub fn plan_with(
         replicas_per_master: request.replicas_per_master,
         loads: Load::all(&fitted.network.popularity),
     };
-    let usual = fitted.scenario(request.traffic_factor);
+    let usual = predictor.scenario(request.traffic_factor);
     let wished = wished(fitted, wishes, &usual);
     let requests_per_s = fitted.today.requests_per_s * request.traffic_factor;
     let (outcome, open_questions) = worst_case(&situation, wishes, wished.clone())
@@ -96,17 +99,17 @@ pub fn plan_with(
         Some(_) => usual.policy,
         None => outcome.scenario().policy.clone(),
     };
-    let today = fitted.forecast(&Scenario {
+    let today = predictor.forecast(&Scenario {
         policy: unchanged_policy.clone(),
         reach_database: outcome.scenario().reach_database.clone(),
         absent_is_query: outcome.scenario().absent_is_query,
-        ..fitted.scenario_of_today(1.0)
+        ..predictor.scenario_of_today(1.0)
     });
     let (changes, cheapest_change) = changes(&situation, &outcome, unchanged_policy);
     let (start, beginning) = start(&situation, &outcome, &today, wishes.rise_s);
     let details = Details {
         server_kind: fitted.server_kind,
-        caveat: fitted.caveat.clone(),
+        caveat: predictor.caveat(),
         verdict: Some(outcome.verdict(situation.goal)),
         todays_server: situation.todays_server(&outcome, &wished, wishes.node_requests_per_s),
         advised_watch: situation
@@ -119,7 +122,7 @@ pub fn plan_with(
         burst_factor: fitted.today.burst,
         sale_lasts_s: outcome.scenario().lasts_s,
         least_cache_bytes: outcome.sale.least_bytes,
-        patterns: by_pattern(fitted, &today, &outcome),
+        patterns: by_pattern(predictor, &today, &outcome),
         open_questions,
         changes,
         cheapest_change,
@@ -127,9 +130,9 @@ pub fn plan_with(
         start: Some(start),
     };
     let mut answer = answer(&situation, &outcome, &details, request);
-    answer.today = today.curve(fitted).shown();
+    answer.today = predictor.curve(&today).shown();
     answer.self_test = self_test(sources, fitted, request.traffic_factor).unwrap_or_default();
-    let sale = fitted.model_of(&outcome.forecast, outcome.order.cache_bytes as f64);
+    let sale = predictor.model_of(&outcome.forecast, outcome.order.cache_bytes as f64);
     Ok(Planned {
         answer,
         details,

@@ -9,6 +9,7 @@ use super::sale::Sale;
 use crate::answer::{Goal, Order};
 use crate::fit::fitted::Fitted;
 use crate::predict::forecast::{Forecast, Scenario};
+use crate::predict::predictor::Predictor;
 
 /// The connections of a node, if no source shows what they take.
 const CLIENTS: u64 = 10;
@@ -17,6 +18,8 @@ pub(crate) const ALIKE: f64 = 1.05;
 
 /// The model and the question of `cachebench plan`.
 pub(crate) struct Situation<'a> {
+    pub(crate) predictor: &'a Predictor,
+    /// The model of `predictor`.
     pub(crate) fitted: &'a Fitted,
     pub(crate) goal: Goal,
     pub(crate) offers: &'a [Offer],
@@ -37,7 +40,7 @@ pub(crate) struct Outcome {
 impl Situation<'_> {
     pub(crate) fn sale(&self, forecast: &Forecast) -> Sale {
         let (fitted, scenario) = (self.fitted, &forecast.scenario);
-        let warming = forecast.warming(fitted);
+        let warming = forecast.warming(self.predictor);
         // An empty cache misses all lookups, but not all of them cost a query.
         let spared = fitted
             .patterns
@@ -54,7 +57,7 @@ impl Situation<'_> {
         let (today, reads_per_s) = (&fitted.today, forecast.reads_per_s * fitted.today.burst);
         let requests_per_read = today.requests_per_s / today.busier / today.reads_per_s;
         Sale {
-            curve: forecast.curve(fitted),
+            curve: self.predictor.curve(forecast),
             warming,
             least_bytes: forecast.least_bytes,
             reads_per_s,
@@ -69,13 +72,13 @@ impl Situation<'_> {
                 .other_bytes
                 .unwrap_or_else(|| fitted.server.memory().without_keys_bytes(CLIENTS))
                 as f64
-                + fitted.buffer_room(scenario, CLIENTS),
+                + self.predictor.buffer_room(scenario, CLIENTS),
         }
     }
 
     /// Returns the order for a scenario, or nothing if no nodes can serve its requests.
     pub(crate) fn outcome(&self, scenario: &Scenario) -> Option<Outcome> {
-        let forecast = self.fitted.forecast(scenario);
+        let forecast = self.predictor.forecast(scenario);
         let sale = self.sale(&forecast);
         let candidates = candidates(&sale, self.goal, self.offers, self.replicas_per_master);
         let chosen =

@@ -33,7 +33,11 @@ impl Situation<'_> {
     fn judge(&self, outcome: &Outcome, node_requests_per_s: Option<f64>) -> Option<TodaysServer> {
         let (fitted, sale, maxmemory_bytes) =
             (self.fitted, &outcome.sale, self.fitted.maxmemory_bytes?);
-        let bytes = match fitted.today_bytes().filter(|_| fitted.turnover.is_some()) {
+        let bytes = match self
+            .predictor
+            .today_bytes()
+            .filter(|_| self.predictor.turnover.is_some())
+        {
             Some(full) => full,
             None if maxmemory_bytes == 0 => f64::INFINITY,
             None => maxmemory_bytes as f64 - sale.server_bytes * fitted.masters,
@@ -79,11 +83,14 @@ impl Situation<'_> {
 
     /// Returns the command that would observe a cache with so many `bytes` in the sale, unless the sources show it.
     pub(crate) fn advised_watch(&self, outcome: &Outcome, bytes: f64) -> Option<String> {
-        let fitted = self.fitted;
-        let multiple = bytes / fitted.copies(outcome.scenario()) / fitted.today_bytes()?;
-        let reach = fitted.watched.as_ref().map_or(1.0, |watched| watched.reach);
+        let predictor = self.predictor;
+        let multiple = bytes / predictor.copies(outcome.scenario()) / predictor.today_bytes()?;
+        let reach = predictor
+            .watched
+            .as_ref()
+            .map_or(1.0, |watched| watched.reach);
         Some(
-            fitted
+            predictor
                 .turnover
                 .filter(|_| multiple > reach)?
                 .command(multiple),

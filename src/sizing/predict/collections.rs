@@ -2,41 +2,14 @@
 //! lasts, and those that list the keys of a catalogue end with it.
 
 use super::forecast::Scenario;
+use super::predictor::Predictor;
 use crate::chance::SIGMAS;
+use crate::fit::fitted::FittedPattern;
 use crate::fit::fitted::PASSING_MAX;
-use crate::fit::fitted::{Fitted, FittedPattern};
-use crate::fit::reading::Reader;
 use crate::key_growth::KeyGrowth;
 use crate::log::window_counts::log_growth_over_time;
 use crate::model::members::Members;
-use cachebench_model::key_contents::{Contents, Rising};
-
-/// What an executed log shows of a pattern.
-#[derive(Debug, Clone)]
-pub(crate) struct Executed {
-    pub(crate) contents: Contents,
-    pub(crate) coverage: f64,
-    seconds: f64,
-    /// The place in the model of the pattern that [`Contents::lists`] names.
-    lists: Option<usize>,
-}
-
-impl Executed {
-    pub(crate) fn of(reader: &Reader<'_>, place: usize) -> Option<Self> {
-        let log = reader.log.filter(|log| log.is_of_server)?;
-        let contents = reader.patterns[place]
-            .logged
-            .map(|one| one.contents.clone())
-            .unwrap_or_default();
-        let mut logged = reader.patterns.iter().map(|one| Some(one.logged?.place));
-        Some(Self {
-            lists: logged.position(|place| place.is_some() && place == contents.lists),
-            coverage: log.coverage,
-            seconds: log.seconds,
-            contents,
-        })
-    }
-}
+use cachebench_model::key_contents::Rising;
 
 /// The memory that a key gains from so many `times` the writes of the log.
 fn gained_bytes(key: &Rising, times: f64) -> f64 {
@@ -110,7 +83,7 @@ impl FittedPattern {
     }
 }
 
-impl Fitted {
+impl Predictor {
     /// The most memory that a pattern without a TTL can have if it lists the keys of a catalogue: that for each of them once.
     pub(crate) fn listing_bytes(
         &self,
@@ -119,17 +92,20 @@ impl Fitted {
         oldest_s: f64,
     ) -> Option<f64> {
         let own = pattern.executed.as_ref().filter(|_| !pattern.has_ttl())?;
-        let listed = &self.patterns[own.lists?];
-        let (population, factor) = (&listed.population, scenario.factor * self.today.busier);
+        let listed = &self.fitted.patterns[own.lists?];
+        let (population, factor) = (
+            &listed.population,
+            scenario.factor * self.fitted.today.busier,
+        );
         // The sample has the members for the keys that today's server has seen.
-        let seen_s = if self.reading.uses_sample && pattern.keys_today > 0.0 {
-            self.age_s
+        let seen_s = if self.fitted.reading.uses_sample && pattern.keys_today > 0.0 {
+            self.fitted.age_s
         } else {
             0.0
         };
         let mut used = Members::ZERO;
         for (class, keys) in population.grid.classes.iter().zip(&population.keys) {
-            let newcomers = if self.passing > PASSING_MAX {
+            let newcomers = if self.fitted.passing > PASSING_MAX {
                 factor * class.deaths * oldest_s
             } else {
                 0.0
@@ -143,7 +119,7 @@ impl Fitted {
             );
         }
         let keys = own.contents.at_end.len() as u64;
-        let logged = own.contents.peak_bytes + self.server.memory().table_bytes(keys) as f64;
+        let logged = own.contents.peak_bytes + self.fitted.server.memory().table_bytes(keys) as f64;
         let all = logged * used.median() / listed.executed.as_ref()?.contents.written;
 
         (scenario.growth(listed) != KeyGrowth::PerVisitor)

@@ -1,6 +1,6 @@
 //! The keys that have expired and still take memory, until a touch, an eviction or the server's cycle removes them.
 
-use crate::fit::fitted::Fitted;
+use super::predictor::Predictor;
 use crate::model::formulas::{Rates, ramp};
 use crate::model::grid::Grid;
 use cachebench_model::expired_keys::round_s;
@@ -101,38 +101,35 @@ pub(crate) fn waiting(
         .collect()
 }
 
-impl Fitted {
+impl Predictor {
     /// INFO counts expired keys and a sample has none. If they are larger or smaller than the others, the difference was taken for
     /// unsampled keys or for an error of the sampled sizes, and would count again in each forecast.
-    pub(crate) fn discount_expired(&mut self) {
-        let Some(all_bytes) = self.check.memory_bytes else {
-            return;
-        };
-        let today = self.forecast(&self.scenario_of_today(1.0 / self.today.busier));
-        let sampled_bytes = all_bytes - self.unsampled_bytes;
-        let mean = sampled_bytes / self.patterns.iter().map(|one| one.keys_today).sum::<f64>();
-        let room = if self.reading.evicts {
+    pub(super) fn expired_bytes(&self) -> Option<f64> {
+        let all_bytes = self.fitted.check.memory_bytes?;
+        let today = self.as_recorded();
+        let sampled_bytes = all_bytes - self.fitted.unsampled_bytes;
+        let mean = sampled_bytes
+            / self
+                .fitted
+                .patterns
+                .iter()
+                .map(|one| one.keys_today)
+                .sum::<f64>();
+        let room = if self.fitted.reading.evicts {
             all_bytes
         } else {
             f64::INFINITY
         };
         let has_expired = self
+            .fitted
             .patterns
             .iter()
             .enumerate()
-            .filter(|(_, one)| one.population.grid.longest_ttl_s() <= self.age_s);
-        let more: f64 = has_expired
-            .map(|(place, one)| {
-                today.of_pattern(place, room, |row| &row.expired).median()
-                    * (one.shape.memory_bytes - mean)
-            })
-            .sum();
-        if self.unsampled_bytes > 0.0 {
-            self.unsampled_bytes = (self.unsampled_bytes - more).max(0.0);
-        } else {
-            for pattern in &mut self.patterns {
-                pattern.shape.memory_bytes *= sampled_bytes / (sampled_bytes + more);
-            }
-        }
+            .filter(|(_, one)| one.population.grid.longest_ttl_s() <= self.fitted.age_s);
+        let more = has_expired.map(|(place, one)| {
+            today.of_pattern(place, room, |row| &row.expired).median()
+                * (one.shape.memory_bytes - mean)
+        });
+        Some(more.sum())
     }
 }

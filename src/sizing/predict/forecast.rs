@@ -3,7 +3,8 @@
 use std::rc::Rc;
 
 use super::expired::{self, Expiring};
-use crate::fit::fitted::{Fitted, FittedPattern, Population};
+use super::predictor::Predictor;
+use crate::fit::fitted::{FittedPattern, Population};
 use crate::fit::uncertainty::Extrapolation;
 use crate::key_growth::KeyGrowth;
 use crate::log::footprint_curve::misses_with;
@@ -14,6 +15,7 @@ use crate::model::formulas::{Rates, ages, sampled_eviction_age, with_sampled_evi
 use crate::model::grid::Grid;
 use crate::model::members::{Between, MEMBERS, Members};
 use crate::policy::Policy;
+use crate::scaled_traffic::can_simulate;
 
 /// Approximated LRU sometimes evicts a recently used key. So `--keep` needs a cache in which the usual idle time at eviction is this
 /// multiple of the TTL of the kept keys.
@@ -142,7 +144,7 @@ pub(crate) struct Forecast {
     pub(crate) protected_bytes: f64,
 }
 
-impl Fitted {
+impl Predictor {
     /// The scenario in which only the traffic differs from today.
     pub(crate) fn scenario(&self, factor: f64) -> Scenario {
         Scenario {
@@ -153,14 +155,16 @@ impl Fitted {
             least_bytes: 0.0,
             visitors_repeat: false,
             policy: self
+                .fitted
                 .policy
                 .clone()
-                .filter(|policy| self.can_simulate(policy))
+                .filter(|policy| can_simulate(self.replay, policy))
                 .unwrap_or_else(Policy::all_keys),
             lasts_s: DAY_S,
             is_today: false,
-            ttls_s: vec![None; self.patterns.len()],
+            ttls_s: vec![None; self.fitted.patterns.len()],
             reach_database: self
+                .fitted
                 .patterns
                 .iter()
                 .map(|one| one.options.reaches_database != Some(false))
@@ -171,13 +175,38 @@ impl Fitted {
     pub(crate) fn scenario_of_today(&self, factor: f64) -> Scenario {
         Scenario {
             is_today: true,
-            lasts_s: DAY_S.max(LONGER_AGES * self.age_s * f64::from(self.reading.evicts)),
+            lasts_s: DAY_S
+                .max(LONGER_AGES * self.fitted.age_s * f64::from(self.fitted.reading.evicts)),
             ..self.scenario(factor)
         }
     }
 
+    /// The traffic of a scenario divided by the recorded one, if this share of it does not grow.
+    pub(crate) fn factor(&self, scenario: &Scenario, constant_share: f64) -> f64 {
+        let constant = if scenario.is_today {
+            0.0
+        } else {
+            constant_share
+        };
+        (constant + (1.0 - constant) * scenario.factor) * self.fitted.today.busier
+    }
+
+    /// The factor by which the traffic of a class in [`Scenario::population`] grows.
+    pub(crate) fn class_factor(
+        &self,
+        scenario: &Scenario,
+        pattern: &FittedPattern,
+        class: &Rates,
+    ) -> f64 {
+        let traffic = scenario.population(pattern).traffic;
+        self.factor(
+            scenario,
+            (pattern.constant_per_s * traffic / class.touches).min(1.0),
+        ) / traffic
+    }
+
     pub(crate) fn forecast(&self, scenario: &Scenario) -> Forecast {
-        let factor = self.factor(scenario, self.constant_share);
+        let factor = self.factor(scenario, self.fitted.constant_share);
         // Keys without a TTL that go out of use would fill any memory, but only for as long as the sale lasts.
         let oldest_s = scenario.lasts_s + self.kept_today_s(scenario) / factor.max(1.0);
         let ages: Vec<f64> = ages()
@@ -189,20 +218,20 @@ impl Fitted {
             scenario: scenario.clone(),
             patterns: Vec::new(),
             protected: Vec::new(),
-            memory: vec![Members::all(self.unsampled_bytes); ages.len()],
+            memory: vec![Members::all(self.fitted.unsampled_bytes); ages.len()],
             policy_effects: vec![0.0; ages.len()],
-            reads_per_s: self.today.reads_per_s * factor,
-            other_misses: self.other_misses.times(factor),
+            reads_per_s: self.fitted.today.reads_per_s * factor,
+            other_misses: self.fitted.other_misses.times(factor),
             least_bytes: 0.0,
             least_at_best_bytes: 0.0,
             peak_bytes: 0.0,
             appended_bytes: Vec::new(),
-            protected_bytes: self.unsampled_bytes,
+            protected_bytes: self.fitted.unsampled_bytes,
             ages,
         };
         // The age up to which no key may be evicted.
         let mut kept_s = None;
-        for (place, pattern) in self.patterns.iter().enumerate() {
+        for (place, pattern) in self.fitted.patterns.iter().enumerate() {
             let grid = scenario.grid(pattern, place);
             let has_no_ttl = grid.ttls.iter().all(|(ttl_s, _)| ttl_s.is_infinite());
             let is_fixed = pattern.fixed.is_some() && scenario.policy.evicts_nothing();
@@ -239,7 +268,8 @@ impl Fitted {
             *rows = self.with_costs(&forecast.scenario, place, std::mem::take(rows));
         }
         self.add_expired(forecast);
-        (0..self.patterns.len()).for_each(|place| self.add_memory(forecast, place, oldest_s));
+        (0..self.fitted.patterns.len())
+            .for_each(|place| self.add_memory(forecast, place, oldest_s));
         // While long TTLs have not ended, the server looks less hard for expired keys. A cache must get past that state.
         for row in 1..forecast.memory.len() {
             let memory = &mut forecast.memory;
@@ -262,13 +292,13 @@ impl Fitted {
         if forecast.scenario.policy.evicts_nothing() {
             // Whatever the model explains, the keys that the server has today must fit.
             let scenario = &forecast.scenario;
-            if self.reading.uses_sample
+            if self.fitted.reading.uses_sample
                 && scenario.factor >= 1.0
                 && scenario.ttls_s.iter().all(Option::is_none)
             {
                 forecast.least_bytes = forecast
                     .least_bytes
-                    .max(self.check.memory_bytes.unwrap_or(0.0));
+                    .max(self.fitted.check.memory_bytes.unwrap_or(0.0));
             }
             forecast.peak_bytes = self.peak_room(forecast);
             forecast.least_bytes += forecast.peak_bytes;
@@ -281,20 +311,21 @@ impl Fitted {
 
     /// The age of the oldest keys when the sale begins. A log does not show them, but a server that evicts none has them.
     fn kept_today_s(&self, scenario: &Scenario) -> f64 {
-        let is_unseen = scenario.policy.evicts_nothing() && !self.reading.uses_sample;
+        let is_unseen = scenario.policy.evicts_nothing() && !self.fitted.reading.uses_sample;
         let ttls = self
+            .fitted
             .patterns
             .iter()
             .map(|one| one.population.grid.longest_ttl_s());
         ttls.filter(|ttl_s| is_unseen && ttl_s.is_finite())
-            .fold(self.age_s, f64::max)
+            .fold(self.fitted.age_s, f64::max)
     }
 
     fn add_expired(&self, forecast: &mut Forecast) {
-        if self.reading.is_exact && !forecast.scenario.policy.evicts_nothing() {
+        if self.fitted.reading.is_exact && !forecast.scenario.policy.evicts_nothing() {
             return;
         }
-        let ttls = self.patterns.iter().zip(&forecast.scenario.ttls_s);
+        let ttls = self.fitted.patterns.iter().zip(&forecast.scenario.ttls_s);
         let have_ttl: Vec<bool> = ttls
             .map(|(one, ttl_s)| ttl_s.map_or(one.has_ttl(), f64::is_finite))
             .collect();
@@ -315,12 +346,12 @@ impl Fitted {
             unknown_growth: scenario.unknown_growth,
             shared: scenario.shared.clone(),
             is_today: true,
-            ..self.scenario(1.0 / self.today.busier)
+            ..self.scenario(1.0 / self.fitted.today.busier)
         };
         let rows = self.rows(
             &recorded,
             place,
-            &self.patterns[place].population.grid,
+            &self.fitted.patterns[place].population.grid,
             ages,
         );
         rows.last().map_or(0.0, |row| row.keys.median()).max(1.0)
@@ -328,7 +359,7 @@ impl Fitted {
 
     /// Turns the keys of the pattern at a place into memory.
     fn add_memory(&self, forecast: &mut Forecast, place: usize, oldest_s: f64) {
-        let (pattern, scenario) = (&self.patterns[place], &forecast.scenario);
+        let (pattern, scenario) = (&self.fitted.patterns[place], &forecast.scenario);
         let factor = self.factor(scenario, pattern.options.constant_share);
         let copies = if scenario.growth(pattern) == KeyGrowth::PerVisitor {
             factor
@@ -366,7 +397,7 @@ impl Fitted {
 
     /// Converts the misses and the refills of the model to what a server counts and to what the database gets.
     fn with_costs(&self, scenario: &Scenario, place: usize, mut rows: Vec<Row>) -> Vec<Row> {
-        let pattern = &self.patterns[place];
+        let pattern = &self.fitted.patterns[place];
         let (costs, queries) = (pattern.costs, scenario.queries(pattern, place));
         let factor = self.factor(scenario, pattern.options.constant_share);
         for row in &mut rows {
@@ -385,7 +416,7 @@ impl Fitted {
 
     /// Returns the rows of a pattern that can be evicted.
     fn rows(&self, scenario: &Scenario, place: usize, grid: &Grid, ages: &[f64]) -> Vec<Row> {
-        let pattern = &self.patterns[place];
+        let pattern = &self.fitted.patterns[place];
         let population = scenario.population(pattern);
         let growth = scenario.growth(pattern);
         let grown = |class: &Rates| {
@@ -428,18 +459,22 @@ impl Fitted {
         }
         if let Some(periodic) = &pattern.periodic {
             let factor = self.factor(scenario, pattern.options.constant_share);
-            periodic.raise(&mut rows, ages, grid, (growth, factor));
+            for (row, age) in rows.iter_mut().zip(ages) {
+                let (misses, keys) = periodic.misses_and_keys(*age, grid, growth, factor);
+                row.misses_per_s = Members::of(|member| row.misses_per_s[member].max(misses));
+                row.keys = Members::of(|member| row.keys[member].max(keys));
+            }
         }
-        if self.missed_share < 1.0 {
+        if self.fitted.missed_share < 1.0 {
             // Writes spare misses that today's cache would have. A smaller cache has the additional ones all the same.
             let today = rows
-                .get(ages.partition_point(|age| *age < self.age_s))
+                .get(ages.partition_point(|age| *age < self.fitted.age_s))
                 .or(rows.last());
             let today = today.copied().unwrap_or_default().misses_per_s;
             for row in &mut rows {
                 let spared = Members::of(|member| row.misses_per_s[member].min(today[member]));
                 row.misses_per_s
-                    .add_scaled(self.missed_share - 1.0, &spared);
+                    .add_scaled(self.fitted.missed_share - 1.0, &spared);
             }
         }
         if let Some(last) = rows.last_mut() {
@@ -448,7 +483,7 @@ impl Fitted {
                 last.keys = Members::of(|member| last.keys[member].max(pattern.keys_today));
             }
         }
-        match self.reading.is_exact {
+        match self.fitted.reading.is_exact {
             true => rows,
             false => with_sampled_eviction(&rows, &Row::default(), Row::add),
         }
@@ -569,17 +604,17 @@ impl Forecast {
     }
 
     /// The highest factor by which a TTL is longer than today.
-    fn longer_ttl(&self, fitted: &Fitted) -> f64 {
-        let ttls = fitted.patterns.iter().zip(&self.scenario.ttls_s);
+    fn longer_ttl(&self, predictor: &Predictor) -> f64 {
+        let ttls = predictor.fitted.patterns.iter().zip(&self.scenario.ttls_s);
         let longer =
             ttls.filter_map(|(one, ttl_s)| Some((*ttl_s)? / one.population.grid.longest_ttl_s()));
         longer.fold(1.0, f64::max)
     }
 
-    fn continues_a_catalogue(&self, fitted: &Fitted) -> bool {
+    fn continues_a_catalogue(&self, predictor: &Predictor) -> bool {
         let is_catalogue = |one: &FittedPattern| self.scenario.growth(one) == KeyGrowth::Same;
-        self.scenario.factor * fitted.today.busier != 1.0
-            && fitted.patterns.iter().any(is_catalogue)
+        self.scenario.factor * predictor.fitted.today.busier != 1.0
+            && predictor.fitted.patterns.iter().any(is_catalogue)
     }
 
     /// Returns the misses and the reads per second for each age.
@@ -603,35 +638,38 @@ impl Forecast {
     }
 
     /// Returns the share of the anchor's correction that holds for this traffic: none from twice or half the recorded one on.
-    fn anchor_share(&self, fitted: &Fitted) -> f64 {
-        (1.0 - (self.scenario.factor * fitted.today.busier).log2().abs()).max(0.0)
+    fn anchor_share(&self, predictor: &Predictor) -> f64 {
+        (1.0 - (self.scenario.factor * predictor.fitted.today.busier)
+            .log2()
+            .abs())
+        .max(0.0)
     }
 
-    fn extrapolation(&self, fitted: &Fitted, keys: f64, bytes: f64) -> Extrapolation {
-        let is_own_policy = fitted.policy.as_ref() == Some(&self.scenario.policy);
-        let anchor = fitted
+    fn extrapolation(&self, predictor: &Predictor, keys: f64, bytes: f64) -> Extrapolation {
+        let is_own_policy = predictor.fitted.policy.as_ref() == Some(&self.scenario.policy);
+        let anchor = predictor
             .anchor
             .filter(|_| self.scenario.ttls_s.iter().all(Option::is_none));
         let larger = anchor.map_or(1.0, |anchor| bytes / anchor.bytes);
         let distance = anchor.map_or(1.0, |_| {
-            (larger.log2().abs() + 1.0 - self.anchor_share(fitted)).min(1.0)
+            (larger.log2().abs() + 1.0 - self.anchor_share(predictor)).min(1.0)
         });
         let effect = self.policy_effect(bytes).ln_1p();
         Extrapolation {
             keys,
-            longer_ttl: self.longer_ttl(fitted),
+            longer_ttl: self.longer_ttl(predictor),
             policy_effect: if is_own_policy {
                 effect * distance
             } else {
-                effect.hypot(fitted.anchor.map_or(0.0, |anchor| anchor.policy_effect))
+                effect.hypot(predictor.anchor.map_or(0.0, |anchor| anchor.policy_effect))
             },
             traffic_factor: self.scenario.factor,
             continues_footprint: false,
             distance,
-            chance: anchor.map_or(0.0, |anchor| anchor.chance() * self.anchor_share(fitted)),
+            chance: anchor.map_or(0.0, |anchor| anchor.chance() * self.anchor_share(predictor)),
             correction: 0.0,
-            beyond_full: if fitted.reading.evicts {
-                larger.max(1.0).ln() * self.anchor_share(fitted)
+            beyond_full: if predictor.fitted.reading.evicts {
+                larger.max(1.0).ln() * self.anchor_share(predictor)
             } else {
                 0.0
             },
@@ -639,24 +677,24 @@ impl Forecast {
     }
 
     /// Returns the misses of caches of all sizes by the model alone.
-    pub(crate) fn modelled_curve(&self, fitted: &Fitted) -> MissCurve {
+    pub(crate) fn modelled_curve(&self, predictor: &Predictor) -> MissCurve {
         let scenario = &self.scenario;
         let ([misses, reads], database) = (self.misses_and_reads(), self.database());
-        let further =
-            fitted.today.further_misses_per_s * self.reads_per_s / fitted.today.reads_per_s;
+        let further = predictor.fitted.today.further_misses_per_s * self.reads_per_s
+            / predictor.fitted.today.reads_per_s;
         let is_plain = !scenario.visitors_repeat
             && scenario.ttls_s.iter().all(Option::is_none)
             && self.protected_bytes == 0.0
             && scenario.shared.is_empty()
-            && fitted.constant_share == 0.0;
-        let footprints = fitted.footprints.as_ref().filter(|_| is_plain);
+            && predictor.fitted.constant_share == 0.0;
+        let footprints = predictor.fitted.footprints.as_ref().filter(|_| is_plain);
         let footprints = footprints.map(|all| {
             all.curve(
-                scenario.factor * fitted.today.busier,
+                scenario.factor * predictor.fitted.today.busier,
                 scenario.unknown_growth,
             )
         });
-        let is_continued = self.continues_a_catalogue(fitted);
+        let is_continued = self.continues_a_catalogue(predictor);
         let seen = footprints
             .iter()
             .flatten()
@@ -677,22 +715,26 @@ impl Forecast {
                     .powf(weight)
             });
             let ratios = misses.over(&reads);
-            let anchored = fitted.anchor.map_or(ratios, |anchor| {
-                anchor.corrected(ratios, self.anchor_share(fitted))
+            let anchored = predictor.anchor.map_or(ratios, |anchor| {
+                anchor.corrected(ratios, self.anchor_share(predictor))
             });
             let factors =
                 Members::of(|member| (anchored[member] + 1e-12) / (ratios[member] + 1e-12));
             let cache = Extrapolation {
-                continues_footprint: fitted.footprints.is_some() && weight <= 0.5,
+                continues_footprint: predictor.fitted.footprints.is_some() && weight <= 0.5,
                 correction: factors.median().clamp(0.1, 10.0).ln(),
-                ..self.extrapolation(fitted, keys, bytes)
+                ..self.extrapolation(predictor, keys, bytes)
             };
             let ratios = [
                 anchored,
                 Members::of(|member| database[member] * factors[member] / self.reads_per_s),
             ];
-            let [misses, database] =
-                ratios.map(|one| fitted.uncertainty.estimate(one.times(blend), cache));
+            let [misses, database] = ratios.map(|one| {
+                predictor
+                    .fitted
+                    .uncertainty
+                    .estimate(one.times(blend), cache)
+            });
             MissPoint {
                 seconds,
                 keys,
@@ -701,7 +743,7 @@ impl Forecast {
                 database,
             }
         };
-        self.curve_of(point, fitted.anchor.map(|anchor| anchor.bytes))
+        self.curve_of(point, predictor.anchor.map(|anchor| anchor.bytes))
     }
 
     /// Makes a curve of the caches that `point` returns for an age, a number of keys and their memory. One of them has `today_bytes`.
@@ -748,12 +790,12 @@ impl Forecast {
     }
 
     /// Returns for each age the requests per second that reach the database when an empty cache has run for that long.
-    pub(crate) fn warming(&self, fitted: &Fitted) -> Vec<(f64, f64)> {
+    pub(crate) fn warming(&self, predictor: &Predictor) -> Vec<(f64, f64)> {
         let medians = self
             .database()
             .into_iter()
-            .map(|row| fitted.today.burst * row.median().min(self.reads_per_s));
-        let older = if fitted.reading.is_exact {
+            .map(|row| predictor.fitted.today.burst * row.median().min(self.reads_per_s));
+        let older = if predictor.fitted.reading.is_exact {
             1.0
         } else {
             sampled_eviction_age()

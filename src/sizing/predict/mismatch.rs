@@ -1,14 +1,13 @@
 //! What is shown instead of an order if the sources contradict each other.
 
+use super::predictor::Predictor;
 use crate::details::{Compared, Mismatch, Quantity};
-use crate::fit::fitted::Fitted;
 use crate::fit::today::Disagreement;
-use crate::model::members::Members;
 
-impl Fitted {
+impl Predictor {
     /// Puts the model next to the server, without the assumptions by which the fit has tried to reconcile them.
     pub fn mismatch(&self) -> Option<Mismatch> {
-        let (disagreement, mut plain) = (self.disagreement.clone()?, self.clone());
+        let (disagreement, mut plain) = (self.fitted.disagreement.clone()?, self.fitted.clone());
         let figure =
             |name, quantity, server, model| Some((name, quantity, Compared { server, model }));
         let cause = match disagreement {
@@ -22,26 +21,23 @@ impl Fitted {
                 stored_per_s,
                 ..
             } => {
-                (plain.missed_share, plain.other_misses) = (1.0, Members::ZERO);
-                if let Some(hit_ratio) = &mut plain.check.hit_ratio {
-                    hit_ratio.model = (1.0 - stored_per_s / self.today.reads_per_s).max(0.0);
-                }
+                plain = plain.without_writes();
                 figure("misses", Quantity::PerSecond, misses_per_s, stored_per_s)
             }
             Disagreement::NoReuse { used_per_s, .. } => figure(
                 "reads that the idle times show",
                 Quantity::PerSecond,
-                self.today.reads_per_s,
+                self.fitted.today.reads_per_s,
                 used_per_s,
             ),
             Disagreement::SlowedDown { .. } => None,
         };
-        let today = plain.forecast(&self.scenario_of_today(1.0 / self.today.busier));
+        let plain = Self::of_model(plain, self.replay);
         Some(Mismatch {
             reason: disagreement.to_string(),
             cause,
-            curve: today.curve(&plain).shown(),
-            check: plain.check,
+            curve: plain.curve(&plain.as_recorded()).shown(),
+            check: plain.fitted.check,
         })
     }
 }

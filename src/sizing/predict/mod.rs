@@ -1,7 +1,7 @@
 //! Computes what caches of all sizes do with some traffic, from the model and from what a watch has observed.
 
+pub(crate) mod anchor;
 pub(crate) mod collections;
-pub(crate) mod constant_traffic;
 pub(crate) mod expired;
 pub(crate) mod forecast;
 pub(crate) mod invariants;
@@ -9,11 +9,12 @@ pub(crate) mod mismatch;
 pub(crate) mod other_policy;
 pub mod outlook;
 pub(crate) mod peak;
-pub(crate) mod periodic;
 pub(crate) mod policy_rows;
+pub mod predictor;
 pub(crate) mod queries;
 pub(crate) mod reference;
 pub(crate) mod self_test;
 pub(crate) mod steady_state;
 pub(crate) mod traffic_model;
 pub(crate) mod unobserved;
+pub mod watch_alone;

@@ -2,9 +2,12 @@
 //!
 //! All sizes are the `maxmemory` of all masters together.
 
+use std::ops::Range;
+
 use crate::answer::{Curve, CurvePoint, Estimate};
 use crate::miss_curve::least_bytes;
 use crate::sample::watch::length::Turnover;
+use crate::watch::watched::Watched;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -27,6 +30,8 @@ pub struct Outlook {
     /// Present if it evicts, so that only a watch shows what more memory would hold.
     pub turnover: Option<Turnover>,
     pub watch: Option<Observation>,
+    /// False if the curves come from a watch alone.
+    pub has_model: bool,
     /// The share of the keys' memory that has no TTL, if a volatile policy is in use or compared, and that share matters.
     pub unevictable_share: Option<f64>,
     pub curves: Vec<PolicyCurve>,
@@ -51,6 +56,23 @@ pub struct Observation {
 }
 
 impl Observation {
+    pub(super) fn new(
+        watched: &Watched,
+        sizes: Range<f64>,
+        unobserved_policies: Vec<String>,
+    ) -> Self {
+        let periods = watched.periods.iter();
+        Self {
+            seconds: watched.seconds,
+            smallest_observed_bytes: sizes.start as u64,
+            largest_observed_bytes: sizes.end.is_finite().then(|| sizes.end.ceil() as u64),
+            unobserved_policies,
+            hit_ratios: periods
+                .map(|(at_s, lookups)| (*at_s, lookups.hit_ratio()))
+                .collect(),
+        }
+    }
+
     /// The lowest and the highest of the hit ratios.
     pub fn extremes(&self) -> Option<[f64; 2]> {
         let all = self.hit_ratios.iter().filter_map(|(_, hits)| *hits);

@@ -1,29 +1,10 @@
 //! The memory beyond the mean that a server needs if it evicts nothing, because it then refuses writes at its highest moment.
 
 use super::forecast::{Forecast, Scenario};
+use super::predictor::Predictor;
 use crate::chance::SIGMAS;
-use crate::fit::fitted::{Fitted, FittedPattern};
-use crate::log::{Log, Logged};
+use crate::fit::fitted::FittedPattern;
 use cachebench_model::ServerMemoryExt as _;
-
-/// The share by which the bursts of a log raise the touches within a TTL, beyond chance. The keys rise by no more.
-pub(crate) fn burst_share(log: &Log, logged: &Logged, ttl_s: f64) -> f64 {
-    let own = log
-        .touches
-        .iter()
-        .filter(|touch| log.keys[touch.key as usize].pattern == logged.place);
-    let times: Vec<f64> = own.map(|touch| touch.at).collect();
-    let per_s = times.len().max(1) as f64 / log.touches_s;
-    // The largest excess of any span over the mean, which is the backlog of a queue that is served at the mean rate.
-    let (mut backlog, mut most) = (0.0_f64, 0.0_f64);
-    for pair in times.windows(2) {
-        backlog = (backlog + 1.0 - per_s * (pair[1] - pair[0])).max(0.0);
-        most = most.max(backlog);
-    }
-    // For a shorter TTL, the execution of the log shows the peak itself.
-    (most - SIGMAS * (times.len() as f64).sqrt() / 2.0).max(0.0)
-        / (per_s * ttl_s.max(log.touches_s))
-}
 
 impl FittedPattern {
     /// The variance of the memory of so many `keys` with so many `bytes`, as keys and members come and go.
@@ -47,12 +28,12 @@ impl FittedPattern {
     }
 }
 
-impl Fitted {
+impl Predictor {
     /// The room for bursts, for chance, and for hash tables while they double.
     pub(crate) fn peak_room(&self, forecast: &Forecast) -> f64 {
         let scenario = &forecast.scenario;
         let (mut bursts, mut chance, mut all_keys, mut with_ttl) = (0.0, 0.0, 0.0, 0.0);
-        for (place, pattern) in self.patterns.iter().enumerate() {
+        for (place, pattern) in self.fitted.patterns.iter().enumerate() {
             let Some(row) = forecast.patterns[place].last() else {
                 continue;
             };
@@ -73,11 +54,13 @@ impl Fitted {
             with_ttl += if pattern.has_ttl() { keys } else { 0.0 };
         }
         // A sample shows only the sum of all bursts, and some of that is chance.
-        let sampled = (self.rise_bytes * scenario.factor * self.today.busier).hypot(chance.sqrt());
+        let sampled = (self.fitted.rise_bytes * scenario.factor * self.fitted.today.busier)
+            .hypot(chance.sqrt());
         let room = sampled.max(bursts + chance.sqrt());
         let higher = 1.0 + room / forecast.least_bytes.max(1.0);
         let table = |keys: f64| {
-            self.server
+            self.fitted
+                .server
                 .memory()
                 .table_bytes(u64::from((keys * higher) as u32)) as f64
         };
@@ -90,11 +73,14 @@ impl Fitted {
             return 0.0;
         }
         let [idle, busy] = self
+            .fitted
             .server
             .memory()
             .client_bytes()
             .map(|bytes| bytes as f64);
-        let each = scenario.factor * self.today.busier * (busy + self.basis.mean_key_bytes) - idle;
-        self.clients.unwrap_or(clients) as f64 * each.max(0.0)
+        let each =
+            scenario.factor * self.fitted.today.busier * (busy + self.fitted.basis.mean_key_bytes)
+                - idle;
+        self.fitted.clients.unwrap_or(clients) as f64 * each.max(0.0)
     }
 }

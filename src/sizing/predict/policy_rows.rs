@@ -2,11 +2,9 @@
 
 use super::forecast::{Forecast, Row};
 use super::other_policy::{Evictable, ExtraMisses};
-use crate::fit::fitted::Fitted;
+use super::predictor::Predictor;
 use crate::model::formulas::sampled_eviction_age;
 use crate::model::members::Members;
-use crate::policy::Policy;
-use crate::scaled_traffic::ScaledTraffic;
 
 /// Every third row is simulated, which is one for each doubling of the eviction age.
 const ROWS_PER_TRIAL: usize = 3;
@@ -15,20 +13,11 @@ const EVICTED_SHARE_MIN: f64 = 0.001;
 /// Redis's clock for idle times counts whole seconds, so shorter ages are not simulated.
 const AGE_MIN_S: f64 = 1.0;
 
-impl Fitted {
-    /// Whether the simulator knows `policy`.
-    pub(crate) fn can_simulate(&self, policy: &Policy) -> bool {
-        let no_traffic = ScaledTraffic {
-            touches: Vec::new(),
-            patterns: 0,
-            cache_bytes: 1,
-        };
-        (self.replay)(&no_traffic, &policy.0).is_some()
-    }
-
+impl Predictor {
     pub(crate) fn apply_policy(&self, forecast: &mut Forecast) {
-        let places =
-            Vec::from_iter((0..self.patterns.len()).filter(|place| !forecast.protected[*place]));
+        let places = Vec::from_iter(
+            (0..self.fitted.patterns.len()).filter(|place| !forecast.protected[*place]),
+        );
         let totals = |value: fn(&Row) -> &Members| {
             forecast.sum(value, Members::ZERO, |place| places.contains(&place))
         };
@@ -92,7 +81,7 @@ impl Fitted {
                 scenario.policy.0, scenario.ttls_s
             );
             let age_s = forecast.ages[row]
-                * if self.reading.is_exact {
+                * if self.fitted.reading.is_exact {
                     1.0
                 } else {
                     sampled_eviction_age()

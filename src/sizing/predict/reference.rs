@@ -4,17 +4,15 @@
 use std::rc::Rc;
 
 use super::forecast::{Forecast, Scenario};
-use super::unobserved::Continuation;
+use super::predictor::Predictor;
+use super::unobserved::larger_multiples;
 use crate::answer::Estimate;
-use crate::fit::fitted::Fitted;
 use crate::fit::uncertainty::POLICY_EFFECT_ERROR;
 use crate::key_growth::KeyGrowth;
 use crate::miss_curve::{MissCurve, MissPoint, combined};
 use crate::policy::Policy;
 use crate::watch::observed::Point;
 
-/// The sizes beyond the observed ones: four for each doubling, up to 64 times the largest.
-const STEPS: i32 = 24;
 /// Keeps quotients of miss ratios finite.
 const TINY: f64 = 1e-9;
 
@@ -28,33 +26,44 @@ pub(crate) struct Reference {
     pub(crate) smallest: f64,
 }
 
-impl Fitted {
+impl Predictor {
     /// The memory of the keys on today's server.
     pub(crate) fn today_bytes(&self) -> Option<f64> {
-        Some(self.check.memory_bytes? * self.watched.as_ref().map_or(1.0, |watched| watched.memory))
+        Some(self.fitted.check.memory_bytes? * self.watched_memory())
+    }
+
+    /// The memory of the keys during the watch, divided by that during the sample.
+    pub(super) fn watched_memory(&self) -> f64 {
+        let changed = self
+            .watched
+            .as_ref()
+            .filter(|watched| !(watched.evicts && self.fitted.reading.evicts));
+        changed.map_or(1.0, |watched| watched.memory)
     }
 
     /// The traffic of the watch, or else of the sample, divided by that of today's busiest time.
     pub(crate) fn observed_traffic(&self) -> f64 {
-        self.watched.as_ref().map_or(1.0, |watched| watched.traffic) / self.today.busier
+        self.watched.as_ref().map_or(1.0, |watched| {
+            watched.observed.lookups_per_s / self.fitted.today.reads_per_s
+        }) / self.fitted.today.busier
     }
 
     pub(crate) fn is_observed(&self, policy: &Policy) -> bool {
         self.watched.is_some()
             && self
                 .reference(policy)
-                .is_some_and(|reference| reference.policy == self.replayed_policy(policy))
+                .is_some_and(|reference| reference.policy == policy.replayed())
     }
 
     /// Returns that of today's policy if a watch does not show this one, and `None` if nothing is known better than by the model.
     pub(crate) fn reference(&self, policy: &Policy) -> Option<Rc<Reference>> {
-        let policy = self.replayed_policy(policy);
+        let policy = policy.replayed();
         if let Some(known) = self.references.borrow().get(&policy.0) {
             return Some(Rc::clone(known));
         }
         let today_bytes = self
             .today_bytes()
-            .filter(|bytes| *bytes > self.unsampled_bytes)?;
+            .filter(|bytes| *bytes > self.fitted.unsampled_bytes)?;
         let points = match &self.watched {
             Some(watched) => Some(watched.observed.curve(&policy)),
             None if self.turnover.is_some() || self.anchor.is_some() => None,
@@ -89,7 +98,7 @@ impl Fitted {
     fn as_measured(&self, model: Estimate, policy: &Policy) -> Estimate {
         let anchor = self
             .anchor
-            .filter(|_| self.turnover.is_none() || self.policy.as_ref() == Some(policy));
+            .filter(|_| self.turnover.is_none() || self.fitted.policy.as_ref() == Some(policy));
         anchor.map_or(model, |anchor| {
             let [value, low, high] = [0.0, -1.0, 1.0]
                 .map(|side| (anchor.measured * (side * anchor.chance()).exp()).min(1.0));
@@ -109,8 +118,8 @@ impl Fitted {
         model: &MissCurve,
         today_bytes: f64,
     ) -> Option<MissCurve> {
-        let unit = today_bytes - self.unsampled_bytes;
-        let bytes = |multiple: f64| self.unsampled_bytes + multiple * unit;
+        let unit = today_bytes - self.fitted.unsampled_bytes;
+        let bytes = |multiple: f64| self.fitted.unsampled_bytes + multiple * unit;
         let (&(smallest, first), &(largest, edge)) = observed.first().zip(observed.last())?;
         let mut curve = MissCurve::from_bytes(0.0, 0.0);
         let add = |curve: &mut MissCurve, bytes: f64, misses| {
@@ -137,27 +146,25 @@ impl Fitted {
             let mut misses = combined(point.misses, first, shifted);
             misses.high = misses
                 .high
-                .max(below.most_below(point.bytes / bytes(smallest), self.check.misfit));
+                .max(below.most_below(point.bytes / bytes(smallest), self.fitted.check.misfit));
             add(&mut curve, point.bytes, misses);
         }
-        let today = observed.iter().find(|(multiple, _)| *multiple >= 1.0)?.1;
         for &(multiple, misses) in observed {
-            // By chance, a replay can miss less often in a smaller cache.
-            let least = if multiple < 1.0 { today } else { misses };
-            add(
-                &mut curve,
-                bytes(multiple),
-                combined(misses, least, f64::max),
-            );
+            add(&mut curve, bytes(multiple), misses);
         }
-
-        let Some(beyond) = self.beyond((largest, edge), today.value, |multiple| {
-            curve.at(bytes(multiple)).misses.value
-        }) else {
+        let beyond = match &self.watched {
+            Some(watched) => self
+                .continuation(edge)
+                .after_watch(watched, largest, |multiple| {
+                    curve.at(bytes(multiple)).misses.value
+                }),
+            None => Some(self.continuation(edge)),
+        };
+        let Some(beyond) = beyond else {
             return Some(curve);
         };
         let at_edge = model.at(bytes(largest)).misses.value;
-        for multiple in (1..=STEPS).map(|step| (f64::from(step) / 4.0).exp2()) {
+        for multiple in larger_multiples() {
             let bytes = bytes(largest * multiple);
             let modelled = combined(model.at(bytes).misses, edge, |ratio, _| {
                 (ratio + TINY) * edge.value / (at_edge + TINY)
@@ -171,30 +178,10 @@ impl Fitted {
         Some(curve)
     }
 
-    /// How the curve continues after its last observed point, or `None` if a watch has observed all sizes.
-    fn beyond(
-        &self,
-        (largest, edge): Point,
-        todays_misses: f64,
-        misses_at: impl Fn(f64) -> f64,
-    ) -> Option<Continuation> {
-        let mut beyond = self.continuation(edge);
-        let Some(watched) = &self.watched else {
-            return Some(beyond);
-        };
-        let from = (largest / 2.0).max(1.0);
-        let unavoidable = edge.value - todays_misses * watched.observed.unknown_share();
-        beyond.unavoidable = beyond.unavoidable.max(unavoidable);
-        watched
-            .reach
-            .is_finite()
-            .then(|| beyond.after(misses_at(from), (largest / from).log2()))
-    }
-
     /// How many times as much memory keeps keys as long as today, because more visitors have more keys of their own.
     pub(crate) fn copies(&self, scenario: &Scenario) -> f64 {
         let (mut all, mut own) = (f64::MIN_POSITIVE, 0.0);
-        for pattern in &self.patterns {
+        for pattern in &self.fitted.patterns {
             let bytes = pattern.keys_today * pattern.bytes_today;
             all += bytes;
             own += bytes * f64::from(scenario.growth(pattern) == KeyGrowth::PerVisitor);
@@ -203,32 +190,19 @@ impl Fitted {
     }
 }
 
-impl Forecast {
-    /// Returns the misses of caches of all sizes.
-    pub(crate) fn curve(&self, fitted: &Fitted) -> MissCurve {
-        let (model, scenario) = (self.modelled_curve(fitted), &self.scenario);
-        let curve = match fitted.reference(&scenario.policy) {
-            Some(reference) => reference.correct(&model, self, fitted),
-            None => model,
-        };
-        match fitted
-            .today_bytes()
-            .filter(|_| fitted.unsampled_bytes > 0.0 && !scenario.policy.evicts_nothing())
-        {
-            Some(today_bytes) => curve.with_evictable(fitted.unsampled_bytes, today_bytes),
-            None => curve,
-        }
-    }
-}
-
 impl Reference {
-    fn correct(&self, model: &MissCurve, forecast: &Forecast, fitted: &Fitted) -> MissCurve {
-        let (scenario, copies) = (&forecast.scenario, fitted.copies(&forecast.scenario));
-        let fixed =
-            fitted.unsampled_bytes * (1.0 - copies) + forecast.appended_bytes.iter().sum::<f64>();
+    pub(super) fn correct(
+        &self,
+        model: &MissCurve,
+        forecast: &Forecast,
+        predictor: &Predictor,
+    ) -> MissCurve {
+        let (scenario, copies) = (&forecast.scenario, predictor.copies(&forecast.scenario));
+        let fixed = predictor.fitted.unsampled_bytes * (1.0 - copies)
+            + forecast.appended_bytes.iter().sum::<f64>();
         let in_scenario = |bytes: f64| fixed + bytes * copies;
         let distance = match scenario.ttls_s.iter().all(Option::is_none) {
-            true => (scenario.factor / fitted.observed_traffic())
+            true => (scenario.factor / predictor.observed_traffic())
                 .log2()
                 .abs()
                 .min(1.0),

@@ -1,5 +1,6 @@
 //! Tests the method on the user's own trace: predicts today's hit ratios from a random part of today's requests.
 
+use super::predictor::Predictor;
 use crate::answer::SelfTestPoint;
 use crate::fit::evidence::{Given, PatternOptions, Sources};
 use crate::fit::fitted::Fitted;
@@ -46,8 +47,8 @@ pub(crate) fn self_test(
         options: &|_| PatternOptions::default(),
         ..sources.clone()
     };
-    let part = Fitted::new(&part, 1.0).ok()?;
-    let predicted = part.forecast(&part.scenario(traffic_factor)).curve(&part);
+    let part = Predictor::new(&part, 1.0).ok()?;
+    let predicted = part.curve(&part.forecast(&part.scenario(traffic_factor)));
     let actual = fitted.footprints(log, sources).curve(1.0, KeyGrowth::Same);
     let all_bytes = actual.iter().rfind(|point| point.is_seen)?.bytes;
     let points = TESTED_SIZES.iter().filter_map(|share| {

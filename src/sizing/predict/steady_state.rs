@@ -1,13 +1,14 @@
 //! Computes from the fitted model the curves of today's traffic, by `maxmemory` and policy.
 
+use super::anchor::Anchor;
 use super::forecast::{Forecast, Scenario};
 use super::outlook::Observation;
 use super::outlook::{Outlook, PolicyCurve};
+use super::predictor::Predictor;
 use crate::advice::{Advice, ServerKind};
 use crate::answer::{Curve, CurvePoint};
 use crate::chance::FIGURE_ERROR_MAX;
-use crate::fit::anchor::Anchor;
-use crate::fit::fitted::{Fitted, FittedPattern};
+use crate::fit::fitted::FittedPattern;
 use crate::fit::reading::FULL;
 use crate::model::members::{Between, Members};
 use crate::policy::Policy;
@@ -17,38 +18,36 @@ const ROUGH_FACTOR: f64 = 5.0;
 /// Ranges are factors of the odds of a hit, so they collapse below this hit ratio.
 const THRASHING: f64 = 0.1;
 
-impl Fitted {
-    fn as_recorded(&self) -> Forecast {
-        self.forecast(&self.scenario_of_today(1.0 / self.today.busier))
+impl Predictor {
+    pub(super) fn as_recorded(&self) -> Forecast {
+        self.forecast(&self.scenario_of_today(1.0 / self.fitted.today.busier))
     }
 
     pub(crate) fn find_anchor(&self) -> Option<Anchor> {
         let measured = 1.0
-            - self
-                .today
-                .hit_ratio
-                .filter(|_| self.check.hit_ratio.is_some() && self.footprints.is_none())?;
-        let (bytes, forecast) = (self.check.memory_bytes?, self.as_recorded());
+            - self.fitted.today.hit_ratio.filter(|_| {
+                self.fitted.check.hit_ratio.is_some() && self.fitted.footprints.is_none()
+            })?;
+        let (bytes, forecast) = (self.fitted.check.memory_bytes?, self.as_recorded());
         let [misses, reads] = forecast.misses_and_reads();
         let found = Between::find(&forecast.memory, bytes);
         // A server that does not evict has all keys up to an age, whatever memory a member of the fit needs for them.
         let filled = forecast
             .ages
-            .partition_point(|age| *age < self.age_s || self.reading.has_fixed_keys)
+            .partition_point(|age| *age < self.fitted.age_s || self.fitted.reading.has_fixed_keys)
             .min(misses.len().checked_sub(1)?);
-        let [misses, reads] =
-            [misses, reads].map(
-                |rows| match self.reading.uses_sample && !self.reading.evicts {
-                    true => rows[filled],
-                    false => Members::of(|member| found[member].value(|row| rows[row][member])),
-                },
-            );
+        let [misses, reads] = [misses, reads].map(|rows| {
+            match self.fitted.reading.uses_sample && !self.fitted.reading.evicts {
+                true => rows[filled],
+                false => Members::of(|member| found[member].value(|row| rows[row][member])),
+            }
+        });
         Some(Anchor {
             policy_effect: forecast.policy_effect(bytes),
             bytes,
             model: misses.over(&reads),
             measured,
-            counted: measured * self.today.reads_per_s * self.today.seconds,
+            counted: measured * self.fitted.today.reads_per_s * self.fitted.today.seconds,
         })
     }
 
@@ -56,31 +55,23 @@ impl Fitted {
     pub fn usual_policies(&self) -> Vec<String> {
         let today = self.scenario(1.0).policy;
         // memcached has no other policy.
-        if self.server_kind == ServerKind::Memcached {
+        if self.fitted.server_kind == ServerKind::Memcached {
             return vec![today.0];
         }
-        let scope = if today.evicts_only_with_ttl() && self.lasting_share().is_none() {
-            "volatile"
-        } else {
-            "allkeys"
-        };
-        let others = ["lru", "lfu"].map(|name| format!("{scope}-{name}"));
-        [today.0.clone()]
-            .into_iter()
-            .chain(others.into_iter().filter(|name| *name != today.0))
-            .collect()
+        today.with_rivals(self.lasting_share().is_some())
     }
 
     /// The share of the keys' memory that a volatile policy cannot evict, if it is enough to matter.
     fn lasting_share(&self) -> Option<f64> {
         let bytes = |pattern: &FittedPattern| pattern.keys_today * pattern.bytes_today;
         let lasting: f64 = self
+            .fitted
             .patterns
             .iter()
             .filter(|pattern| !pattern.has_ttl())
             .map(bytes)
             .sum();
-        let share = lasting / self.patterns.iter().map(bytes).sum::<f64>();
+        let share = lasting / self.fitted.patterns.iter().map(bytes).sum::<f64>();
         let share = self
             .watched
             .as_ref()
@@ -92,32 +83,35 @@ impl Fitted {
     fn doubt(&self) -> Option<String> {
         let bytes = |pattern: &FittedPattern| pattern.keys_today * pattern.bytes_today;
         let unshown: f64 = self
+            .fitted
             .patterns
             .iter()
             .filter(|pattern| pattern.lacks_misses)
             .map(bytes)
             .sum();
         let fills_limit = self
+            .fitted
             .maxmemory_bytes
-            .zip(self.check.memory_bytes)
+            .zip(self.fitted.check.memory_bytes)
             .is_some_and(|(limit, keys)| limit > 0 && keys > FULL[0] * limit as f64);
         let is_unexplained = self
+            .fitted
             .today
             .misses_per_s()
-            .is_some_and(|all| all > 0.0 && self.other_misses.median() > all / 2.0);
+            .is_some_and(|all| all > 0.0 && self.fitted.other_misses.median() > all / 2.0);
         let why = if self.thrashes() {
             "nearly all keys are evicted before they are read again, so nothing shows at which size they would hit".to_owned()
-        } else if !self.reading.uses_sample && self.watched.is_none() {
-            match self.anchor.filter(|_| self.other_bytes.is_some()) {
+        } else if !self.fitted.reading.uses_sample && self.watched.is_none() {
+            match self.anchor.filter(|_| self.fitted.other_bytes.is_some()) {
                 // The answer itself says what observes other sizes.
-                _ if self.server_kind == ServerKind::Memcached && self.check.memory_bytes.is_some() => "only the log shows how the keys are used".to_owned(),
+                _ if self.fitted.server_kind == ServerKind::Memcached && self.fitted.check.memory_bytes.is_some() => "only the log shows how the keys are used".to_owned(),
                 Some(_) => "only the log shows how the keys are used. `cachebench capture --watch` follows them for longer".to_owned(),
-                None => format!("only the log shows how the keys are used; {}", Advice::LogWithSample.text(self.server_kind)),
+                None => format!("only the log shows how the keys are used; {}", Advice::LogWithSample.text(self.fitted.server_kind)),
             }
-        } else if fills_limit && !self.reading.evicts && is_unexplained {
+        } else if fills_limit && !self.fitted.reading.evicts && is_unexplained {
             "the server seems to be full and to refuse writes, so its keys do not show what the application would store".to_owned()
         } else if !self.watched.as_ref().is_some_and(|watched| watched.evicts)
-            && 2.0 * unshown > self.patterns.iter().map(bytes).sum()
+            && 2.0 * unshown > self.fitted.patterns.iter().map(bytes).sum()
         {
             "the log does not show what follows a miss. If the application does not store a missing key again, less memory or another \
              policy can be far worse".to_owned()
@@ -131,27 +125,31 @@ impl Fitted {
     fn thrashes(&self) -> bool {
         self.turnover.is_some()
             && self.watched.is_none()
-            && self.today.hit_ratio.is_some_and(|hits| hits < THRASHING)
+            && self
+                .fitted
+                .today
+                .hit_ratio
+                .is_some_and(|hits| hits < THRASHING)
     }
 
     /// The memory of the keys that the policy of a `forecast` cannot evict.
     fn kept_bytes(&self, forecast: &Forecast) -> f64 {
         match (
             forecast.scenario.policy.evicts_nothing(),
-            self.check.memory_bytes,
+            self.fitted.check.memory_bytes,
         ) {
             // The keys without a TTL that today's server evicts would pile up.
             (false, _)
                 if forecast.protected.contains(&true)
                     && self.turnover.is_some()
-                    && self.policy.as_ref().is_some_and(Policy::evicts_all) =>
+                    && self.fitted.policy.as_ref().is_some_and(Policy::evicts_all) =>
             {
                 self.forecast(&Scenario {
                     is_today: false,
                     ..forecast.scenario.clone()
                 })
                 .protected_bytes
-                    - self.unsampled_bytes
+                    - self.fitted.unsampled_bytes
             }
             (false, _) => {
                 let watched = self
@@ -161,34 +159,39 @@ impl Fitted {
                 let at_end = watched
                     .zip(self.today_bytes())
                     .map_or(0.0, |(watched, today)| {
-                        watched.lasting.min(1.0) * (today - self.unsampled_bytes)
+                        watched.lasting.min(1.0) * (today - self.fitted.unsampled_bytes)
                     });
-                at_end.max(forecast.protected_bytes - self.unsampled_bytes)
+                at_end.max(forecast.protected_bytes - self.fitted.unsampled_bytes)
             }
-            (true, Some(today)) if self.reading.uses_sample && !self.reading.evicts => today,
+            (true, Some(today))
+                if self.fitted.reading.uses_sample && !self.fitted.reading.evicts =>
+            {
+                today
+            }
             (true, _) => forecast.least_bytes,
         }
     }
 
     /// Returns the memory of the masters without keys, the `maxmemory` that each byte of the keys takes, and the memory in use.
     fn memory_use(&self, limit: Option<u64>) -> (f64, f64, Option<f64>) {
-        let of_node = self.other_bytes.unwrap_or_else(|| {
-            self.server
+        let of_node = self.fitted.other_bytes.unwrap_or_else(|| {
+            self.fitted
+                .server
                 .memory()
-                .without_keys_bytes(self.clients.unwrap_or(1))
+                .without_keys_bytes(self.fitted.clients.unwrap_or(1))
         });
-        let fixed = of_node as f64 * self.masters
+        let fixed = of_node as f64 * self.fitted.masters
             + self
                 .watched
                 .as_ref()
                 .map_or(0.0, |watched| watched.own_bytes);
         let sampled: f64 = self
+            .fitted
             .patterns
             .iter()
             .map(|pattern| pattern.keys_today * pattern.bytes_today)
             .sum();
-        let stored = (sampled + self.unsampled_bytes)
-            * self.watched.as_ref().map_or(1.0, |watched| watched.memory);
+        let stored = (sampled + self.fitted.unsampled_bytes) * self.watched_memory();
         // A server that evicts shows how much of its limit the keys really get, for example in a cluster with uneven nodes.
         let full = limit.filter(|_| self.turnover.is_some() && stored > 0.0);
         let per_key_byte = full.map_or(1.0, |limit| {
@@ -208,34 +211,25 @@ impl Fitted {
     ) -> Option<Observation> {
         let (watched, today) = (self.watched.as_ref()?, self.today_bytes()?);
         let smallest = self.reference(&self.scenario(1.0).policy)?.smallest;
-        let largest = today + (watched.reach - 1.0) * (today - self.unsampled_bytes);
-        Some(Observation {
-            seconds: watched.seconds,
-            smallest_observed_bytes: maxmemory(smallest * today) as u64,
-            largest_observed_bytes: largest
-                .is_finite()
-                .then(|| maxmemory(largest).ceil() as u64),
-            unobserved_policies: policies
-                .iter()
-                .filter(|name| !self.is_observed(&Policy((*name).clone())))
-                .cloned()
-                .collect(),
-            hit_ratios: watched
-                .periods
-                .iter()
-                .map(|(at_s, lookups)| (*at_s, lookups.hit_ratio()))
-                .collect(),
-        })
+        let largest = today + (watched.reach - 1.0) * (today - self.fitted.unsampled_bytes);
+        let unobserved = policies
+            .iter()
+            .filter(|name| !self.is_observed(&Policy((*name).clone())));
+        Some(Observation::new(
+            watched,
+            maxmemory(smallest * today)..maxmemory(largest),
+            unobserved.cloned().collect(),
+        ))
     }
 
     /// `on_progress` gets the share of the `policies` that is done.
     pub fn outlook(&self, policies: &[String], on_progress: &dyn Fn(f64)) -> Outlook {
-        let (doubt, watched) = (self.doubt(), self.watched.as_deref());
-        let limit = self.maxmemory_bytes.filter(|bytes| *bytes > 0);
+        let (doubt, watched) = (self.doubt(), self.watched.as_ref());
+        let limit = self.fitted.maxmemory_bytes.filter(|bytes| *bytes > 0);
         let (fixed, per_key_byte, used_bytes) = self.memory_use(limit);
         let maxmemory = |bytes: f64| fixed + bytes * per_key_byte;
         let traffic = watched
-            .filter(|watched| !watched.is_rate_given)
+            .filter(|_| !self.fitted.today.is_rate_given)
             .map_or(1.0, |_| self.observed_traffic());
         let curve = |(done, policy): (usize, &String)| {
             on_progress(done as f64 / policies.len() as f64);
@@ -244,9 +238,9 @@ impl Fitted {
                 ..self.scenario_of_today(traffic)
             };
             let forecast = self.forecast(&scenario);
-            let mut curve = forecast.curve(self).shown();
+            let mut curve = self.curve(&forecast).shown();
             if doubt.is_some() {
-                let is_measured = self.policy.as_ref() == Some(&scenario.policy);
+                let is_measured = self.fitted.policy.as_ref() == Some(&scenario.policy);
                 let anchor = self.anchor.filter(|_| is_measured);
                 widen(&mut curve, anchor.map(|one| one.bytes), self.thrashes());
             }
@@ -260,34 +254,35 @@ impl Fitted {
             }
         };
         let reads = watched.map(|watched| watched.observed.lookups_per_s * watched.seconds);
-        let mut outlook = Outlook {
-            policy: self.policy.clone().map(|policy| policy.0),
-            maxmemory_bytes: limit,
-            used_bytes,
-            empty_bytes: fixed,
-            hit_ratio: watched
-                .map(|watched| 1.0 - watched.observed.miss_ratio)
-                .or(self.today.hit_ratio),
-            has_measured_traffic: traffic == self.observed_traffic()
-                && self
-                    .patterns
-                    .iter()
-                    .all(|pattern| (pattern.shape.memory_bytes - pattern.bytes_today).abs() < 1.0),
-            reads: reads
-                .unwrap_or(self.today.reads_per_s * self.today.seconds)
-                .round() as u64,
-            masters: self.masters.round() as u64,
-            curves: policies.iter().enumerate().map(curve).collect(),
-            caveat: None,
-            turnover: self.turnover,
-            watch: self.observation(policies, maxmemory),
-            unevictable_share: self.unevictable_share(policies),
-            notes: self.notes.clone(),
-        };
+        let mut outlook =
+            Outlook {
+                policy: self.fitted.policy.clone().map(|policy| policy.0),
+                maxmemory_bytes: limit,
+                used_bytes,
+                empty_bytes: fixed,
+                hit_ratio: watched
+                    .map(|watched| 1.0 - watched.observed.miss_ratio)
+                    .or(self.fitted.today.hit_ratio),
+                has_measured_traffic: traffic == self.observed_traffic()
+                    && self.fitted.patterns.iter().all(|pattern| {
+                        (pattern.shape.memory_bytes - pattern.bytes_today).abs() < 1.0
+                    }),
+                reads: reads
+                    .unwrap_or(self.fitted.today.reads_per_s * self.fitted.today.seconds)
+                    .round() as u64,
+                masters: self.fitted.masters.round() as u64,
+                curves: policies.iter().enumerate().map(curve).collect(),
+                caveat: None,
+                turnover: self.turnover,
+                watch: self.observation(policies, maxmemory),
+                unevictable_share: self.unevictable_share(policies),
+                notes: self.notes.sources.clone(),
+                has_model: true,
+            };
         let contradiction = outlook
             .contradiction()
             .map(|what| format!("Do not rely on this prediction: {what}."));
-        outlook.caveat = [contradiction, self.caveat.clone(), doubt]
+        outlook.caveat = [contradiction, self.caveat(), doubt]
             .into_iter()
             .flatten()
             .reduce(|first, second| format!("{first} {second}"));
@@ -299,7 +294,7 @@ impl Fitted {
         let mut all = policies
             .iter()
             .map(|name| Policy(name.clone()))
-            .chain(self.policy.clone());
+            .chain(self.fitted.policy.clone());
         self.lasting_share()
             .filter(|_| all.any(|policy| policy.evicts_only_with_ttl()))
     }

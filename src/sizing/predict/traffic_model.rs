@@ -1,7 +1,8 @@
 //! Picks one member of the fit as a [`Model`], from which traffic can be generated.
 
 use super::forecast::Forecast;
-use crate::fit::fitted::{Fitted, FittedPattern};
+use super::predictor::Predictor;
+use crate::fit::fitted::FittedPattern;
 use crate::key_growth::KeyGrowth;
 use crate::model::bisection::least;
 use crate::model::day::DAY_S;
@@ -28,29 +29,29 @@ pub struct TodayCache {
     pub age_s: f64,
 }
 
-impl Fitted {
+impl Predictor {
     pub fn cache(&self) -> TodayCache {
-        let limit = self.maxmemory_bytes.filter(|bytes| *bytes > 0);
-        let room = limit.map(|bytes| bytes.saturating_sub(self.other_bytes.unwrap_or(0)));
-        let stored = self.check.memory_bytes.unwrap_or(0.0) as u64;
+        let limit = self.fitted.maxmemory_bytes.filter(|bytes| *bytes > 0);
+        let room = limit.map(|bytes| bytes.saturating_sub(self.fitted.other_bytes.unwrap_or(0)));
+        let stored = self.fitted.check.memory_bytes.unwrap_or(0.0) as u64;
         TodayCache {
-            server: self.server,
+            server: self.fitted.server,
             policy: self.scenario(1.0).policy,
             bytes: room.map(|room| room.max(stored)),
-            age_s: self.age_s,
+            age_s: self.fitted.age_s,
         }
     }
 
     /// Returns today's traffic at its busiest time.
     pub fn model(&self) -> Model {
-        let bytes = self.check.memory_bytes.unwrap_or(f64::INFINITY);
+        let bytes = self.fitted.check.memory_bytes.unwrap_or(f64::INFINITY);
         self.model_of(&self.forecast(&self.scenario(1.0)), bytes)
     }
 
     /// The member whose misses with `bytes` of memory are nearest to the median.
     pub(crate) fn typical_member(&self, forecast: &Forecast, bytes: f64) -> usize {
         let mut distance = Members::ZERO;
-        for place in 0..self.patterns.len() {
+        for place in 0..self.fitted.patterns.len() {
             for size in [bytes / 2.0, bytes] {
                 let misses = forecast.of_pattern(place, size, |row| &row.misses_per_s);
                 let median = misses.median();
@@ -64,7 +65,7 @@ impl Fitted {
 
     /// The misses that a server counts for a pattern beyond one for each missing key.
     fn further_misses_per_s(&self, forecast: &Forecast, place: usize, bytes: f64) -> f64 {
-        let FittedPattern { costs, options, .. } = &self.patterns[place];
+        let FittedPattern { costs, options, .. } = &self.fitted.patterns[place];
         let counted = forecast
             .of_pattern(place, bytes, |row| &row.misses_per_s)
             .median();
@@ -76,10 +77,11 @@ impl Fitted {
     pub(crate) fn model_of(&self, forecast: &Forecast, bytes: f64) -> Model {
         let member = self.typical_member(forecast, bytes);
         let factor = |constant_share| self.factor(&forecast.scenario, constant_share);
-        let by_ttl = (0..self.patterns.len())
+        let by_ttl = (0..self.fitted.patterns.len())
             .map(|place| self.patterns_of(forecast, place, &|keys| keys[member]));
         let mut by_ttl: Vec<Vec<Pattern>> = by_ttl.collect();
-        let mut other_misses_per_s = self.other_misses.median() * factor(self.constant_share);
+        let mut other_misses_per_s =
+            self.fitted.other_misses.median() * factor(self.fitted.constant_share);
         for (place, parts) in by_ttl.iter_mut().enumerate() {
             let further = self.further_misses_per_s(forecast, place, bytes);
             parts
@@ -103,7 +105,7 @@ impl Fitted {
         let missing = forecast.reads_per_s
             - other_misses_per_s
             - by_ttl.iter().map(|parts| reads(parts)).sum::<f64>();
-        for (parts, fitted) in by_ttl.iter_mut().zip(&self.patterns) {
+        for (parts, fitted) in by_ttl.iter_mut().zip(&self.fitted.patterns) {
             if fitted.fixed.is_some()
                 && fitted.reads_per_s < Some(HOT)
                 && fitted.members(&forecast.scenario, 1.0).0 > 0.5
@@ -114,7 +116,7 @@ impl Fitted {
             let has = reads(parts);
             let logged = fitted
                 .reads_per_s
-                .filter(|_| self.patterns.len() > 1)
+                .filter(|_| self.fitted.patterns.len() > 1)
                 .zip(parts.first())
                 .map(|(reads, part)| {
                     reads * factor(fitted.options.constant_share) - part.other_misses_per_s
@@ -135,7 +137,7 @@ impl Fitted {
         let mut patterns = Vec::from_iter(patterns.filter(|one| !one.classes.is_empty()));
         let reads_per_s = forecast.reads_per_s - other_misses_per_s;
         limit_reads(&mut patterns, reads_per_s);
-        match_reads(&mut patterns, reads_per_s, self.age_s);
+        match_reads(&mut patterns, reads_per_s, self.fitted.age_s);
         Model {
             patterns,
             other_misses_per_s,
@@ -149,7 +151,7 @@ impl Fitted {
         place: usize,
         pick: &dyn Fn(Members) -> f64,
     ) -> Vec<Pattern> {
-        let (scenario, pattern) = (&forecast.scenario, &self.patterns[place]);
+        let (scenario, pattern) = (&forecast.scenario, &self.fitted.patterns[place]);
         let (population, grid) = (scenario.population(pattern), scenario.grid(pattern, place));
         let growth = scenario.growth(pattern);
         let mut classes: Vec<Class> = Vec::new();
@@ -181,7 +183,7 @@ impl Fitted {
             class.all_touches_per_s() > least || pattern.fixed.is_some() && class.keys >= 0.5
         });
         let first_reads = (births > 0.0).then(|| first_reads / births);
-        let missed = self.missed_share.max(0.5);
+        let missed = self.fitted.missed_share.max(0.5);
         let usage = Usage {
             first_reads: missed * first_reads.unwrap_or(grid.usage.first_reads),
             reads: missed * grid.usage.reads,
@@ -195,7 +197,7 @@ impl Fitted {
             usage: Usage { ttl_s, ..usage },
             until_stale: Usage { ttl_s, ..usage }.until_stale(),
             is_preloaded: pattern.fixed.is_some(),
-            constant_per_s: pattern.constant_per_s * self.today.busier,
+            constant_per_s: pattern.constant_per_s * self.fitted.today.busier,
             other_misses_per_s: 0.0,
             classes: classes
                 .iter()

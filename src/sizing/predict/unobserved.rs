@@ -3,8 +3,10 @@
 //! Nothing shows whether the keys that such a cache would keep come back. The model can tell only where keys stay equally popular, or
 //! expire soon. Elsewhere, a power law is closer to production traces, and the range reaches from no gain to a steep one.
 
+use super::predictor::Predictor;
 use crate::answer::Estimate;
-use crate::fit::fitted::{Fitted, MISFIT_NOTED, PASSING_MAX};
+use crate::fit::fitted::{MISFIT_NOTED, PASSING_MAX};
+use crate::watch::watched::Watched;
 
 /// On production traces, the odds of a miss usually fall with this power of the memory; the extremes are 0.2 and 1.4.
 const USUAL_EXPONENT: f64 = 0.5;
@@ -27,7 +29,38 @@ pub(crate) struct Continuation {
     pub(crate) doubt: f64,
 }
 
+/// The sizes beyond the observed ones: four for each doubling, up to 64 times the largest.
+pub(super) fn larger_multiples() -> impl DoubleEndedIterator<Item = f64> {
+    (1..=24).map(|step| (f64::from(step) / 4.0).exp2())
+}
+
 impl Continuation {
+    /// The power law alone.
+    pub(super) fn from(edge: Estimate) -> Self {
+        Self {
+            edge,
+            unavoidable: 0.0,
+            exponent: USUAL_EXPONENT,
+            doubt: 1.0,
+        }
+    }
+
+    /// Adds what a watch shows up to the `largest` multiple of today's memory. Returns `None` if it has observed all sizes.
+    pub(super) fn after_watch(
+        mut self,
+        watched: &Watched,
+        largest: f64,
+        misses_at: impl Fn(f64) -> f64,
+    ) -> Option<Self> {
+        let from = (largest / 2.0).max(1.0);
+        let unavoidable = self.edge.value - misses_at(1.0) * watched.observed.unknown_share();
+        self.unavoidable = self.unavoidable.max(unavoidable);
+        watched
+            .reach
+            .is_finite()
+            .then(|| self.after(misses_at(from), (largest / from).log2()))
+    }
+
     fn odds(&self, ratio: f64) -> f64 {
         (ratio - self.unavoidable).max(0.0) / (1.0 - ratio).max(1e-9)
     }
@@ -93,19 +126,19 @@ fn unexplained(misfit: f64) -> f64 {
     ((misfit - 2.0) / (MISFIT_NOTED - 2.0)).clamp(0.0, 1.0)
 }
 
-impl Fitted {
+impl Predictor {
     /// How the misses go on from today's server, which has the miss ratio `edge`.
     pub(crate) fn continuation(&self, edge: Estimate) -> Continuation {
         let absent: f64 = self
+            .fitted
             .patterns
             .iter()
             .map(|pattern| pattern.costs.absent_per_s)
             .sum();
         Continuation {
-            edge,
-            unavoidable: absent / self.today.reads_per_s,
-            exponent: USUAL_EXPONENT,
+            unavoidable: absent / self.fitted.today.reads_per_s,
             doubt: self.doubt_of_larger_caches(),
+            ..Continuation::from(edge)
         }
     }
 
@@ -115,19 +148,24 @@ impl Fitted {
     }
 
     fn doubt_of_larger_caches(&self) -> f64 {
-        let keys: f64 = self.patterns.iter().map(|pattern| pattern.keys_today).sum();
-        let long_lived = self.patterns.iter().map(|pattern| {
-            let ages = pattern.population.grid.longest_ttl_s() / self.age_s;
+        let keys: f64 = self
+            .fitted
+            .patterns
+            .iter()
+            .map(|pattern| pattern.keys_today)
+            .sum();
+        let long_lived = self.fitted.patterns.iter().map(|pattern| {
+            let ages = pattern.population.grid.longest_ttl_s() / self.fitted.age_s;
             pattern.keys_today / keys
                 * (ages / TTL_AGES[0])
                     .log(TTL_AGES[1] / TTL_AGES[0])
                     .clamp(0.0, 1.0)
         });
         // Chance gives steady traffic a few passing keys too, which should hardly count.
-        let unsteady = (self.passing / PASSING_MAX)
+        let unsteady = (self.fitted.passing / PASSING_MAX)
             .powi(2)
             .min(1.0)
-            .max(unexplained(self.check.misfit));
+            .max(unexplained(self.fitted.check.misfit));
         (unsteady * long_lived.sum::<f64>()).min(1.0)
     }
 }

@@ -347,19 +347,25 @@ impl<'a> Census<'a> {
 
     /// The same as the `maxmemory` of all masters.
     pub fn largest_maxmemory(&self, capture: &Capture) -> Option<f64> {
+        Some(self.maxmemory(capture, self.reach()?))
+    }
+
+    /// The `maxmemory` of all masters with room for a `multiple` of today's keys.
+    pub(crate) fn maxmemory(&self, capture: &Capture, multiple: f64) -> f64 {
         let other_bytes = capture.activity.as_ref().map_or(0.0, |nodes| {
             nodes.other_bytes as f64 * nodes.run_ids.len().max(1) as f64
         });
-        let other_bytes = other_bytes + capture.watch.as_ref()?.own_bytes as f64;
+        let other_bytes = other_bytes
+            + capture
+                .watch
+                .as_ref()
+                .map_or(0.0, |watch| watch.own_bytes as f64);
         let limit = capture
             .sample
             .maxmemory_bytes
             .filter(|limit| self.evicts && *limit > 0);
-        Some(
-            other_bytes
-                + self.reach()?
-                    * limit.map_or(self.dataset_bytes, |limit| limit as f64 - other_bytes),
-        )
+        other_bytes
+            + multiple * limit.map_or(self.dataset_bytes, |limit| limit as f64 - other_bytes)
     }
 
     /// The keys that were evicted, and those that have expired, on the whole server.
@@ -384,7 +390,7 @@ impl<'a> Census<'a> {
     }
 
     /// The memory of the keys without a TTL at the end, as a multiple of today's.
-    pub(crate) fn lasting(&self) -> f64 {
+    pub(super) fn lasting(&self) -> f64 {
         let at_end = |counted: &Counted<'_>| {
             Some(
                 counted

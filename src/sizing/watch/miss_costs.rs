@@ -1,6 +1,5 @@
 //! What a server counts when a key is missing. A lookup may be repeated before the key is stored, and some keys are stored without one.
 
-use crate::fit::fitted::Fitted;
 use crate::log::Log;
 use crate::log::costs::Costs;
 use crate::sample::capture::Capture;
@@ -15,14 +14,14 @@ pub(crate) struct MissCosts {
 }
 
 impl MissCosts {
-    pub(crate) fn of_log(watch: &Watch, fitted: &Fitted, log: &Log) -> Self {
+    pub(super) fn of_log(watch: &Watch, log: &Log) -> Self {
         let misses = |name: &String| {
-            let pattern = fitted.patterns.iter().find(|pattern| pattern.name == *name);
+            let pattern = log.patterns.iter().find(|pattern| pattern.name == *name);
             pattern.map_or(1.0, |pattern| {
-                pattern.costs.misses * pattern.population.grid.usage.reads
+                log.costs(pattern).misses * pattern.habits.usage().reads
             })
         };
-        let costs = fitted.patterns.iter().map(|pattern| pattern.costs);
+        let costs = log.patterns.iter().map(|pattern| log.costs(pattern));
         let [repeated, further] = [
             |costs: Costs| costs.more_lookups,
             |costs: Costs| costs.more_further,
@@ -53,7 +52,7 @@ impl MissCosts {
     }
 
     /// Sets that take less memory than the other keys are taken to be indexes of these, which are written without a lookup.
-    pub(crate) fn of_sample(watch: &Watch, capture: &Capture) -> Self {
+    pub(super) fn of_sample(watch: &Watch, capture: &Capture) -> Self {
         let is_set = |pattern: &String| {
             capture
                 .kinds

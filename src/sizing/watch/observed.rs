@@ -9,6 +9,7 @@ use super::census::{Census, Counted, KNOWN_SHARE_MIN, Period};
 use super::miss_costs::{MissCosts, misses_per_refill};
 use super::traffic::{self, PATTERNS};
 use crate::answer::Estimate;
+use crate::miss_curve::combined;
 use crate::policy::Policy;
 use crate::sample::watch::record::AccessSource;
 use crate::scaled_traffic::{Replay, ScaledTraffic};
@@ -294,6 +295,14 @@ impl Observed {
                     (Z_90 * error.hypot(effect_error)).hypot(method),
                 ),
             ));
+        }
+        // By chance, a replay can miss less often in a smaller cache.
+        let (smaller, larger) =
+            points.split_at_mut(self.sizes.partition_point(|(multiple, _)| *multiple < 1.0));
+        if let Some((_, today)) = larger.first() {
+            smaller
+                .iter_mut()
+                .for_each(|(_, misses)| *misses = combined(*misses, *today, f64::max));
         }
         points
     }

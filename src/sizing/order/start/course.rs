@@ -4,13 +4,13 @@ use super::followed::{Followed, Lacking, Step};
 use super::past::Past;
 use super::room::Room;
 use super::timeline::{STEP_MAX_S, STEP_SHARE};
-use crate::fit::fitted::Fitted;
 use crate::model::day::DAY_S;
 use crate::model::formulas::sampled_eviction_age;
 use crate::model::history::GENERATIONS;
 use crate::order::situation::Outcome;
 use crate::predict::forecast::Forecast;
 use crate::predict::forecast::Scenario;
+use crate::predict::predictor::Predictor;
 
 /// Misses and requests to the database per second.
 #[derive(Debug, Clone, Copy, Default)]
@@ -28,7 +28,7 @@ pub(super) struct Way {
 }
 
 pub(super) struct Course<'a> {
-    fitted: &'a Fitted,
+    predictor: &'a Predictor,
     outcome: &'a Outcome,
     room: Room,
     pub(super) past: Past,
@@ -44,36 +44,39 @@ pub(super) struct Course<'a> {
 
 impl<'a> Course<'a> {
     /// `today` is the forecast for today's traffic.
-    pub(super) fn new(fitted: &'a Fitted, outcome: &'a Outcome, today: &Forecast) -> Self {
+    pub(super) fn new(predictor: &'a Predictor, outcome: &'a Outcome, today: &Forecast) -> Self {
         let (sale, scenario, bytes) = (
             &outcome.forecast,
             outcome.scenario(),
             outcome.order.cache_bytes as f64,
         );
-        let older = if fitted.reading.is_exact {
+        let older = if predictor.fitted.reading.is_exact {
             1.0
         } else {
             sampled_eviction_age()
         };
-        let today_s = match (fitted.reading.uses_sample, fitted.reading.evicts) {
-            (true, false) => fitted.age_s,
-            (true, true) => fitted.age_s * older,
+        let today_s = match (
+            predictor.fitted.reading.uses_sample,
+            predictor.fitted.reading.evicts,
+        ) {
+            (true, false) => predictor.fitted.age_s,
+            (true, true) => predictor.fitted.age_s * older,
             (false, _) => {
-                today
-                    .curve(fitted)
-                    .at(fitted.check.memory_bytes.unwrap_or(bytes))
+                predictor
+                    .curve(today)
+                    .at(predictor.fitted.check.memory_bytes.unwrap_or(bytes))
                     .seconds
                     * older
             }
         };
-        let room = Room::new(fitted, sale, bytes, older);
-        let oldest_s = scenario.lasts_s + fitted.age_s / scenario.factor;
+        let room = Room::new(predictor, sale, bytes, older);
+        let oldest_s = scenario.lasts_s + predictor.fitted.age_s / scenario.factor;
         let mut course = Self {
-            fitted,
+            predictor,
             outcome,
             past: Past::new(
-                &fitted.day,
-                captured(fitted) / scenario.factor,
+                &predictor.fitted.day,
+                captured(predictor) / scenario.factor,
                 today_s.max(sale.ages[0]),
                 scenario.lasts_s,
             ),
@@ -92,15 +95,15 @@ impl<'a> Course<'a> {
     }
 
     fn add_classes(&mut self) {
-        let (fitted, sale, bytes) = (
-            self.fitted,
+        let (predictor, sale, bytes) = (
+            self.predictor,
             &self.outcome.forecast,
             self.outcome.order.cache_bytes as f64,
         );
-        let member = fitted.typical_member(sale, bytes);
+        let member = predictor.typical_member(sale, bytes);
         let [mut today, mut steady] =
-            [(); 2].map(|()| vec![Lacking::default(); fitted.patterns.len()]);
-        for (place, pattern) in fitted.patterns.iter().enumerate() {
+            [(); 2].map(|()| vec![Lacking::default(); predictor.fitted.patterns.len()]);
+        for (place, pattern) in predictor.fitted.patterns.iter().enumerate() {
             if pattern.fixed.is_some() {
                 self.fixed.misses += sale
                     .of_pattern(place, bytes, |row| &row.misses_per_s)
@@ -110,13 +113,13 @@ impl<'a> Course<'a> {
                     .median();
                 continue;
             }
-            let factor = fitted.factor(&sale.scenario, pattern.options.constant_share);
+            let factor = predictor.factor(&sale.scenario, pattern.options.constant_share);
             self.fixed.misses += factor * pattern.costs.absent_per_s;
             self.fixed.database += factor * sale.scenario.queries(pattern, place).others_per_s;
             let always = self
                 .past
                 .steady(self.ages_s[usize::from(sale.protected[place])]);
-            for part in fitted.patterns_of(sale, place, &|keys| keys[member]) {
+            for part in predictor.patterns_of(sale, place, &|keys| keys[member]) {
                 for class in &part.classes {
                     let (followed, misses) = self.past.follow(&part, *class);
                     today[place] += misses;
@@ -127,22 +130,23 @@ impl<'a> Course<'a> {
         }
         self.classes
             .sort_by(|(_, a), (_, b)| b.class.touches_per_s.total_cmp(&a.class.touches_per_s));
-        self.today = self.load(&today, captured(fitted) / sale.scenario.factor);
+        self.today = self.load(&today, captured(predictor) / sale.scenario.factor);
         self.steady = self.load(&steady, 1.0);
     }
 
     /// Converts what each pattern's classes lack, at a `level` of the sale's traffic.
     fn load(&self, lacking: &[Lacking], level: f64) -> Load {
-        let (fitted, scenario) = (self.fitted, self.outcome.scenario());
+        let (predictor, scenario) = (self.predictor, self.outcome.scenario());
         let mut load = Load {
             misses: self.fixed.misses * level,
             database: self.fixed.database * level,
         };
-        for (place, (pattern, lacking)) in fitted.patterns.iter().zip(lacking).enumerate() {
+        for (place, (pattern, lacking)) in predictor.fitted.patterns.iter().zip(lacking).enumerate()
+        {
             load.misses += pattern.costs.misses * lacking.misses;
             load.database += scenario.queries(pattern, place).per_refill * lacking.refills;
         }
-        load.database *= fitted.today.burst;
+        load.database *= predictor.fitted.today.burst;
         load
     }
 
@@ -170,7 +174,7 @@ impl<'a> Course<'a> {
     pub(super) fn today(&self) -> Load {
         self.while_filling(
             self.corrected(self.today),
-            captured(self.fitted) / self.outcome.scenario().factor,
+            captured(self.predictor) / self.outcome.scenario().factor,
             0.0,
         )
     }
@@ -178,8 +182,11 @@ impl<'a> Course<'a> {
     /// Where the gain of more memory does not come from the model, its classes do not show how slowly that gain arrives. A cache with
     /// today's keys and so many more then misses at least as often as a full one of that size.
     fn while_filling(&self, load: Load, level: f64, more_keys: f64) -> Load {
-        let (fitted, outcome) = (self.fitted, self.outcome);
-        let Some(today_bytes) = fitted.today_bytes().filter(|_| fitted.overrules_model()) else {
+        let (predictor, outcome) = (self.predictor, self.outcome);
+        let Some(today_bytes) = predictor
+            .today_bytes()
+            .filter(|_| predictor.overrules_model())
+        else {
             return load;
         };
         let (scenario, sale) = (outcome.scenario(), &outcome.sale);
@@ -191,7 +198,7 @@ impl<'a> Course<'a> {
             (today_bytes + more_keys * sale.mean_key_bytes).min(outcome.order.cache_bytes as f64);
         let full = sale
             .curve
-            .at(bytes * fitted.copies(scenario) / fitted.copies(&now));
+            .at(bytes * predictor.copies(scenario) / predictor.copies(&now));
         Load {
             misses: load
                 .misses
@@ -218,7 +225,7 @@ impl<'a> Course<'a> {
     }
 
     fn key_bytes(&self, place: usize) -> f64 {
-        self.fitted.patterns[place].shape.memory_bytes
+        self.predictor.fitted.patterns[place].shape.memory_bytes
     }
 
     /// For each class, the place of its pattern and its part of the most popular `keys` that spare the database and fit into the cache.
@@ -228,7 +235,7 @@ impl<'a> Course<'a> {
             let queries = self
                 .outcome
                 .scenario()
-                .queries(&self.fitted.patterns[*place], *place);
+                .queries(&self.predictor.fitted.patterns[*place], *place);
             let useful = class.loadable() * queries.per_refill.round().min(1.0);
             let own = useful
                 .min(keys)
@@ -252,8 +259,8 @@ impl<'a> Course<'a> {
         let mut stored_keys = way.loaded_keys;
         steps(way.rise_s, self.first_step_s(), length_s).map(move |[from_s, to_s]| {
             let (middle_s, factor) = (from_s.midpoint(to_s), sale.scenario.factor);
-            let level = captured(self.fitted)
-                * self.fitted.day.at(middle_s)
+            let level = captured(self.predictor)
+                * self.predictor.fitted.day.at(middle_s)
                 * (1.0 + (factor - 1.0) * (middle_s / way.rise_s).min(1.0))
                 / factor;
             let times_s = timeline.extend(to_s, level);
@@ -296,11 +303,12 @@ impl<'a> Course<'a> {
 }
 
 /// The traffic of the capture as a share of today's. A higher given rate is that of the busiest hour, which the daily curve has too.
-fn captured(fitted: &Fitted) -> f64 {
-    1.0 / fitted
+fn captured(predictor: &Predictor) -> f64 {
+    1.0 / predictor
+        .fitted
         .today
         .busier
-        .min(fitted.day.busiest(fitted.age_s).1)
+        .min(predictor.fitted.day.busiest(predictor.fitted.age_s).1)
         .max(1.0)
 }
 

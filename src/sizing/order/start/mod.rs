@@ -50,8 +50,10 @@ pub(crate) fn start(
     today: &Forecast,
     rise_s: f64,
 ) -> (Start, Beginning) {
-    let fitted = situation.fitted;
-    let course = Course::new(fitted, outcome, today);
+    let Situation {
+        predictor, fitted, ..
+    } = *situation;
+    let course = Course::new(predictor, outcome, today);
     let steps = Vec::from_iter(course.run(Way {
         rise_s,
         loaded_keys: 0.0,
@@ -87,7 +89,7 @@ pub(crate) fn start(
             (start.preload, start.slow_rise) = (
                 adviser
                     .preload()
-                    .filter(|keys| keys.relief.peak_per_s <= limit || !fitted.overrules_model()),
+                    .filter(|keys| keys.relief.peak_per_s <= limit || !predictor.overrules_model()),
                 adviser.slow_rise(),
             );
         }

@@ -3,9 +3,9 @@
 //! The keys that were touched within some time need as much memory as they do under steady traffic with the mean level of that time.
 
 use super::timeline::between;
-use crate::fit::fitted::Fitted;
 use crate::model::bisection::least;
 use crate::predict::forecast::{Forecast, Scenario};
+use crate::predict::predictor::Predictor;
 
 /// A pattern that can be evicted.
 struct Needs {
@@ -23,11 +23,16 @@ pub(super) struct Room {
 
 impl Room {
     /// `older` is the mean age of the caches in a row of a forecast, divided by the age of that row.
-    pub(super) fn new(fitted: &Fitted, sale: &Forecast, cache_bytes: f64, older: f64) -> Self {
+    pub(super) fn new(
+        predictor: &Predictor,
+        sale: &Forecast,
+        cache_bytes: f64,
+        older: f64,
+    ) -> Self {
         let scenario = &sale.scenario;
         // Today's traffic is computed already, but may be too near to the sale's to show how the memory depends on it.
         let factor = (scenario.factor / 2.0).min(1.0);
-        let low = fitted.forecast(&Scenario {
+        let low = predictor.forecast(&Scenario {
             factor,
             ..scenario.clone()
         });
@@ -36,7 +41,8 @@ impl Room {
             patterns: Vec::new(),
             low_level: factor / scenario.factor,
         };
-        for (place, pattern) in fitted
+        for (place, pattern) in predictor
+            .fitted
             .patterns
             .iter()
             .enumerate()

@@ -3,11 +3,10 @@
 //! The classes of the model are touched at random times, so they always have some short pauses, which hit in any cache. Where a log has
 //! clearly more long pauses than the fitted classes explain, its own pauses set the least misses and keys.
 
-use super::forecast::Row;
+use super::pauses::Observed;
 use crate::chance::FIGURE_ERROR_MAX;
 use crate::chance::is_more;
 use crate::key_growth::KeyGrowth;
-use crate::log::pauses::Observed;
 use crate::model::formulas::{Rates, ages};
 use crate::model::grid::Grid;
 use crate::model::members::Members;
@@ -45,34 +44,30 @@ impl Periodic {
         })
     }
 
-    /// Raises the `rows` of caches with these `ages` to what the pauses cause with `factor` times the traffic.
-    pub(crate) fn raise(
+    /// The least misses per second and keys that the pauses cause in a cache with this `age`, at `factor` times the traffic.
+    pub(crate) fn misses_and_keys(
         &self,
-        rows: &mut [Row],
-        ages: &[f64],
+        age: f64,
         grid: &Grid,
-        (growth, factor): (KeyGrowth, f64),
-    ) {
+        growth: KeyGrowth,
+        factor: f64,
+    ) -> (f64, f64) {
         let (faster, more) = match growth {
             KeyGrowth::Same | KeyGrowth::Unknown => (factor, factor),
             KeyGrowth::PerVisitor => (1.0, factor),
             KeyGrowth::Flash => (1.0, 1.0),
         };
         let stays = grid.usage.stores * (1.0 - grid.usage.deletes).max(0.0);
-        for (row, age) in rows.iter_mut().zip(ages) {
-            let (mut misses, mut keys) = (0.0, 0.0);
-            for (ttl_s, share) in &grid.ttls {
-                for (pause_s, per_s) in &self.0 {
-                    let (pause_s, per_s) = (pause_s / faster, per_s * more * share);
-                    let (missed, stored_s) =
-                        after_pause(pause_s, *age, *ttl_s, grid.usage.renews > 0.0);
-                    misses += grid.usage.reads * per_s * missed;
-                    keys += stays * per_s * stored_s;
-                }
+        let (mut misses, mut keys) = (0.0, 0.0);
+        for (ttl_s, share) in &grid.ttls {
+            for (pause_s, per_s) in &self.0 {
+                let (pause_s, per_s) = (pause_s / faster, per_s * more * share);
+                let (missed, stored_s) = after_pause(pause_s, age, *ttl_s, grid.usage.renews > 0.0);
+                misses += grid.usage.reads * per_s * missed;
+                keys += stays * per_s * stored_s;
             }
-            row.misses_per_s = Members::of(|member| row.misses_per_s[member].max(misses));
-            row.keys = Members::of(|member| row.keys[member].max(keys));
         }
+        (misses, keys)
     }
 }
 

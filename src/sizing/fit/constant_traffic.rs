@@ -1,10 +1,8 @@
 //! Traffic that does not grow in a sale. It is taken to be spread evenly over the keys of its pattern, as that of a crawler is, so it
 //! is most of what the rarely used keys get.
 
-use super::forecast::Scenario;
-use crate::fit::fitted::{Fitted, FittedPattern};
+use super::fitted::{Fitted, FittedPattern};
 use crate::model::bisection::least;
-use crate::model::formulas::Rates;
 use crate::model::members::Members;
 
 impl FittedPattern {
@@ -61,29 +59,5 @@ impl Fitted {
             .powi(2);
             self.constant_share += share * of_all;
         }
-    }
-
-    /// The traffic of a scenario divided by the recorded one, if this share of it does not grow.
-    pub(crate) fn factor(&self, scenario: &Scenario, constant_share: f64) -> f64 {
-        let constant = if scenario.is_today {
-            0.0
-        } else {
-            constant_share
-        };
-        (constant + (1.0 - constant) * scenario.factor) * self.today.busier
-    }
-
-    /// The factor by which the traffic of a class in [`Scenario::population`] grows.
-    pub(crate) fn class_factor(
-        &self,
-        scenario: &Scenario,
-        pattern: &FittedPattern,
-        class: &Rates,
-    ) -> f64 {
-        let traffic = scenario.population(pattern).traffic;
-        self.factor(
-            scenario,
-            (pattern.constant_per_s * traffic / class.touches).min(1.0),
-        ) / traffic
     }
 }
