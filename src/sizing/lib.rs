@@ -1,8 +1,7 @@
 //! Computes how much cache a shop needs for more traffic, from logs of its requests and from samples of its keys.
 //!
-//! `touches` and `log` read a log, and `evidence` joins it with a sample by pattern of key names. `reading` and `fitted` fit the
-//! `model` to that, and check it against `today`. `forecast` computes caches of all sizes from the model, and [`plan::plan`] the
-//! [`answer`]. Nothing here uses files, sockets or clocks.
+//! The stages are [`sample`], [`log`], [`watch`], [`contents`], [`fit`], [`predict`] and [`order`], and each uses only earlier ones.
+//! Nothing here uses files, sockets or clocks.
 
 pub mod advice;
 pub mod answer;
@@ -10,7 +9,6 @@ mod chance;
 pub mod contents;
 pub mod details;
 pub mod error;
-mod falling_fit;
 pub mod fit;
 #[cfg(any(test, feature = "fixtures"))]
 #[allow(

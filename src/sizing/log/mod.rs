@@ -2,15 +2,12 @@
 
 pub(crate) mod bursts;
 pub(crate) mod costs;
-pub(crate) mod footprint;
-pub(crate) mod footprint_curve;
 pub mod growth;
 pub(crate) mod habits;
 pub(crate) mod pauses;
 pub(crate) mod periodic;
 pub(crate) mod sampled_ttls;
 pub mod touches;
-pub(crate) mod window_counts;
 
 use crate::advice::ServerKind;
 use crate::chance::ENOUGH;
