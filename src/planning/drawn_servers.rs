@@ -10,6 +10,7 @@ use cachebench_sizing::contents::{Contents, equally_weighted};
 use cachebench_sizing::fit::evidence::{Given, PatternOptions, Sources};
 use cachebench_sizing::predict::outlook::Outlook;
 use cachebench_sizing::predict::predictor::Predictor;
+use cachebench_sizing::predict::watch_alone;
 use cachebench_sizing::sample::capture::{Activity, Capture};
 use cachebench_sizing::sample::key_sample::{KeySample, SampledKey};
 use cachebench_sizing::sample::watch::record::{
@@ -206,9 +207,8 @@ impl Server {
     }
 }
 
-/// Without `policies`, the usual ones.
-fn outlook(capture: &Capture, policies: &[&str]) -> Outlook {
-    let sources = Sources {
+fn sources(capture: &Capture) -> Sources<'_> {
+    Sources {
         log: None,
         capture: Some(capture),
         is_dump: false,
@@ -218,8 +218,12 @@ fn outlook(capture: &Capture, policies: &[&str]) -> Outlook {
         convert: |_, _, _, _| None,
         replay: cachebench_simulator::scaled_model::misses,
         options: &|_| PatternOptions::default(),
-    };
-    let predictor = Predictor::new(&sources, 1.0).unwrap();
+    }
+}
+
+/// Without `policies`, the usual ones.
+fn outlook(capture: &Capture, policies: &[&str]) -> Outlook {
+    let predictor = Predictor::new(&sources(capture), 1.0).unwrap();
     let given = Vec::from_iter(policies.iter().map(|name| (*name).to_owned()));
     predictor.outlook(
         &if given.is_empty() {
@@ -294,6 +298,15 @@ fn a_watch_tells_returning_keys_from_new_expired_and_deleted_ones() {
             setup.ttl_s.is_infinite()
         );
     }
+}
+
+#[test]
+fn a_watch_answers_beside_a_sample_that_is_too_small_for_a_model() {
+    let mut capture = Server::warm(USUAL).capture(1200);
+    capture.sample.sampled.truncate(100);
+    assert!(Predictor::new(&sources(&capture), 1.0).is_err());
+    let outlook = watch_alone::outlook(&sources(&capture), &[], "too few keys").unwrap();
+    assert_near_truth(USUAL, &outlook, &[750, 3000, 4500]);
 }
 
 #[test]

@@ -77,9 +77,7 @@ impl Predictor {
                 ..self.scenario_of_today(self.observed_traffic())
             };
             let model = self.forecast(&scenario).modelled_curve(self);
-            let points = points.unwrap_or_else(|| {
-                vec![(1.0, self.as_measured(model.at(today_bytes).misses, &policy))]
-            });
+            let points = points.unwrap_or_else(|| vec![(1.0, model.at(today_bytes).misses)]);
             Rc::new(Reference {
                 known: self.known_curve(&points, &model, today_bytes)?,
                 smallest: points.first()?.0,
@@ -92,24 +90,6 @@ impl Predictor {
             .borrow_mut()
             .insert(policy.0, Rc::clone(&reference));
         Some(reference)
-    }
-
-    /// A full server has the misses that it has measured, whatever the `model` says. One with room has no more, under any policy.
-    fn as_measured(&self, model: Estimate, policy: &Policy) -> Estimate {
-        let anchor = self
-            .anchor
-            .filter(|_| self.turnover.is_none() || self.fitted.policy.as_ref() == Some(policy));
-        anchor.map_or(model, |anchor| {
-            let [value, low, high] = [0.0, -1.0, 1.0]
-                .map(|side| (anchor.measured * (side * anchor.chance()).exp()).min(1.0));
-            match self.turnover {
-                Some(_) => Estimate { value, low, high },
-                None => Estimate {
-                    high: model.high.min(high).max(model.value),
-                    ..model
-                },
-            }
-        })
     }
 
     fn known_curve(
