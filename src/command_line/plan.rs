@@ -5,16 +5,21 @@ use std::time::Duration;
 
 use super::long_step::LongStep;
 use super::output_format::ScreenFormat;
-use super::plan_sources::{SourceArgs, policy, rate};
+use super::plan_sources::{Known, SourceArgs, policy, rate};
 use super::png_args::PngArgs;
 use super::{Exit, plan_sale, run, terminal};
 use cachebench_model::server_memory::ServerMemory;
+use cachebench_planning::figures;
+use cachebench_planning::files::Sampled;
+use cachebench_planning::loaded::Loaded;
 use cachebench_planning::patterns::PatternRules;
 use cachebench_planning::workload_writer::names;
 use cachebench_report::plan as report;
 use cachebench_report::plot_files::{ANSWER_FILE, Pngs};
 use cachebench_sizing::advice::ServerKind;
 use cachebench_sizing::details::{DetailedAnswer, Mismatch};
+use cachebench_sizing::fit::evidence::Given;
+use cachebench_sizing::order::from_figures::{self, FromFigures};
 use cachebench_sizing::order::plan::{PlanRequest, Planned, Wishes, check, plan_with};
 use cachebench_sizing::order::price_list::{NodeType, PriceList};
 use cachebench_sizing::policy::Policy;
@@ -27,7 +32,7 @@ use cachebench_workload::{self as workload, objectives};
 pub(super) struct Arguments {
     /// Expected traffic as a multiple of today's, such as 6x. The report calls this period of high traffic the sale
     #[arg(long, value_name = "FACTOR")]
-    traffic: String,
+    traffic: Option<String>,
     /// Requests per second that the database behind the cache can handle, such as 3k/s [default: no limit; aim for a hit ratio
     /// within 1 percentage point of the best possible]
     #[arg(long, value_name = "RATE")]
@@ -42,6 +47,12 @@ pub(super) struct Arguments {
     node_rate: Option<String>,
     #[command(flatten)]
     sources: SourceArgs,
+    /// Today's memory in use on all masters together, such as 3gb, for a plan from figures or a workload [default: --maxmemory]
+    #[arg(long, value_name = "SIZE", value_parser = workload::bytes)]
+    used_memory: Option<u64>,
+    /// Today's queries per second of the database at the busiest time, for a plan from figures or a workload [default: the misses]
+    #[arg(long, value_name = "RATE")]
+    database_rate: Option<String>,
     /// Keys that must never be evicted, as in --keep 'cart:*'; may be repeated
     #[arg(long, value_name = "PATTERN")]
     keep: Vec<String>,
@@ -102,15 +113,53 @@ enum Absent {
 /// Far more than the list of any provider needs.
 const PRICE_LIST_BYTES_MAX: usize = 4 << 20;
 
+const WAYS_IN: &str = "say what today's traffic is, in one of three ways:
+  from a few figures, for a safe and generous size:
+    cachebench plan --rate 5k/s --hit-ratio 92% --maxmemory 4gb --traffic 5x
+  from a workload that describes the keys, as before a launch:
+    cachebench init visitors
+    cachebench plan visitors.yaml --traffic 5x
+  from a capture of the server, for the smallest size that is enough:
+    cachebench capture redis://HOST --with-log --out keys.json
+    cachebench plan keys.json keys*.monitor --traffic 5x";
+
 pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
-    let planned = planned(arguments)?;
+    if arguments.sources.is_empty()
+        && arguments.used_memory.is_none()
+        && arguments.database_rate.is_none()
+    {
+        return Err(BadInput(WAYS_IN.to_owned()).into());
+    }
+    let (mut request, wishes) = question(arguments)?;
     let name = arguments
         .sources
         .source
-        .file_stem()
-        .unwrap_or_default()
-        .to_string_lossy();
+        .as_deref()
+        .and_then(Path::file_stem);
+    let name = name.map_or("figures".into(), |name| name.to_string_lossy());
     let folder = run::folder(arguments.out.as_deref(), &format!("plan-{name}"));
+    let step = LongStep::begin("analysing the traffic", false);
+    let loaded = match known(arguments)? {
+        Known::Keys(loaded) => loaded,
+        Known::Figures(figures) => {
+            drop(step);
+            let (given, sampled) = *figures;
+            return plan_figures(
+                arguments,
+                &planned_figures(&given, sampled, &request, &wishes)?,
+                &folder,
+            );
+        }
+    };
+    complete(arguments, &loaded, &mut request);
+    let planned = loaded.fit(request.traffic_factor, |sources, predictor| match predictor
+        .mismatch()
+    {
+        Some(mismatch) => Ok(Err(mismatch)),
+        None => plan_with(sources, &predictor, &request, &wishes).map(Ok),
+    })?;
+    let planned = planned.map_err(|error| BadInput(error.to_string()))?;
+    drop((step, loaded));
     let pngs = arguments.png.wanted();
     let mut planned = match planned {
         Ok(planned) => planned,
@@ -129,6 +178,74 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     let (output, format) = (DetailedAnswer { answer, details }, arguments.format);
     let written = written.map_err(|error| format.print_unsaved(&output, &report, error))?;
     format.print(&output, &report, written, &folder.join(report::PAGE_FILE))?;
+    Ok(Exit::Done)
+}
+
+fn planned_figures(
+    given: &Given,
+    sampled: Sampled,
+    request: &PlanRequest,
+    wishes: &Wishes,
+) -> Result<FromFigures, BadInput> {
+    let today = figures::collect(given, sampled.info.as_ref())?;
+    let mut plan =
+        from_figures::plan(today, request, wishes).map_err(|error| BadInput(error.to_string()))?;
+    let policy = given
+        .policy
+        .clone()
+        .or(sampled.info.map(|info| info.policy));
+    let caveats = [
+        (
+            given.database_per_s.is_none(),
+            "The misses were taken for the database's load. If hits cause queries too, give today's with `--database-rate`.",
+        ),
+        (
+            policy.is_some_and(|policy| !Policy(policy).evicts_all()),
+            "Figures do not show keys that pile up, which today's policy cannot evict. Add memory for them.",
+        ),
+    ];
+    plan.notes.extend(
+        caveats
+            .into_iter()
+            .filter(|(applies, _)| *applies)
+            .map(|(_, note)| note.to_owned()),
+    );
+    plan.notes.extend(sampled.notes);
+    Ok(plan)
+}
+
+fn plan_figures(arguments: &Arguments, plan: &FromFigures, folder: &Path) -> anyhow::Result<Exit> {
+    let own = [
+        (!arguments.keep.is_empty(), "--keep"),
+        (!arguments.database.is_empty(), "--database"),
+        (arguments.absent.is_some(), "--absent"),
+        (!arguments.constant.is_empty(), "--constant"),
+        (arguments.lasts.is_some(), "--lasts"),
+        (arguments.rise.is_some(), "--rise"),
+        (arguments.repeats.is_some(), "--repeats"),
+        (!arguments.ttl.is_empty(), "--ttl"),
+        (arguments.policy.is_some(), "--policy"),
+    ];
+    let own = own
+        .into_iter()
+        .filter_map(|(is_given, option)| is_given.then_some(option));
+    for option in own.chain(arguments.sources.options_for_keys()) {
+        terminal::ignored(option, "figures show no keys; add a workload or a capture");
+    }
+    let (report, format) = (report::from_figures::describe(plan), arguments.format);
+    let written = report::write_page(
+        &report,
+        &[],
+        folder,
+        report::PAGE_FILE,
+        arguments.png.wanted(),
+    );
+    let written = written
+        .map_err(anyhow::Error::from)
+        .and_then(|_| plan_sale::put_aside(folder));
+    written.map_err(|error| format.print_unsaved(plan, &report, error))?;
+    let written = format!("Written to {}: {}", folder.display(), report::PAGE_FILE);
+    format.print(plan, &report, written, &folder.join(report::PAGE_FILE))?;
     Ok(Exit::Done)
 }
 
@@ -163,7 +280,7 @@ fn refusal(mismatch: &Mismatch, folder: &Path, pngs: Pngs) -> BadInput {
     BadInput(format!("{}. {rest}", mismatch.reason))
 }
 
-fn planned(arguments: &Arguments) -> anyhow::Result<Result<Planned, Mismatch>> {
+fn question(arguments: &Arguments) -> anyhow::Result<(PlanRequest, Wishes)> {
     let prices = arguments
         .nodes
         .as_deref()
@@ -176,8 +293,8 @@ fn planned(arguments: &Arguments) -> anyhow::Result<Result<Planned, Mismatch>> {
         let why = "the price list has `requests` for each node; remove the option or the column";
         terminal::ignored("--node-rate", why);
     }
-    let mut request = PlanRequest {
-        traffic_factor: factor(&arguments.traffic)?,
+    let request = PlanRequest {
+        traffic_factor: factor(arguments.traffic.as_deref())?,
         database_limit_per_s: rate("--database-limit", arguments.database_limit.as_deref())?,
         requests_per_s: None,
         server: ServerMemory::Redis82,
@@ -192,36 +309,41 @@ fn planned(arguments: &Arguments) -> anyhow::Result<Result<Planned, Mismatch>> {
         visitors_repeat: arguments.repeats.map(|who| who == Repeats::Visitor),
         absent_is_query: arguments.absent.map(|meaning| meaning == Absent::Query),
         usable_bytes: prices.usable_bytes,
+        has_burst_network: prices.has_burst_network,
         node_requests_per_s: arguments
             .node_rate
             .as_deref()
             .map(super::node_rate::read)
             .transpose()?,
     };
+    Ok((request, wishes))
+}
+
+fn known(arguments: &Arguments) -> anyhow::Result<Known> {
     let mut rules = PatternRules::default();
     rules.keep(&arguments.keep)?;
     rules.database(&arguments.database)?;
     rules.ttl(&arguments.ttl)?;
     rules.constant(&arguments.constant)?;
-    let _step = LongStep::begin("analysing the traffic", false);
-    let loaded = sources(arguments, rules, &mut request)?;
-
-    let planned = loaded.fit(request.traffic_factor, |sources, predictor| match predictor
-        .mismatch()
-    {
-        Some(mismatch) => Ok(Err(mismatch)),
-        None => plan_with(sources, &predictor, &request, &wishes).map(Ok),
-    })?;
-    Ok(planned.map_err(|error| BadInput(error.to_string()))?)
+    let given = Given {
+        used_bytes: arguments.used_memory,
+        database_per_s: rate("--database-rate", arguments.database_rate.as_deref())?,
+        ..Given::default()
+    };
+    arguments.sources.read_any(rules, given)
 }
 
-/// Reads the sources, and completes the `request` from them.
-fn sources(
-    arguments: &Arguments,
-    rules: PatternRules,
-    request: &mut PlanRequest,
-) -> anyhow::Result<cachebench_planning::loaded::Loaded> {
-    let loaded = arguments.sources.read(rules)?;
+/// Completes the `request` from the sources.
+fn complete(arguments: &Arguments, loaded: &Loaded, request: &mut PlanRequest) {
+    if arguments.database_rate.is_some() && !loaded.is_described() {
+        terminal::ignored(
+            "--database-rate",
+            "the plan takes the queries from the misses and refills in its sources",
+        );
+    }
+    if arguments.used_memory.is_some() && loaded.has_sample() {
+        terminal::ignored("--used-memory", "the sample shows the memory");
+    }
     (request.server, request.requests_per_s) =
         (loaded.server.memory(), loaded.given.requests_per_s);
     if loaded.server_kind() == ServerKind::Memcached {
@@ -230,7 +352,6 @@ fn sources(
             "memcached has no replicas, so the plan has none, whatever --replicas says. The speed and the memory reserve of a node are those of Redis.",
         );
     }
-    Ok(loaded)
 }
 
 fn rise_s(arguments: &Arguments) -> Result<f64, BadInput> {
@@ -248,7 +369,8 @@ fn rise_s(arguments: &Arguments) -> Result<f64, BadInput> {
     }
 }
 
-fn factor(text: &str) -> Result<f64, BadInput> {
+fn factor(text: Option<&str>) -> Result<f64, BadInput> {
+    let text = text.ok_or_else(|| BadInput("--traffic is required; write the expected traffic as a multiple of today's, such as --traffic 6x".to_owned()))?;
     workload::factor(text).ok_or_else(|| {
         BadInput(format!(
             "--traffic {text}: write the expected traffic as a multiple of today's, such as 6x"

@@ -15,7 +15,6 @@ use cachebench_model::plan::modes::Mode;
 use cachebench_planning::files::{Files, Sampled};
 use cachebench_planning::loaded::{Loaded, Stated};
 use cachebench_planning::patterns::PatternRules;
-use cachebench_planning::steady_workload;
 use cachebench_sizing::fit::evidence::Given;
 use cachebench_sizing::sample::capture::Capture;
 use cachebench_support::input;
@@ -29,9 +28,9 @@ use cachebench_workload::{Overrides, POLICIES};
 #[derive(Debug, clap::Args)]
 pub(super) struct SourceArgs {
     /// Data on today's traffic, from all masters: any number of captures, MONITOR logs, `cachebench record` traces, RDB files and
-    /// INFO outputs. Or a single trace, workload (.yaml) or example; `-` is stdin
+    /// INFO outputs. Or a single trace, workload (.yaml) or example; `-` is stdin. `plan` also takes today's figures without a source
     #[arg(value_name = "SOURCE")]
-    pub(super) source: PathBuf,
+    pub(super) source: Option<PathBuf>,
     #[command(flatten)]
     today: TodayArgs,
     /// Server that will run on the nodes, which determines the memory per key: embedded, redis-7.0 (Debian's build), redis-7.4,
@@ -69,6 +68,13 @@ pub(super) struct TodayArgs {
     sizes: Option<PathBuf>,
 }
 
+/// What is known of today.
+pub(super) enum Known {
+    Keys(Box<Loaded>),
+    /// Only options and outputs of INFO.
+    Figures(Box<(Given, Sampled)>),
+}
+
 impl SourceArgs {
     /// Returns the arguments of `cachebench simulate` as sources, if they describe a running server and not only its requests.
     pub(super) fn of_server(
@@ -79,7 +85,7 @@ impl SourceArgs {
     ) -> Option<Self> {
         let mut paths = trace.more().iter().map(PathBuf::as_path).chain([source]);
         (*today != TodayArgs::default() || paths.any(describes_server)).then(|| Self {
-            source: source.to_owned(),
+            source: Some(source.to_owned()),
             today: today.clone(),
             server: server.map(str::to_owned),
             growth: Vec::new(),
@@ -88,33 +94,65 @@ impl SourceArgs {
         })
     }
 
-    /// Reads all files. `rules` are the options with patterns apart from `--growth`.
-    pub(super) fn read(&self, mut rules: PatternRules) -> anyhow::Result<Loaded> {
+    pub(super) fn is_empty(&self) -> bool {
+        self.source.is_none() && self.today == TodayArgs::default()
+    }
+
+    /// Like [`Self::read_any`], for a command that needs keys.
+    pub(super) fn read(&self, rules: PatternRules) -> anyhow::Result<Loaded> {
+        let lack = match self.read_any(rules, Given::default())? {
+            Known::Keys(loaded) => return Ok(*loaded),
+            Known::Figures(_) if self.source.is_some() => "the output of INFO shows no keys; add",
+            Known::Figures(_) => "there is no SOURCE; give",
+        };
+        Err(BadInput(format!("{lack} an RDB file or a log, or sample the server with `cachebench capture redis://HOST --out keys.json`")).into())
+    }
+
+    /// Reads all files. `rules` are the options with patterns apart from `--growth`, and `given` has further figures.
+    pub(super) fn read_any(&self, mut rules: PatternRules, given: Given) -> anyhow::Result<Known> {
         let named = self.server.as_deref().map(version_named).transpose()?;
-        let requests_per_s = rate("--rate", self.today.rate.as_deref())?;
+        let given = Given {
+            requests_per_s: rate("--rate", self.today.rate.as_deref())?,
+            hit_ratio: self.today.hit_ratio,
+            maxmemory_bytes: self.today.maxmemory,
+            policy: self.today.maxmemory_policy.clone(),
+            ..given
+        };
         rules.growth(&self.growth)?;
+        let Some(source) = &self.source else {
+            return Ok(Known::Figures(Box::new((given, Sampled::default()))));
+        };
         let mut files = Files::default();
-        add_all(&mut files, &self.source, self.trace.more())?;
+        add_all(&mut files, source, self.trace.more())?;
         let sizes = self.sizes(&files)?;
         let sampled = files.sampled()?;
-        let requests = self.requests(&files, &sampled)?;
+        if files.logs.is_empty() && sampled.capture.is_none() {
+            return Ok(Known::Figures(Box::new((given, sampled))));
+        }
+        let requests = self.requests(source, &files)?;
         let stated = Stated {
             server: named,
             sizes,
             rules,
-            given: Given {
-                requests_per_s,
-                hit_ratio: self.today.hit_ratio,
-                maxmemory_bytes: self.today.maxmemory,
-                policy: self.today.maxmemory_policy.clone(),
-                ..Given::default()
-            },
+            given,
         };
         let (loaded, warnings) = Loaded::read(sampled, self.trace.traces(), requests, stated)?;
         warnings
             .iter()
             .for_each(|warning| terminal::warning(warning));
-        Ok(loaded)
+        Ok(Known::Keys(Box::new(loaded)))
+    }
+
+    /// The given options that need a source of keys.
+    pub(super) fn options_for_keys(&self) -> impl Iterator<Item = &'static str> {
+        let all = [
+            (self.server.is_some(), "--memory-like"),
+            (!self.growth.is_empty(), "--growth"),
+            (self.today.sizes.is_some(), "--sizes"),
+            (self.pattern_names, "--pattern-names"),
+        ];
+        all.into_iter()
+            .filter_map(|(is_given, option)| is_given.then_some(option))
     }
 
     fn sizes(&self, files: &Files) -> anyhow::Result<Option<Capture>> {
@@ -141,42 +179,35 @@ impl SourceArgs {
         }
     }
 
-    /// Returns the plan that replays the logs or is the workload, and whether its keys are always equally popular.
-    fn requests(&self, files: &Files, sampled: &Sampled) -> anyhow::Result<Option<(Plan, bool)>> {
+    /// Returns the plan that replays the logs or is the workload, and whether it is a workload.
+    fn requests(&self, source: &Path, files: &Files) -> anyhow::Result<Option<(Plan, bool)>> {
         let logs = &files.logs;
         let trace = self.trace.with_more(logs.get(1..).unwrap_or_default());
         match logs.first() {
-            None if sampled.capture.is_none() => {
-                let message = "the output of INFO shows no keys; add an RDB file or a log, or sample the server with `cachebench \
-                               capture redis://HOST --out keys.json`";
-                Err(BadInput(message.to_owned()).into())
-            }
             // Options such as --on-miss were meant for the logs that are left out.
             None if !files.stale_logs.is_empty() => Ok(None),
-            None => Ok(trace.refuse_for(&self.source).map(|()| None)?),
+            None => Ok(trace.refuse_for(source).map(|()| None)?),
             Some(path) if is_workload(path) => {
                 trace.refuse_for(path)?;
-                workload_plan(path, &trace).map(Some)
+                Ok(Some((workload_plan(path, &trace)?, true)))
             }
             Some(path) => Ok(Some((trace.plan(path)?, false))),
         }
     }
 }
 
-/// Reads a workload file. The second value says whether its keys are always equally popular.
-fn workload_plan(path: &Path, trace: &TraceArgs) -> anyhow::Result<(Plan, bool)> {
+fn workload_plan(path: &Path, trace: &TraceArgs) -> anyhow::Result<Plan> {
     let overrides = Overrides {
         is_simulated: true,
         ..Overrides::default()
     };
-    let mut plan = read_plan(path, &overrides)?;
+    let plan = read_plan(path, &overrides)?;
     Mode::Plan.check(&plan).map_err(BadInput)?;
     super::outside_files::check_traces(&plan, trace.traces())?;
     for warning in cachebench_workload::warnings_without_server(&plan) {
         super::terminal::warning(&warning);
     }
-    let is_steady = steady_workload::extend(&mut plan);
-    Ok((plan, is_steady))
+    Ok(plan)
 }
 
 pub(super) fn policy(text: &str) -> Result<String, String> {

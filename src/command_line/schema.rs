@@ -16,6 +16,7 @@ use cachebench_report::metric_values::WithMetrics;
 use cachebench_report::schema_of;
 use cachebench_report::trend::History;
 use cachebench_sizing::details::DetailedAnswer;
+use cachebench_sizing::order::from_figures::FromFigures;
 use cachebench_sizing::sample::capture::Capture;
 use cachebench_traces::usage::table::KeyTable;
 use cachebench_workload as workload;
@@ -57,6 +58,8 @@ enum Of {
     Simulation,
     /// JSON output of `cachebench plan`
     Plan,
+    /// JSON output of `cachebench plan` for figures alone
+    PlanFromFigures,
     /// JSON output of `cachebench fit`
     Fit,
     /// The file that `cachebench capture` writes
@@ -82,6 +85,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         Of::Trend => schema_of::<History>().to_value(),
         Of::Simulation => schema_of::<SimulationOutput>().to_value(),
         Of::Plan => schema_of::<DetailedAnswer>().to_value(),
+        Of::PlanFromFigures => schema_of::<FromFigures>().to_value(),
         Of::Fit => schema_of::<Written>().to_value(),
         Of::Capture => schema_of::<Capture>().to_value(),
         Of::Cluster => schema_of::<ClusterStarted>().to_value(),

@@ -1,13 +1,15 @@
 //! Reads the sources of `cachebench plan` and `cachebench fit`, and fits a model to them.
 
 pub mod contents;
+mod described;
 #[cfg(test)]
 mod drawn_servers;
+pub mod figures;
 pub mod files;
 pub mod loaded;
 pub mod log;
 pub mod patterns;
 mod sizes;
 pub mod stale_logs;
-pub mod steady_workload;
+mod steady_workload;
 pub mod workload_writer;

@@ -2,13 +2,14 @@
 
 use super::files::Sampled;
 use super::patterns::{Groups, PatternRules};
-use super::{contents, log, sizes};
+use super::{contents, described, log, sizes, steady_workload};
 use crate::workload_writer::collections;
 use cachebench_model::plan::modes::Mode;
-use cachebench_model::plan::{Operation, Plan};
+use cachebench_model::plan::{Load, MEMORY_LIKE, Operation, Plan};
 use cachebench_model::server_memory::ServerVersion;
 use cachebench_sizing::SizingErrorExt as _;
 use cachebench_sizing::advice::ServerKind;
+use cachebench_sizing::fit::described::Described;
 use cachebench_sizing::fit::evidence::{Given, PatternOptions, Sources, server_kind};
 use cachebench_sizing::key_growth::KeyGrowth;
 use cachebench_sizing::log::Log;
@@ -42,6 +43,8 @@ pub struct Stated {
 /// The sources after they were read.
 pub struct Loaded {
     log: Option<Log>,
+    /// A steady workload, which takes the place of the log.
+    described: Option<Described>,
     sampled: Sampled,
     sizes: Option<Capture>,
     pub given: Given,
@@ -54,73 +57,141 @@ pub struct Loaded {
 }
 
 impl Loaded {
-    /// Reads the `requests`, with whether they are steady, and sorts all keys into patterns. Also returns warnings for the user.
+    /// Reads the `requests`, with whether they are a workload, and sorts all keys into patterns. Also returns warnings for the user.
     pub fn read(
-        mut sampled: Sampled,
+        sampled: Sampled,
         traces: &Traces,
         requests: Option<(Plan, bool)>,
         stated: Stated,
     ) -> Result<(Self, Vec<String>), BadInput> {
-        let Stated {
-            server: named,
-            sizes,
-            rules,
-            mut given,
-        } = stated;
-        let sized = sampled.capture.as_ref().or(sizes.as_ref());
-        let (has_sample, sampled_sizes) = (sized.is_some(), sized.map(contents::sampled_sizes));
-        let server = named
+        let (plan, is_workload) = requests.unzip();
+        let sized = sampled.capture.as_ref().or(stated.sizes.as_ref());
+        let of_workload = |name| plan.as_ref().and_then(|plan| common_directive(plan, name));
+        let server = stated
+            .server
             .or(sized.and_then(Capture::server))
-            .unwrap_or(ServerVersion::USUAL);
-        let is_live = sampled.capture.is_some() && !sampled.is_dump;
-        let source = requests
+            .or(of_workload(MEMORY_LIKE).and_then(ServerVersion::named));
+        let policy = of_workload(POLICY).map(str::to_owned);
+        let mut loaded = Self {
+            log: None,
+            described: None,
+            sampled_sizes: sized.map(contents::sampled_sizes),
+            sampled,
+            sizes: stated.sizes,
+            given: stated.given,
+            server: server.unwrap_or(ServerVersion::USUAL),
+            rules: stated.rules,
+            requests: plan,
+        };
+        let patterns = match loaded.describe(is_workload == Some(true)) {
+            Some(patterns) => patterns,
+            None => loaded.read_log(traces, is_workload == Some(true))?,
+        };
+        loaded.given = completed(loaded.given, &loaded.sampled, loaded.log.as_ref(), policy);
+        let warnings = loaded.rules.check(&patterns)?;
+        Ok((loaded, warnings))
+    }
+
+    /// Takes the classes from a workload that is steady and not beside a sample. Returns the names of its patterns.
+    fn describe(&mut self, is_workload: bool) -> Option<Vec<String>> {
+        let is_generated = |plan: &&Plan| plan.loads().all(|load| load.recorded.is_none());
+        let plan = self
+            .requests
             .as_ref()
-            .map(|(plan, _)| log::Source::open(plan, traces, server, is_live))
+            .filter(|_| is_workload && self.sampled.capture.is_none())
+            .filter(is_generated)?;
+        let notes = &mut self.sampled.notes;
+        let (described, names) = described::convert(plan, self.server, &self.rules, self.given.requests_per_s)
+            .inspect_err(|obstacle| {
+                notes.push(format!(
+                    "The plan is fitted to the requests of the workload as to a trace, because {obstacle}. It can miss keys that pile up \
+                     for longer than the phases last. Check the size with `cachebench simulate`."
+                ));
+            })
+            .ok()?;
+        notes.extend(estimates(plan));
+        if plan.key_traffic.is_none()
+            && !plan.has_given_rate()
+            && self.given.requests_per_s.is_none()
+        {
+            let mut measured = plan
+                .phases
+                .iter()
+                .filter(|phase| !phase.is_warm_up)
+                .filter_map(|phase| phase.load());
+            notes.extend((!measured.any(Load::is_open_loop)).then(|| ASSUMED_RATE.to_owned()));
+        }
+        let patterns: Vec<String> = described
+            .patterns
+            .iter()
+            .map(|pattern| pattern.name.clone())
+            .collect();
+        let groups = Groups::of_patterns(patterns.clone());
+        self.sizes = self
+            .sizes
+            .take()
+            .map(|sample| sizes::grouped(sample, &groups, &names));
+        self.described = Some(described);
+        Some(patterns)
+    }
+
+    /// Reads the requests, if there are any. Returns the names of the patterns of all sources.
+    fn read_log(&mut self, traces: &Traces, is_workload: bool) -> Result<Vec<String>, BadInput> {
+        let sampled = &mut self.sampled;
+        let is_steady = is_workload && self.requests.as_mut().is_some_and(steady_workload::extend);
+        let is_live = sampled.capture.is_some() && !sampled.is_dump;
+        let source = self
+            .requests
+            .as_ref()
+            .map(|plan| log::Source::open(plan, traces, self.server, is_live))
             .transpose()?;
-        let names = source.as_ref().map_or(Vec::new(), |one| one.names.clone());
-        let groups = Groups::new(&rules, sampled.capture.as_mut(), &names);
-        let mut log = None;
-        if let Some(((plan, is_steady), source)) = requests.as_ref().zip(source) {
-            let hit_ratio = hit_ratio(&given, &sampled);
+        let names = source
+            .as_ref()
+            .map_or(Vec::new(), |source| source.names.clone());
+        let groups = Groups::new(&self.rules, sampled.capture.as_mut(), &names);
+        if let Some((plan, source)) = self.requests.as_ref().zip(source) {
+            let hit_ratio = hit_ratio(&self.given, sampled);
             let (read, notes) = log::read(source, &groups, sampled.capture.as_ref(), hit_ratio)?;
             sampled
                 .notes
                 .extend(notes.into_iter().chain(estimates(plan)));
             let has_rate =
-                read.has_times || plan.has_given_rate() || given.requests_per_s.is_some();
+                read.has_times || plan.has_given_rate() || self.given.requests_per_s.is_some();
             sampled
                 .notes
                 .extend((!has_rate).then(|| ASSUMED_RATE.to_owned()));
-            let has_collections = !has_sample && plan.operations().any(Operation::writes_elements);
+            let has_collections =
+                self.sampled_sizes.is_none() && plan.operations().any(Operation::writes_elements);
             sampled
                 .notes
                 .extend(has_collections.then(|| COLLECTIONS.to_owned()));
-            given.unshown = sizes::unshown(plan);
-            log.insert(read).is_steady = *is_steady;
+            self.given.unshown = sizes::unshown(plan);
+            self.log.insert(read).is_steady = is_steady;
         }
-        let logged = log
+        self.sizes = self
+            .sizes
+            .take()
+            .map(|sample| sizes::grouped(sample, &groups, &names));
+        let logged = self
+            .log
             .iter()
             .flat_map(|log| &log.patterns)
-            .map(|one| one.name.clone());
+            .map(|pattern| (pattern.name.clone(), 0.0));
         let mut patterns = sampled
             .capture
             .as_ref()
             .map(Capture::shares)
             .unwrap_or_default();
-        patterns.extend(logged.map(|name| (name, 0.0)));
-        let warnings = rules.check(&patterns.into_keys().collect::<Vec<_>>())?;
-        let policy = requests.as_ref().and_then(|(plan, _)| policy_of(plan));
-        let loaded = Self {
-            given: completed(given, &sampled, log.as_ref(), policy),
-            log,
-            sampled,
-            sizes: sizes.map(|sample| sizes::grouped(sample, &groups, &names)),
-            server,
-            rules,
-            sampled_sizes,
-            requests: requests.map(|(plan, _)| plan),
-        };
-        Ok((loaded, warnings))
+        patterns.extend(logged);
+        Ok(patterns.into_keys().collect())
+    }
+
+    pub fn has_sample(&self) -> bool {
+        self.sampled.capture.is_some()
+    }
+
+    pub fn is_described(&self) -> bool {
+        self.described.is_some()
     }
 
     pub fn server_kind(&self) -> ServerKind {
@@ -179,8 +250,11 @@ impl Loaded {
     ) -> Result<T, BadInput> {
         let options = |pattern: &str| self.options(pattern);
         let sources = self.sources(&options);
-        let mut predictor =
-            Predictor::new(&sources, traffic_factor).map_err(|error| {
+        let predictor = match &self.described {
+            Some(workload) => Predictor::of_workload(&sources, workload, traffic_factor),
+            None => Predictor::new(&sources, traffic_factor),
+        };
+        let mut predictor = predictor.map_err(|error| {
             let is_idle = sources.capture.is_some_and(|capture| capture.sample.reads_per_s.is_some() && capture.sample.hit_ratio.is_none());
             let cause = if is_idle { "no client has read from the server during the capture; capture it again under its usual traffic. As it is, " } else { "" };
             BadInput(format!("{cause}{}", error.text(sources.server_kind())))
@@ -198,11 +272,14 @@ fn estimates(plan: &Plan) -> impl Iterator<Item = String> {
     warnings.map(|text| format!("In the workload, {text}."))
 }
 
-/// The `maxmemory-policy` that all variants of a workload have.
-fn policy_of(plan: &Plan) -> Option<String> {
-    let mut all = plan.variants.iter().map(|one| directive(plan, one, POLICY));
+/// The value of a directive that all variants of a workload have.
+fn common_directive<'a>(plan: &'a Plan, name: &str) -> Option<&'a str> {
+    let mut all = plan
+        .variants
+        .iter()
+        .map(|variant| directive(plan, variant, name));
     let first = all.next()??;
-    all.all(|one| one == Some(first)).then(|| first.to_owned())
+    all.all(|value| value == Some(first)).then_some(first)
 }
 
 fn hit_ratio(given: &Given, sampled: &Sampled) -> Option<f64> {
@@ -222,6 +299,8 @@ fn completed(given: Given, sampled: &Sampled, log: Option<&Log>, policy: Option<
         network_bytes_per_read: info
             .and_then(|info| Some(info.network_bytes_per_s? / info.reads_per_s)),
         unshown: given.unshown,
+        used_bytes: given.used_bytes,
+        database_per_s: given.database_per_s,
         maxmemory_bytes: given
             .maxmemory_bytes
             .or(info.and_then(|info| Some((info.maxmemory_bytes? as f64 / coverage) as u64))),

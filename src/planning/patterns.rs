@@ -142,6 +142,19 @@ impl PatternRules {
         options
     }
 
+    /// Whether an option matches some of the `names`, but not their whole `pattern`.
+    pub(crate) fn splits(&self, pattern: &str, names: &[Vec<u8>]) -> bool {
+        let mut others = self
+            .0
+            .iter()
+            .filter(|(_, given, _)| !covers(given, pattern));
+        others.any(|(_, given, _)| {
+            names
+                .iter()
+                .any(|name| glob::matches(given.as_bytes(), name))
+        })
+    }
+
     /// Checks that each option has matched one of the `patterns`. Only `--growth` may be left without effect, because the question
     /// about it then stays open.
     pub(crate) fn check(&self, patterns: &[String]) -> Result<Vec<String>, BadInput> {
@@ -247,6 +260,18 @@ impl Groups {
                 .chain([OTHERS])
                 .map(str::to_owned)
                 .collect(),
+        }
+    }
+
+    /// A group for each of the known `patterns`.
+    pub(crate) fn of_patterns(mut patterns: Vec<String>) -> Self {
+        patterns.sort_by_key(|name| std::cmp::Reverse(name.len()));
+        patterns.truncate(usize::from(u8::MAX));
+        let globs = patterns.iter().map(|name| as_glob(name)).zip(0..).collect();
+        patterns.push(OTHERS.to_owned());
+        Self {
+            names: patterns,
+            globs,
         }
     }
 

@@ -1,4 +1,4 @@
-//! Makes a workload long enough for `cachebench plan`.
+//! Makes a workload long enough for a fit, if its classes cannot be read from it, as with commands of the user's own.
 //!
 //! A workload describes traffic that can go on for any time, but its phase usually ends after some seconds, in which many keys of its
 //! catalogue are not requested. The hit ratios of large caches would then have to be estimated, although they can be computed.
@@ -13,9 +13,16 @@ const REQUESTS_MAX: u64 = 20_000_000;
 
 /// Extends the only phase of `plan` until nearly all of its keys have been requested. Workloads with several phases or with traffic
 /// that changes over time stay as they are; the result is then false.
-pub fn extend(plan: &mut Plan) -> bool {
+pub(crate) fn extend(plan: &mut Plan) -> bool {
     let needed = (REQUESTS_PER_KEY * plan.keys.count).min(REQUESTS_MAX);
-    if let [phase] = plan.phases.as_mut_slice()
+    // New keys would get the names of earlier ones.
+    let has_births = plan
+        .key_traffic
+        .iter()
+        .flat_map(|traffic| traffic.classes())
+        .any(|class| class.births() > 0.0);
+    if !has_births
+        && let [phase] = plan.phases.as_mut_slice()
         && let Action::Load(load) = &mut phase.action
         && is_steady(load)
     {

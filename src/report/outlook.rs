@@ -216,10 +216,20 @@ impl<'a> Prediction<'a> {
             [] => String::new(),
             names => format!(", but not {}", format::list(names, 3)),
         };
+        let turnovers =
+            self.outlook
+                .turnover
+                .filter(|_| command.is_some())
+                .map_or(String::new(), |turnover| {
+                    format!(
+                        ", in which the server replaced its keys {} times,",
+                        format::estimated_count(watch.seconds / turnover.seconds)
+                    )
+                });
         let rest = command
             .map(|command| format!(" Larger sizes are a guess; to observe them, run {command}."));
         Some(format!(
-            "The watch of {} has observed {sizes}{policies}.{}",
+            "The watch of {}{turnovers} has observed {sizes}{policies}.{}",
             format::long_seconds(watch.seconds.round()),
             rest.unwrap_or_default()
         ))
@@ -578,6 +588,7 @@ mod tests {
             }
         };
         Outlook {
+            has_model: true,
             policy: Some("allkeys-lru".to_owned()),
             maxmemory_bytes: Some(100 << 20),
             used_bytes: Some(100.0 * MIB),

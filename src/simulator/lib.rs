@@ -57,6 +57,7 @@ pub use accesses::{for_each_chunk, for_each_use};
 pub use command_uses::{LogFindings, for_each_command_use};
 pub use error::SimulateError;
 pub use setting::{CacheSetting, CacheSize, Policy};
+pub use timing::closed_loop_rate;
 
 use cachebench_model::ServerMemoryExt as _;
 use cachebench_model::plan::modes::Mode;

@@ -11,7 +11,7 @@ use cachebench_workload::nominal_rate;
 const NOMINAL_RATE: f64 = 10_000.0;
 
 /// Returns the number of requests per virtual second in phases that have no times of their own.
-pub(super) fn closed_loop_rate(plan: &Plan) -> f64 {
+pub fn closed_loop_rate(plan: &Plan) -> f64 {
     // In a phase that ends after a time, a higher rate would also mean more requests.
     let is_counted = |load: &Load| matches!(load.until, PhaseEnd::Count(_));
     match plan.nominal_rate {

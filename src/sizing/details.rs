@@ -26,6 +26,16 @@ pub struct Details {
     pub caveat: Option<String>,
     /// Whether any available node size and count meets the goal.
     pub verdict: Option<Verdict>,
+    /// Why the model is not proven well enough for its interval to call an order enough.
+    pub doubts: Vec<String>,
+    /// A cheaper order that meets the goal in the middle of the interval, but without a margin.
+    pub cheaper_order: Option<Order>,
+    /// Whether the provider's `maxmemory` of the ordered nodes is known from the price list.
+    pub knows_usable_memory: bool,
+    /// Whether the traffic is that which a workload states, and not fitted to requests.
+    pub is_of_workload: bool,
+    /// Whether the traffic has no reads, and so no hit ratio.
+    pub lacks_reads: bool,
     /// What today's server would do in the sale; absent if no source shows its `maxmemory`.
     pub todays_server: Option<TodaysServer>,
     /// The command that would observe the recommended size; absent unless that size is extrapolated.
@@ -61,9 +71,9 @@ pub struct Details {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Verdict {
-    /// The recommended nodes meet the goal in the prediction.
+    /// The recommended nodes meet the goal even at the bad end of the interval, and the model reproduces today's server.
     Enough,
-    /// None do in the prediction, but the goal lies within its error.
+    /// That is not proven for any nodes, but the goal lies within the error of the prediction.
     Undecided,
     /// None do, even at the good end of that error.
     NotEnough,

@@ -1,5 +1,7 @@
 //! How evenly requests and their network traffic spread over the masters of a cluster.
 
+use super::model::Class;
+
 /// Number of popular keys that are placed on masters one by one. The requests for all other keys are assumed to spread evenly.
 const KEYS: usize = 1000;
 /// Number of random placements of keys on masters that are compared.
@@ -33,6 +35,34 @@ impl Popularity {
         }
         let ((requests, all_requests), (traffic, all_traffic)) =
             (highest_shares(requests), highest_shares(traffic));
+        Self {
+            requests,
+            traffic,
+            bytes_per_request: all_traffic / all_requests,
+            is_measured: true,
+        }
+    }
+
+    /// The popularity of known `classes`, each with the bytes of one request on the network.
+    pub(super) fn of_classes(classes: &[(Class, f64)]) -> Self {
+        let shares = |weight: fn(f64) -> f64| {
+            let all: f64 = classes
+                .iter()
+                .map(|(class, bytes)| class.all_touches_per_s() * weight(*bytes))
+                .sum();
+            let keys = classes.iter().flat_map(|(class, bytes)| {
+                std::iter::repeat_n(
+                    class.touches_per_s * weight(*bytes) / all,
+                    KEYS.min(class.keys as usize),
+                )
+            });
+            let mut shares: Vec<f64> = keys.collect();
+            shares.sort_unstable_by(|a, b| b.total_cmp(a));
+            shares.truncate(KEYS);
+            (shares, all)
+        };
+        let (requests, all_requests) = shares(|_| 1.0);
+        let (traffic, all_traffic) = shares(|bytes| bytes);
         Self {
             requests,
             traffic,

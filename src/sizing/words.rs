@@ -3,7 +3,7 @@
 use crate::answer::{Answer, AssumptionKind, MemoryPartKind, Order};
 use cachebench_model::stats::format;
 
-/// Returns what to order: `3 masters + 3 replicas of 26 GB`.
+/// Returns what to order: `3 masters + 3 replicas of 26 GB`, or with a price list `of cache.r26 (26 GB)`.
 #[must_use]
 pub fn order(order: &Order) -> String {
     let counted = |count: u32, word: &str| match count {
@@ -15,6 +15,10 @@ pub fn order(order: &Order) -> String {
         replicas => format!(" + {}", counted(replicas, "replica")),
     };
     let size = format::redis_memory(order.node_bytes as f64);
+    let size = match order.node_type.as_str() {
+        "" => size,
+        name => format!("{name} ({size})"),
+    };
     format!("{}{replicas} of {size}", counted(order.masters, "master"))
 }
 

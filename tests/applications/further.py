@@ -105,3 +105,17 @@ def express_like(site: Site) -> None:
             yield [("SELECT", 1), ("MSET", *pairs), *(("EXPIRE", key, 50) for key in missing), ("SELECT", 0)]
 
     site.requests(35, lambda: view(f"user:{user()}", f"feed:{feed()}", sorted({f"product:{product()}" for _ in range(3)})))
+
+
+@application()
+def cache_warmer(site: Site) -> None:
+    """A job renders the most visited pages anew on a schedule, whether or not they were read. Other pages are cached when read."""
+    page = site.zipf(9000, 0.8)
+
+    def render() -> Request:
+        for number in range(400):
+            yield site.query(0, 0.01)
+            yield ("SET", f"page:{number}", value(f"page:{number}", 4000), "EX", 45)
+
+    site.requests(100, lambda: remember(site, f"page:{page()}", 4000, 45))
+    site.every(12, render)

@@ -8,6 +8,7 @@ mod side_effects;
 mod slice;
 mod tracker;
 
+use std::ops::ControlFlow;
 use std::time::{Duration, Instant};
 
 use crate::topology::{Topology, without_advice};
@@ -180,12 +181,12 @@ impl Watcher {
     }
 
     /// Adds a watch to `capture`. After each poll, `on_poll` gets the capture so far, a new warning if there is one, and
-    /// whether the poll has succeeded.
+    /// whether the poll has succeeded. It can end the watch early.
     pub fn run(
         mut self,
         capture: &mut Capture,
         interrupt: &StopFlag,
-        on_poll: &mut dyn FnMut(&Capture, Option<&str>, bool),
+        on_poll: &mut dyn FnMut(&Capture, Option<&str>, bool) -> ControlFlow<()>,
     ) {
         let patterns = names::most_specific_first(capture);
         self.naming.globs = patterns
@@ -229,8 +230,11 @@ impl Watcher {
             let remark = remark.or_else(|| self.remark.take().map(str::to_owned));
             told.extend(incident);
             capture.sample.remarks.extend(remark.clone());
-            on_poll(capture, remark.as_deref(), cause.is_none());
-            if is_last || interrupt.wait(Duration::from_secs_f64(pause_s.min(left_s))) {
+            let flow = on_poll(capture, remark.as_deref(), cause.is_none());
+            if is_last
+                || flow.is_break()
+                || interrupt.wait(Duration::from_secs_f64(pause_s.min(left_s)))
+            {
                 return;
             }
         }

@@ -41,10 +41,11 @@ pub(super) struct Arguments {
     /// rediss://…[?ca=FILE] (TLS), unix:///path, host:port or memcached://host. For a cluster, give any node to capture all masters and replicas
     #[arg(value_name = "URL|FILE")]
     source: String,
-    /// After the sample, follow a fixed slice of the keys for this long, such as 30m, to see which evicted keys come back. `simulate`
-    /// then gives observed hit ratios for more memory. This needs no MONITOR, and stores patterns, but no key names
-    #[arg(long, value_name = "TIME", value_parser = objectives::length, conflicts_with = "monitor")]
-    watch: Option<Duration>,
+    /// After the sample, follow a fixed slice of the keys to see which evicted keys come back: for a time such as 30m, or until a
+    /// multiple of today's memory is observed [without a value: 2x]. `simulate` then gives observed hit ratios for more memory. This needs
+    /// no MONITOR, and stores patterns, but no key names
+    #[arg(long, value_name = "TIME|FACTOR", num_args = 0..=1, default_missing_value = "2x", value_parser = watch::End::parse, conflicts_with = "monitor")]
+    watch: Option<watch::End>,
 
     /// How long to sample keys and to log commands [default: 60s; less before a watch of under 5m]
     #[arg(long = "for", value_name = "TIME", value_parser = objectives::length)]
@@ -72,7 +73,7 @@ impl Arguments {
     fn length(&self) -> Duration {
         let seconds = self
             .watch
-            .map_or(60, |watch| (watch.as_secs() / 5).clamp(10, 60));
+            .map_or(60, |watch| (watch.longest().as_secs() / 5).clamp(10, 60));
         self.length.unwrap_or(Duration::from_secs(seconds))
     }
 
@@ -162,16 +163,16 @@ fn sample(arguments: &Arguments, endpoint: &Endpoint, interrupt: &StopFlag) -> a
     let path = out(arguments, &host(endpoint), "json");
     let watcher = arguments
         .watch
-        .map(|length| Watcher::prepare(endpoint, length, interrupt))
+        .map(|end| Watcher::prepare(endpoint, end.longest(), interrupt))
         .transpose()?
         .zip(arguments.watch);
-    if let Some((watcher, length)) = &watcher {
-        watch::announce(watcher, *length);
+    if let Some((watcher, end)) = &watcher {
+        watch::announce(watcher, *end);
     }
     let (mut capture, mut logs) = take_sample(arguments, endpoint, &path, interrupt)?;
-    if let Some((watcher, length)) = watcher.filter(|_| !interrupt.is_stopped()) {
+    if let Some((watcher, end)) = watcher.filter(|_| !interrupt.is_stopped()) {
         let remarks = capture.sample.remarks.len();
-        watch::run(watcher, length, &mut capture, &path, interrupt);
+        watch::run(watcher, end, &mut capture, &path, interrupt);
         // Predictions need the sample too, which a restart may have cut short.
         if (capture.activity.is_none() || capture.sample.sampled.len() < KEYS_MIN)
             && arguments.length().as_secs() * u64::from(arguments.rate.unwrap_or(100))

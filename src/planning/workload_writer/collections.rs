@@ -19,12 +19,12 @@ const MEASURED_BYTES_MAX: f64 = 50_000.0;
 
 /// A key whose elements all have the same size.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Collection {
-    pub(super) key_type: KeyType,
-    pub(super) elements: u32,
-    pub(super) element_bytes: u64,
-    pub(super) name_bytes: usize,
-    pub(super) has_ttl: bool,
+pub(crate) struct Collection {
+    pub(crate) key_type: KeyType,
+    pub(crate) elements: u32,
+    pub(crate) element_bytes: u64,
+    pub(crate) name_bytes: usize,
+    pub(crate) has_ttl: bool,
 }
 
 /// Returns the type of a workload that stands for a reply to TYPE, if that is a collection.
@@ -40,7 +40,7 @@ pub(super) fn key_type(value_type: &str) -> Option<KeyType> {
 
 impl Collection {
     /// Returns the memory in bytes without the hash tables of the database.
-    pub(super) fn memory(self, server: ServerVersion) -> u64 {
+    pub(crate) fn memory(self, server: ServerVersion) -> u64 {
         let (name, value) = (
             "k".repeat(self.name_bytes),
             "v".repeat(self.element_bytes as usize),

@@ -230,7 +230,7 @@ pub(super) fn changes(answer: &Answer, details: &Details) -> Section {
     let verdict =
         cheapest_change(answer, details).unwrap_or_else(|| match details.cheapest_change {
             Some(_) => "None of these changes lowers the cost.".to_owned(),
-            None => "None of these changes meets the goal.".to_owned(),
+            None => "None of these changes is sure to meet the goal.".to_owned(),
         });
     let others = details.changes.iter().enumerate();
     let others = others.filter(|(place, one)| {

@@ -2,6 +2,7 @@
 //! answer, for the terminal ([`text`]) and as an HTML page for somebody who signs orders ([`page`]).
 
 mod explanations;
+pub mod from_figures;
 pub mod mismatch;
 pub mod page;
 pub mod sections;

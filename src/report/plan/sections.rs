@@ -1,6 +1,6 @@
 //! Describes the answer of `cachebench plan`: the sentence, the possible orders, the assumptions, and what to do next.
 
-use super::sentence::{detailed_sentence, duration, recovery_s, second_answer};
+use super::sentence::{detailed_sentence, duration, is_likely_enough, recovery_s, second_answer};
 use super::steps::{first_steps, steps};
 use super::{explanations, start};
 use crate::document::{
@@ -35,7 +35,7 @@ pub fn describe(answer: &Answer, details: &Details, plots: &[Plot]) -> Document 
         name: title,
         answer: with_strong_order(answer, details),
         sections: vec![
-            Section::default().detail(Block::Tiles(tiles(answer, details))),
+            figures(tiles(answer, details)),
             Section::notices(notes),
             orders(answer, details),
             explanations::questions(answer, details),
@@ -70,25 +70,56 @@ fn with_strong_order(answer: &Answer, details: &Details) -> Text {
     }
 }
 
+/// A page shows the `tiles` side by side, and a terminal as a table.
+pub(super) fn figures(tiles: Vec<Tile>) -> Section {
+    let table = TableOf::new(tiles.clone())
+        .column(Column::words("in the sale"), |tile| tile.name.clone())
+        .column(Column::figures(""), |tile| tile.value.clone())
+        .column(Column::prose(""), |tile| tile.note.clone());
+    Section::default()
+        .brief(table)
+        .detail(Block::Tiles(tiles))
+        .on_screen(0)
+}
+
+pub(super) fn tile(name: &str, value: String, note: impl Into<String>) -> Tile {
+    Tile {
+        name: name.to_owned(),
+        value,
+        note: note.into(),
+        is_bad: false,
+    }
+}
+
+pub(super) fn network(order: &Order) -> Tile {
+    let value = format!(
+        "{} Mbit/s",
+        format::estimated_count(order.busiest_master_mbit_per_s)
+    );
+    tile(
+        "network",
+        value,
+        if order.masters > 1 {
+            "for the busiest master"
+        } else {
+            "for the master"
+        },
+    )
+}
+
 /// Returns the most important numbers of the recommended order.
 fn tiles(answer: &Answer, details: &Details) -> Vec<Tile> {
     let order = &answer.order;
+    let [low, high] =
+        [order.database_per_s.low, order.database_per_s.high].map(format::estimated_count);
     let limit = match answer.question.goal {
-        Goal::DatabaseLimitPerS(limit) => format!("limit: {}", rate(limit)),
-        Goal::NearBestHitRatio(_) => format!(
-            "{} to {}",
-            format::estimated_count(order.database_per_s.low),
-            format::estimated_count(order.database_per_s.high)
-        ),
+        Goal::DatabaseLimitPerS(limit) => {
+            format!("{low} to {high}; the limit is {}", format::limit(limit))
+        }
+        Goal::NearBestHitRatio(_) => format!("{low} to {high}"),
     };
     let recovery = recovery_s(answer).map(|time| format!(", for {}", duration(time)));
     let recovery = format!("to the database{}", recovery.unwrap_or_default());
-    let tile = |name: &str, value, note| Tile {
-        name: name.to_owned(),
-        value,
-        note,
-        is_bad: false,
-    };
     let price = order.price_per_month.map(|_| {
         tile(
             "price per month",
@@ -109,8 +140,27 @@ fn tiles(answer: &Answer, details: &Details) -> Vec<Tile> {
         rate(answer.node_loss.peak_per_s),
         recovery,
     );
-    let all = price.into_iter().chain(others).chain(start::tile(details));
-    all.chain([lost]).collect()
+    let requests = tile(
+        "requests",
+        rate(answer.requests_per_s),
+        format!("{} today", rate(answer.basis.requests_per_s)),
+    );
+    let memory = answer.needed_cache_bytes.map(|bytes| {
+        tile(
+            "keys need",
+            format::redis_memory(bytes),
+            format!(
+                "the nodes have room for {}",
+                format::redis_memory(order.cache_bytes as f64)
+            ),
+        )
+    });
+    let mut tiles = vec![requests];
+    if !details.lacks_reads {
+        tiles.extend(others.into_iter().chain(start::tile(details)).chain([lost]));
+    }
+    tiles.extend(memory.into_iter().chain([network(order)]).chain(price));
+    tiles
 }
 
 pub(super) fn rate(per_s: f64) -> String {
@@ -126,6 +176,7 @@ fn basis(answer: &Answer, details: &Details) -> String {
     let (basis, question) = (&answer.basis, &answer.question);
     let observed = format::short(basis.observations as f64);
     let source = match basis.source {
+        _ if details.is_of_workload => "the key spaces of the workload".to_owned(),
         SourceKind::Requests if basis.duration_s > 0.0 => {
             format!("{observed} requests in {}", duration(basis.duration_s))
         }
@@ -138,7 +189,7 @@ fn basis(answer: &Answer, details: &Details) -> String {
         goal(answer),
         format::estimated_count(basis.requests_per_s),
         format::short(basis.keys as f64),
-        if basis.source == SourceKind::Requests {
+        if basis.source == SourceKind::Requests && !details.is_of_workload {
             " in these requests"
         } else {
             ""
@@ -169,10 +220,17 @@ fn verdict(answer: &Answer, order: &Order) -> &'static str {
     if *order == answer.order {
         if order.satisfies_goal {
             "recommended"
+        } else if is_likely_enough(answer) {
+            "the safest"
         } else {
             "the best"
         }
-    } else if !order.satisfies_goal && selection::is_undecided(answer, order) {
+    } else if !order.satisfies_goal
+        && (selection::is_undecided(answer, order)
+            || answer
+                .needed_cache_bytes
+                .is_some_and(|needed| needed <= order.cache_bytes as f64))
+    {
         "uncertain"
     } else if !order.satisfies_goal {
         "too small"
@@ -195,19 +253,12 @@ fn orders(answer: &Answer, details: &Details) -> Section {
         "masters"
     };
     let name = Column::figures(either("size", layout_title));
-    let name = if has_prices {
-        name.notes("node type")
-    } else {
-        name
-    };
     let table = TableOf::new(selection::orders(answer))
         .styles(|order| match **order == answer.order {
             true => RowStyle::Chosen,
             false => RowStyle::Other,
         })
-        .column(name, |order| {
-            Cell::from(either(words::order(order), layout(order))).note(Some(&order.node_type))
-        })
+        .column(name, |order| either(words::order(order), layout(order)))
         .column("hit ratio", |order| {
             let text = Text::from(words::hit_ratio(order.hit_ratio.value));
             Cell::from(text + brief(format!(" ({})", interval(order)))).note(Some(interval(order)))
@@ -220,24 +271,22 @@ fn orders(answer: &Answer, details: &Details) -> Section {
             verdict(answer, order)
         });
     let second = second_answer(answer).filter(|_| details.open_questions.is_empty());
-    let today = format::estimated_count(answer.basis.requests_per_s);
     Section::new("Available sizes")
         .with(table)
         .with_all(second.as_ref().map(Text::from))
-        .gists([format!(
-            "Today: {today} requests/s at the busiest time. Goal: {}.",
-            goal(answer)
-        )])
-        .gists(second)
+        .on_screen(1)
 }
 
-/// Returns the numbers of masters and replicas, and the size of the nodes: `3 + 3 of 26 GB`.
+/// Returns the numbers of masters and replicas, and the type or else the size of the nodes: `3 + 3 of 26 GB`.
 pub(super) fn layout(order: &Order) -> String {
     let replicas = match order.replicas {
         0 => String::new(),
         replicas => format!(" + {replicas}"),
     };
-    let size = format::redis_memory(order.node_bytes as f64);
+    let size = match order.node_type.as_str() {
+        "" => format::redis_memory(order.node_bytes as f64),
+        name => name.to_owned(),
+    };
     format!("{}{replicas} of {size}", order.masters)
 }
 

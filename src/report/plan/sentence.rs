@@ -9,41 +9,77 @@ use cachebench_sizing::answer::{
 use cachebench_sizing::details::{Details, Verdict};
 use cachebench_sizing::words;
 
-/// The longest time in seconds that counts as a moment.
-const MOMENT_S: f64 = 60.0;
 /// The database load counts as normal if it is at most this number of times the load before the loss of a node.
 const RECOVERED: f64 = 1.25;
 
-/// Returns what to order and why, such as: "For 6x traffic (42k requests/s) order 3 masters + 3 replicas of 26 GB with
-/// allkeys-lfu: hit ratio 93.1% (91.2 to 94.4), 2,900 requests/s for the database, 16k/s for a moment if a node is lost."
+/// Returns the verdict with the nodes, such as: "Enough for 6x traffic: 3 masters + 3 replicas of 26 GB with allkeys-lfu.", and what
+/// could change it.
 #[must_use]
 pub fn sentence(answer: &Answer) -> String {
     detailed_sentence(answer, &Details::default())
 }
 
+/// Whether the order meets the goal in the middle of the interval.
+pub(super) fn is_likely_enough(answer: &Answer) -> bool {
+    answer.order.satisfies_goal
+        || answer
+            .needed_cache_bytes
+            .is_some_and(|needed| needed <= answer.order.cache_bytes as f64)
+}
+
+fn verdict(answer: &Answer, details: &Details) -> String {
+    let traffic = format!(
+        "{} traffic",
+        words::traffic_factor(answer.question.traffic_factor)
+    );
+    let nodes = format!(
+        "{} with {}",
+        words::order(&answer.order),
+        answer.question.policy
+    );
+    let goal = match answer.question.goal {
+        Goal::DatabaseLimitPerS(limit) => {
+            format!("keeps the database below {}/s", format::limit(limit))
+        }
+        Goal::NearBestHitRatio(_) => "comes close to the best hit ratio".to_owned(),
+    };
+    match details.doubts.first() {
+        Some(doubt) if answer.order.satisfies_goal => {
+            format!("Enough for {traffic}: {nodes}. That is generous, because {doubt}.")
+        }
+        None if answer.order.satisfies_goal => format!("Enough for {traffic}: {nodes}."),
+        _ if details.verdict != Some(Verdict::Undecided)
+            && !is_undecided(answer, &answer.order) =>
+        {
+            format!("Not enough for {traffic}: the best is {nodes}, and no available size {goal}.")
+        }
+        Some(doubt) => {
+            format!("Undecided for {traffic}: the safest choice is {nodes}, but {doubt}.")
+        }
+        None if is_likely_enough(answer) => format!(
+            "Undecided for {traffic}: the safest choice is {nodes}. It probably {goal}, but the interval reaches above that."
+        ),
+        None => {
+            let (source, better) = match (answer.basis.source, details.server_kind) {
+                _ if details.is_of_workload => ("the formulas", "; `cachebench simulate` can"),
+                _ if details.advised_watch.is_some() => ("the capture", ""),
+                (SourceKind::KeySample, ServerKind::Redis) => {
+                    ("the sample of keys", "; a MONITOR log can")
+                }
+                (SourceKind::KeySample, ServerKind::Memcached) => {
+                    ("the sample of keys", "; a log can")
+                }
+                (SourceKind::Requests, _) => ("the data", "; a longer trace can"),
+            };
+            format!(
+                "Undecided for {traffic}: the best guess is {nodes}, but {source} cannot tell whether any size {goal}{better}."
+            )
+        }
+    }
+}
+
 /// Like [`sentence`], with the open questions and with a change that is better than the order.
 pub(super) fn detailed_sentence(answer: &Answer, details: &Details) -> String {
-    let traffic = format!(
-        "{} traffic ({} requests/s)",
-        words::traffic_factor(answer.question.traffic_factor),
-        format::estimated_count(answer.requests_per_s)
-    );
-    let (order, policy) = (words::order(&answer.order), &answer.question.policy);
-    let achieved = achieved(answer);
-    let main = if answer.order.satisfies_goal {
-        let is_needless = details.todays_server.as_ref().is_some_and(|today| {
-            today.memory == Verdict::Enough && today.is_fast_enough && today.maxmemory_bytes > 0
-        });
-        let start = if is_needless {
-            "If you want new nodes for"
-        } else {
-            "For"
-        };
-        format!("{start} {traffic}, use {order} with {policy}: {achieved}.")
-    } else {
-        let unsatisfied = unsatisfied(answer, details);
-        format!("For {traffic}, {unsatisfied} is {order} with {policy}: {achieved}.")
-    };
     let open = details.open_questions.iter().find(|open| {
         open.answers[1].order.node_bytes != answer.order.node_bytes
             || open.answers[1].order.masters != answer.order.masters
@@ -69,15 +105,19 @@ pub(super) fn detailed_sentence(answer: &Answer, details: &Details) -> String {
                 words::order(&open.answers[1].order)
             ))
         }
-        _ => least_certain(answer),
+        _ => least_certain(answer).filter(|_| !details.lacks_reads),
     };
     let change = super::explanations::cheapest_change(answer, details)
         .filter(|_| !answer.order.satisfies_goal);
     let start = super::start::sentence(answer, details);
     [
         details.caveat.clone(),
+        Some(verdict(answer, details)),
+        details
+            .cheaper_order
+            .as_ref()
+            .map(|order| format!("The cheaper {} is uncertain.", words::order(order))),
         todays_server(answer, details),
-        Some(main),
         advised_watch(answer, details),
         start,
         change.or(uncertain),
@@ -95,6 +135,7 @@ fn todays_server(answer: &Answer, details: &Details) -> Option<String> {
         bytes => format!("server ({})", format::redis_memory(bytes as f64)),
     };
     let result = match answer.question.goal {
+        _ if today.holds_keys && details.lacks_reads => "all keys fit".to_owned(),
         _ if !today.holds_keys => "the keys that must stay would not fit".to_owned(),
         Goal::DatabaseLimitPerS(_) => format!(
             "the database would get {} requests/s",
@@ -121,17 +162,24 @@ fn todays_server(answer: &Answer, details: &Details) -> Option<String> {
         .unwrap_or_default();
     Some(match today.memory {
         _ if !today.is_fast_enough => {
-            format!("Today's {server} is not enough: a master would get more requests than `--node-rate`.")
+            format!(
+                "Today's {server} is not enough: a master would get more requests than `--node-rate`."
+            )
         }
         Verdict::NotEnough => format!("Today's {server} is not enough{change}: {result}."),
         _ if today.maxmemory_bytes == 0 => {
-            "Today's server has no `maxmemory`, so it is enough only if its machine is as large as follows.".to_owned()
+            "Today's server has no `maxmemory`, so it is enough only if its machine is as large."
+                .to_owned()
         }
-        Verdict::Enough => format!("Today's {server} is enough{change}: {result}."),
+        Verdict::Enough => {
+            format!("You need no new nodes: today's {server} is enough{change}: {result}.")
+        }
         Verdict::Undecided if today.holds_keys => {
             format!("Today's {server} may not be enough{change}: {result}.")
         }
-        Verdict::Undecided => format!("Today's {server} may be too small for the keys that must stay{change}."),
+        Verdict::Undecided => {
+            format!("Today's {server} may be too small for the keys that must stay{change}.")
+        }
     })
 }
 
@@ -139,59 +187,8 @@ fn advised_watch(answer: &Answer, details: &Details) -> Option<String> {
     let is_open = answer.order.satisfies_goal || details.verdict == Some(Verdict::Undecided);
     let command = details.advised_watch.as_ref().filter(|_| is_open)?;
     Some(format!(
-        "That is extrapolated; to observe larger sizes, run {command}."
+        "The recommended size is extrapolated; to observe larger sizes, run {command}."
     ))
-}
-
-/// Says that no order satisfies the goal, or that the data do not show whether one does. The best order follows.
-fn unsatisfied(answer: &Answer, details: &Details) -> String {
-    let goal = match answer.question.goal {
-        Goal::DatabaseLimitPerS(limit) => {
-            format!("keeps the database below {}/s", format::limit(limit))
-        }
-        Goal::NearBestHitRatio(_) => "comes close to the best hit ratio".to_owned(),
-    };
-    match answer.basis.source {
-        _ if details.verdict != Some(Verdict::Undecided)
-            && !is_undecided(answer, &answer.order) =>
-        {
-            format!("no available size {goal}. The best")
-        }
-        _ if details.advised_watch.is_some() => {
-            format!("the capture cannot tell whether any size {goal}. The best guess")
-        }
-        SourceKind::KeySample => {
-            let log = match details.server_kind {
-                ServerKind::Redis => "MONITOR log",
-                ServerKind::Memcached => "log",
-            };
-            format!(
-                "the sample of keys cannot tell whether any size {goal}; a {log} can. The best guess"
-            )
-        }
-        SourceKind::Requests => {
-            format!(
-                "the data cannot tell whether any size {goal}; a longer trace can. The best guess"
-            )
-        }
-    }
-}
-
-/// Returns what the recommended order achieves.
-fn achieved(answer: &Answer) -> String {
-    let (order, loss) = (&answer.order, &answer.node_loss);
-    let peak = format::estimated_count(loss.peak_per_s);
-    let node_lost = match recovery_s(answer) {
-        Some(recovery_s) if recovery_s <= MOMENT_S => format!("{peak}/s for a moment"),
-        Some(recovery_s) => format!("up to {peak}/s for {}", duration(recovery_s)),
-        None => format!("up to {peak}/s for a long time"),
-    };
-    format!(
-        "hit ratio {} ({}), {} requests/s for the database, {node_lost} if a node is lost",
-        words::hit_ratio(order.hit_ratio.value),
-        words::percent_interval(order.hit_ratio.low, order.hit_ratio.high),
-        format::estimated_count(order.database_per_s.value),
-    )
 }
 
 /// Returns the seconds until the database load is nearly the same as before the loss of a master: until a replica has taken
@@ -293,10 +290,9 @@ fn if_wrong(assumption: &Assumption, order: &Order) -> String {
     let value = kind.value(case.value);
     let condition = match kind {
         AssumptionKind::VisitorShare => format!("if {value} do"),
-        AssumptionKind::Prediction => format!(
-            "if it is {} lower than predicted",
-            words::points(case.value)
-        ),
+        AssumptionKind::Prediction => {
+            format!("if the hit ratio is {} lower", words::points(case.value))
+        }
         AssumptionKind::TrafficFactor => format!("if it is {value}"),
         AssumptionKind::KeyBytes => format!("if it is {value}"),
         AssumptionKind::Fragmentation => format!("if the ratio is {value}"),

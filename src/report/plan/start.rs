@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::sections::rate;
-use super::sentence::duration;
+use super::sentence::{duration, is_likely_enough};
 use super::steps::times;
 use crate::document::{Section, Tile, prose};
 use cachebench_model::stats::format;
@@ -25,7 +25,7 @@ impl<'a> Overloaded<'a> {
             return None;
         };
         let (first, end_s) = (*start.overloads.first()?, start.series.last()?.at_s);
-        answer.order.satisfies_goal.then_some(Self {
+        is_likely_enough(answer).then_some(Self {
             start,
             first,
             limit,
@@ -131,12 +131,7 @@ impl<'a> Overloaded<'a> {
 /// The part of the answer on top.
 pub(super) fn sentence(answer: &Answer, details: &Details) -> Option<String> {
     let start = details.start.as_ref()?;
-    let Some(over) = Overloaded::of(answer, start) else {
-        return Some(format!(
-            "Starting from today's keys, the database gets up to {}.",
-            rate(start.peak_per_s)
-        ));
-    };
+    let over = Overloaded::of(answer, start)?;
     let measures = [
         start.preload.as_ref().map(|one| {
             format!(
@@ -166,7 +161,7 @@ pub(super) fn sentence(answer: &Answer, details: &Details) -> Option<String> {
         .filter(|later| later.peak_per_s > over.first.peak_per_s);
     let worse = worse.map(|later| format!(" {}", over.again(later)));
     Some(format!(
-        "But {when}, the database is above its limit {}: {advice}.{}",
+        "The database is above its limit {when} {}: {advice}.{}",
         over.extent(over.first),
         worse.unwrap_or_default()
     ))
@@ -190,7 +185,7 @@ pub(super) fn tile(details: &Details) -> Option<Tile> {
 }
 
 pub(super) fn section(answer: &Answer, details: &Details) -> Section {
-    let Some(start) = &details.start else {
+    let Some(start) = details.start.as_ref().filter(|_| !details.lacks_reads) else {
         return Section::default();
     };
     let begins = match start.rise_s > 0.0 {
@@ -203,9 +198,13 @@ pub(super) fn section(answer: &Answer, details: &Details) -> Section {
             " No source shows the size of today's cache; if it is smaller than the recommended size, the start is worse."
         }
     };
+    let day = if details.is_of_workload {
+        ""
+    } else {
+        " It begins at the same time of day as the capture, and then follows the daily cycle estimated from the ages of the keys."
+    };
     let mut texts = vec![format!(
-        "The plan assumes that the sale begins {begins}, at the same time of day as the capture, with today's keys already \
-         on the new nodes. Traffic then follows the daily cycle estimated from the ages of the keys.{unknown}"
+        "The plan assumes that the sale begins {begins}, with today's keys already on the new nodes.{day}{unknown}"
     )];
     if let Some(over) = Overloaded::of(answer, start) {
         texts[0].extend(

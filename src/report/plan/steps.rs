@@ -15,6 +15,7 @@ const GIGABYTE: u64 = 1 << 30;
 pub(super) fn steps(answer: &Answer, details: &Details) -> Vec<String> {
     let steps = [
         Some(settings(answer, details)),
+        reserve(&answer.order, details.knows_usable_memory),
         proof(answer, details),
         node_loss(answer),
         growth(answer),
@@ -26,8 +27,21 @@ pub(super) fn steps(answer: &Answer, details: &Details) -> Vec<String> {
 
 /// Returns the steps without which nobody should order.
 pub(super) fn first_steps(answer: &Answer, details: &Details) -> Vec<String> {
-    let steps = [Some(settings(answer, details)), node_test(answer, details)];
+    let steps = [
+        Some(settings(answer, details)),
+        reserve(&answer.order, details.knows_usable_memory),
+        node_test(answer, details),
+    ];
     steps.into_iter().flatten().collect()
+}
+
+/// ElastiCache keeps this share of a node's memory free by default (`reserved-memory-percent`).
+const HOSTED_RESERVE: f64 = 0.25;
+
+/// Warns if the plan has given the nodes more `maxmemory` than a hosted service would.
+pub(super) fn reserve(order: &Order, is_known: bool) -> Option<String> {
+    let is_more = order.maxmemory_bytes as f64 > (1.0 - HOSTED_RESERVE) * order.node_bytes as f64;
+    (!is_known && is_more).then(|| format!("Hosted services reserve more memory (ElastiCache: {}); give their `maxmemory` as the column `usable` of `--nodes`.", format::percent(HOSTED_RESERVE)))
 }
 
 fn node_test(answer: &Answer, details: &Details) -> Option<String> {
@@ -99,7 +113,7 @@ fn settings(answer: &Answer, details: &Details) -> String {
 }
 
 /// Returns the `maxmemory` of an order as `redis.conf` expects it, rounded down by less than 1%.
-fn maxmemory(order: &Order) -> String {
+pub(super) fn maxmemory(order: &Order) -> String {
     match order.maxmemory_bytes {
         bytes if bytes >= GIGABYTE && bytes % GIGABYTE < MEGABYTE => {
             format!("{}gb", bytes / GIGABYTE)

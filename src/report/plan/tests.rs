@@ -22,8 +22,7 @@ fn whole_page(answer: &Answer) -> String {
 fn the_sentence_says_what_to_order_and_why() {
     assert_eq!(
         sentence(&fixture::answer()),
-        "For 6x traffic (42k requests/s), use 3 masters + 3 replicas of 26 GB with allkeys-lfu: hit ratio 93.1% (91.2 to 94.4), \
-         2,900 requests/s for the database, 16k/s for a moment if a node is lost. Least certain: how many keys belong to one \
+        "Enough for 6x traffic: 3 masters + 3 replicas of 26 GB with allkeys-lfu. Least certain: how many keys belong to one \
          visitor each. If 30% do, use nodes of 40 GB."
     );
 }
@@ -75,7 +74,7 @@ fn the_sentence_names_any_other_assumption() {
     );
     assert_eq!(
         end(AssumptionKind::Prediction, None),
-        "how the hit ratio changes with more traffic. No amount of memory is enough if it is 1.9 points lower than predicted."
+        "how the hit ratio changes with more traffic. No amount of memory is enough if the hit ratio is 1.9 points lower."
     );
     assert_eq!(
         end(AssumptionKind::KeyBytes, Some(26)),
@@ -87,29 +86,30 @@ fn the_sentence_names_any_other_assumption() {
 fn the_sentence_admits_that_no_order_is_enough() {
     let mut answer = fixture::answer();
     (answer.order.satisfies_goal, answer.order.replicas) = (false, 0);
-    answer.node_loss.recovery_s = Some(180.0);
     answer.assumptions.clear();
+    let nodes = "3 masters of 26 GB with allkeys-lfu";
     assert_eq!(
         sentence(&answer),
-        "For 6x traffic (42k requests/s), no available size keeps the database below 3,000/s. The best is 3 masters of 26 GB with \
-         allkeys-lfu: hit ratio 93.1% (91.2 to 94.4), 2,900 requests/s for the database, up to 16k/s for 3 min if a node is \
-         lost."
+        format!(
+            "Undecided for 6x traffic: the safest choice is {nodes}. It probably keeps the database below 3,000/s, but the interval reaches above that."
+        )
     );
     answer.needed_cache_bytes = None;
-    let begins = |answer: &Answer, words: &str| {
-        sentence(answer).starts_with(&format!("For 6x traffic (42k requests/s), {words}"))
-    };
-    assert!(begins(
-        &answer,
-        "the data cannot tell whether any size keeps the database below 3,000/s; a longer trace can."
-    ));
+    assert_eq!(
+        sentence(&answer),
+        format!(
+            "Undecided for 6x traffic: the best guess is {nodes}, but the data cannot tell whether any size keeps the database below 3,000/s; a longer trace can."
+        )
+    );
     answer.basis.source = SourceKind::KeySample;
-    assert!(begins(
-        &answer,
-        "the sample of keys cannot tell whether any size keeps"
-    ));
+    assert!(sentence(&answer).contains("the sample of keys cannot tell whether any size keeps"));
     answer.order.database_per_s.low = 3100.0;
-    assert!(begins(&answer, "no available size keeps"));
+    assert_eq!(
+        sentence(&answer),
+        format!(
+            "Not enough for 6x traffic: the best is {nodes}, and no available size keeps the database below 3,000/s."
+        )
+    );
     let undecided = Details {
         verdict: Some(Verdict::Undecided),
         ..Details::default()

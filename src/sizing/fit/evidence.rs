@@ -53,6 +53,9 @@ pub struct Given {
     pub hit_ratio: Option<f64>,
     pub maxmemory_bytes: Option<u64>,
     pub policy: Option<String>,
+    /// From `used_memory`.
+    pub used_bytes: Option<u64>,
+    pub database_per_s: Option<f64>,
     /// The network traffic of all requests in bytes, divided by the reads.
     pub network_bytes_per_read: Option<f64>,
     pub unshown: Unshown,
@@ -129,6 +132,20 @@ impl Sources<'_> {
         let sampled = self.capture.and_then(|one| one.sample.maxmemory_bytes);
         let sampled = sampled.map(|bytes| (bytes as f64 / self.coverage()) as u64);
         self.given.maxmemory_bytes.or(sampled)
+    }
+
+    /// The memory that today's keys have at most, by the user's figures.
+    pub(crate) fn given_key_bytes(&self) -> Option<f64> {
+        let bytes = self
+            .given
+            .used_bytes
+            .or(self.given.maxmemory_bytes)
+            .filter(|bytes| *bytes > 0)?;
+        Some(
+            bytes
+                .saturating_sub(self.server.memory().without_keys_bytes(1))
+                .max(bytes / 2) as f64,
+        )
     }
 
     /// The share of the cluster that the sample covers.
@@ -211,6 +228,12 @@ pub(crate) fn patterns<'a>(sources: &Sources<'a>) -> Result<Vec<Known<'a>>, Sizi
         guess_sizes(&mut patterns, sources)?;
     }
     Ok(patterns)
+}
+
+/// The sizes that the sample of `--sizes` shows for a pattern.
+pub(super) fn sampled_shape(sources: &Sources<'_>, name: &str) -> Option<Shape> {
+    let known = Known::new(sources, name, None, &[]);
+    (known.sizes_from == SizesFrom::Sample).then_some(known.shape)
 }
 
 /// Gives the patterns without sizes those of the pattern with the most keys.

@@ -16,6 +16,16 @@ pub(crate) struct Executed {
 }
 
 impl Executed {
+    /// Keys whose collections keep their size.
+    pub(super) fn constant() -> Self {
+        Self {
+            contents: Contents::default(),
+            coverage: 1.0,
+            seconds: f64::INFINITY,
+            lists: None,
+        }
+    }
+
     pub(crate) fn of(reader: &Reader<'_>, place: usize) -> Option<Self> {
         let log = reader.log.filter(|log| log.is_of_server)?;
         let contents = reader.patterns[place]

@@ -6,7 +6,7 @@ use super::network::Network;
 use super::reading::{Attempt, Reader, Reading};
 use super::sampled_keys::check_sample;
 use super::sizes_by_use::SizesByUse;
-use super::source_notes::{Notes, peak_notes, source_notes};
+use super::source_notes::{Notes, doubts, peak_notes, source_notes};
 use super::today::{Disagreement, Today};
 use super::uncertainty::Uncertainty;
 use crate::advice::ServerKind;
@@ -18,6 +18,7 @@ use crate::log::Log;
 use crate::log::costs::Costs;
 use crate::log::pauses::{Observed, Pauses};
 use crate::log::periodic::Periodic;
+use crate::log::schedule::Schedule;
 use crate::miss_curve::MissCurve;
 use crate::model::Shape;
 use crate::model::day::Day;
@@ -38,7 +39,7 @@ pub(crate) const MISFIT_NOTED: f64 = 5.0;
 const MISSED_MIN: f64 = 0.5;
 
 /// The classes of a pattern with their keys.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct Population {
     pub(crate) grid: Grid,
     pub(crate) keys: Vec<Members>,
@@ -47,7 +48,7 @@ pub(crate) struct Population {
 }
 
 /// One pattern of the model.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct FittedPattern {
     pub(crate) name: String,
     pub(crate) options: PatternOptions,
@@ -113,6 +114,8 @@ pub(crate) struct Fitted {
     pub(crate) reading: Reading,
     /// Whether the log is a generated workload whose keys stay equally popular.
     pub(crate) is_steady: bool,
+    /// Whether a workload has stated the classes.
+    pub(crate) is_described: bool,
     /// For how long today's server keeps a key that is not used, or without a sample the length of the log.
     pub(crate) age_s: f64,
     /// The share of the stored keys that follows a miss, which is 1 unless the reading has writes.
@@ -160,6 +163,7 @@ impl Fitted {
         fitted.compare(&reader, &attempt);
         let mut notes = Notes {
             caveats: Vec::new(),
+            doubts: doubts(&reader, &fitted),
             sources: source_notes(&reader, &attempt, &fitted),
             peaks: peak_notes(&fitted),
             order: fitted
@@ -168,7 +172,7 @@ impl Fitted {
                 .into_iter()
                 .collect(),
         };
-        notes.sources.extend(fitted.admit_misfit(&attempt));
+        fitted.admit_misfit(&attempt, &mut notes);
         Ok((fitted, notes))
     }
 
@@ -207,6 +211,7 @@ impl Fitted {
             maxmemory_bytes: sources.maxmemory_bytes(),
             reading,
             is_steady: reader.log.is_some_and(|log| log.is_steady),
+            is_described: false,
             age_s: attempt.fit.age.max(
                 reader
                     .log
@@ -235,6 +240,11 @@ impl Fitted {
                     });
             }
         }
+    }
+
+    /// Whether more keys are stored without a miss than the error of the fit accounts for.
+    pub(super) fn has_unexplained_stores(&self) -> bool {
+        self.missed_share < 0.97
     }
 
     /// Whether keys leave the cache only by eviction.
@@ -286,25 +296,29 @@ impl Fitted {
         stored.sum()
     }
 
-    fn admit_misfit(&mut self, attempt: &Attempt) -> Option<String> {
-        let (figure, model) = attempt.missed_figure()?;
+    fn admit_misfit(&mut self, attempt: &Attempt, notes: &mut Notes) {
+        let Some((figure, model)) = attempt.missed_figure() else {
+            return;
+        };
         let what = match figure.quantity {
             Quantity::Keys => "keys",
             Quantity::Misses => "misses per second",
             Quantity::Removed => "new keys per second",
         };
-        Some(self.admit(what, model, figure.value))
+        self.admit(what, model, figure.value, notes);
     }
 
     /// Widens the intervals by as much as the model misses a figure of the server, and says so.
-    fn admit(&mut self, what: &str, model: f64, server: f64) -> String {
+    fn admit(&mut self, what: &str, model: f64, server: f64, notes: &mut Notes) {
         self.uncertainty.widen(model, server);
-        format!(
-            "The model has {} {what}, but today's server has {}, so the intervals are wider. Before you rely on it, run the \
+        notes
+            .doubts
+            .push(format!("the model does not reproduce today's {what}"));
+        notes.sources.push(format!("The model has {} {what}, but today's server has {}, so the intervals are wider. Before you rely on it, run the \
              application's own load test on a server of this size.",
             format::estimated_count(model),
             format::estimated_count(server)
-        )
+        ));
     }
 
     /// Puts the figures of the model next to those of the server.
@@ -319,7 +333,9 @@ impl Fitted {
             .map(|one| one.keys_today * one.shape.memory_bytes)
             .sum();
         let mut check = TodayCheck {
-            memory_bytes: (keys > 0.0).then_some(memory + self.unsampled_bytes),
+            memory_bytes: (keys > 0.0)
+                .then_some(memory + self.unsampled_bytes)
+                .or(reader.sources.given_key_bytes()),
             misfit: attempt.misfit.0,
             network_mbit_per_s: self.network.mbit_per_s,
             ..TodayCheck::default()
@@ -366,8 +382,7 @@ impl Fitted {
         notes: &mut Notes,
     ) -> Self {
         let (reads_per_s, further) = (self.today.reads_per_s, self.today.further_misses_per_s);
-        let limit = given.maxmemory_bytes.filter(|bytes| *bytes > 0);
-        let memory = self.check.memory_bytes.or(limit.map(|bytes| bytes as f64));
+        let memory = self.check.memory_bytes;
         let model = curve.at(memory.unwrap_or(f64::INFINITY)).misses;
         let ratio = (counted + further) / reads_per_s;
         let is_too_high = ratio < model.low && (given.hit_ratio.is_some() || memory.is_some());
@@ -377,10 +392,7 @@ impl Fitted {
             } else {
                 "misses per second even with unlimited memory"
             };
-            notes.sources.insert(
-                0,
-                self.admit(what, model.value * reads_per_s, counted + further),
-            );
+            self.admit(what, model.value * reads_per_s, counted + further, notes);
         }
         self.check.memory_bytes =
             memory.or_else(|| curve.bytes_for(|point| point.misses.value, ratio));
@@ -440,7 +452,10 @@ impl FittedPattern {
             repeated_by_visitor: None,
             costs: logged.map(|(log, one)| log.costs(one)).unwrap_or_default(),
             lacks_misses: known.logged.is_some_and(|one| one.habits.lacks_misses()),
-            constant_per_s: 0.0,
+            constant_per_s: known
+                .logged
+                .and_then(|logged| logged.schedule)
+                .map_or(0.0, Schedule::constant_per_s),
             keys_today: known.keys,
             bytes_today: known.bytes_today,
             reads_per_s: reader

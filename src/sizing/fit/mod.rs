@@ -2,6 +2,7 @@
 
 pub(crate) mod constant_traffic;
 pub(crate) mod counted_keys;
+pub mod described;
 pub mod evidence;
 pub(crate) mod executed;
 pub(crate) mod fitted;

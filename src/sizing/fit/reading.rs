@@ -12,6 +12,7 @@ use crate::model::fit::{Figure, Fit, Limit, Observed, Quantity, Server, fit};
 use crate::model::grid::{Grid, Lifetimes, Span};
 use crate::model::members::{Members, quantile};
 use crate::model::rows::{IdleTimes, Row, Touches};
+use crate::sample::watch::record::{Poll, Watch};
 use cachebench_model::expired_keys;
 
 /// Steps of a fit to a log, and of those that only compare readings. A sample alone gets the fewer ones too: more would fit its noise.
@@ -39,7 +40,7 @@ const SETTLED_AGES: f64 = 3.0;
 const DAY_ROUNDS: usize = 5;
 
 /// One way to read the sources.
-#[derive(Debug, Clone, Copy, PartialEq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq)]
 pub(crate) struct Reading {
     /// Whether the sample shows more than the sizes of keys.
     pub(crate) uses_sample: bool,
@@ -292,7 +293,23 @@ impl Reader<'_> {
     fn evicts(&self) -> (bool, bool) {
         let sources = self.sources;
         if let Some(activity) = sources.capture.and_then(|one| one.activity.as_ref()) {
-            return (activity.evicted_per_s > 0.0, false);
+            // A quiet server can evict nothing in the minute of the sample.
+            let mut polls = sources
+                .capture
+                .iter()
+                .flat_map(|capture| &capture.watch)
+                .flat_map(Watch::polls);
+            let is_full =
+                sources
+                    .maxmemory_bytes()
+                    .zip(sources.capture)
+                    .is_some_and(|(limit, capture)| {
+                        limit > 0 && capture.sample.dataset_bytes as f64 >= FULL[0] * limit as f64
+                    });
+            return (
+                activity.evicted_per_s > 0.0 || is_full && polls.any(Poll::has_evictions),
+                false,
+            );
         }
         let used: f64 = self
             .patterns

@@ -19,6 +19,8 @@ use cachebench_model::stats::format;
 pub struct Notes {
     /// What must be said before any answer, because it can make that wrong.
     pub caveats: Vec<String>,
+    /// Why the model is not proven well enough to call an order enough, as parts of a sentence.
+    pub(crate) doubts: Vec<String>,
     pub sources: Vec<String>,
     /// About bursts and peak hours that exceed the modelled request rate.
     pub peaks: Vec<String>,
@@ -85,6 +87,7 @@ pub(crate) fn source_notes(reader: &Reader<'_>, attempt: &Attempt, fitted: &Fitt
         part_of_cluster("logs contain", reader.log.map_or(1.0, |log| log.coverage)),
         quiet_log(reader),
         written(reader, fitted),
+        scheduled(reader),
         unexplained(fitted),
         repeated_misses(fitted),
         stale_hits(fitted),
@@ -131,6 +134,35 @@ pub(crate) fn flaw_of_log(sources: &Sources<'_>, traffic_factor: f64) -> Option<
     Some(format!(
         "has only {} of the reads per second that the server counted, so it lacks some nodes or is from a quieter time",
         format::percent(share)
+    ))
+}
+
+pub(crate) const SCHEDULED_WRITES: &str = "the idle times do not tell a job's writes from reads";
+
+pub(super) fn doubts(reader: &Reader<'_>, fitted: &Fitted) -> Vec<String> {
+    let mut schedules = reader
+        .patterns
+        .iter()
+        .filter_map(|pattern| pattern.logged?.schedule);
+    let doubts = [
+        fitted
+            .has_unexplained_stores()
+            .then_some("today's misses do not explain all keys that are stored"),
+        schedules
+            .any(|schedule| !schedule.covers_pattern)
+            .then_some(SCHEDULED_WRITES),
+    ];
+    doubts.into_iter().flatten().map(str::to_owned).collect()
+}
+
+fn scheduled(reader: &Reader<'_>) -> Option<String> {
+    let (name, schedule) = reader
+        .patterns
+        .iter()
+        .find_map(|pattern| Some((&pattern.name, pattern.logged?.schedule?)))?;
+    Some(format!(
+        "A job seems to write keys `{name}` every {}. The model does not let these writes grow with the traffic.",
+        format::seconds(schedule.period_s.round())
     ))
 }
 
@@ -217,7 +249,7 @@ fn written(reader: &Reader<'_>, fitted: &Fitted) -> Option<String> {
         ),
         |_| String::new(),
     );
-    if fitted.missed_share < 0.97 {
+    if fitted.has_unexplained_stores() {
         return Some(format!(
             "The hit ratio of {hit_ratio} explains only {} of the keys that are stored. The model assumes that the others are \
              written without a miss.{advice}",

@@ -2,7 +2,7 @@
 
 use thiserror::Error;
 
-use super::evidence::{Known, Sources};
+use super::evidence::{Given, Known, Sources};
 use super::sampled_keys::check_rate;
 use crate::advice::{Advice, ServerKind};
 use crate::error::SizingError;
@@ -162,6 +162,22 @@ impl Today {
                 .map(|(one, slower)| removed(one) * slower)
                 .filter(|rate| *rate >= 0.0),
         })
+    }
+
+    /// The traffic of a workload with these rates.
+    pub(super) fn stated(given: &Given, reads_per_s: f64, requests_per_s: f64) -> Self {
+        let busiest_per_s = given.requests_per_s.unwrap_or(requests_per_s);
+        Self {
+            reads_per_s,
+            further_misses_per_s: 0.0,
+            requests_per_s: busiest_per_s,
+            busier: busiest_per_s / requests_per_s,
+            is_rate_given: given.requests_per_s.is_some(),
+            burst: 1.0,
+            hit_ratio: None,
+            seconds: MEASURED_S,
+            removed_per_s: None,
+        }
     }
 
     /// The misses that the model has to explain.

@@ -34,7 +34,7 @@ const UNKNOWN_REQUESTS: f64 = 30.0;
 const UNEXPLAINED_MAX: f64 = 0.5;
 
 /// What a fit leaves open.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Uncertainty {
     /// By how much the logarithm of the misses may be wrong, nine times in ten.
     error: f64,
@@ -99,6 +99,14 @@ impl Uncertainty {
             is_unexplained: reader.log.is_none()
                 && attempt.misfit.0 > MISFIT_NOTED
                 && attempt.fit.other_misses.median() > UNEXPLAINED_MAX * misses_per_s,
+        }
+    }
+
+    /// With known classes, only the formulas are approximate.
+    pub(super) fn of_formulas() -> Self {
+        Self {
+            error: LOG_ERROR,
+            ..Self::default()
         }
     }
 

@@ -73,6 +73,20 @@ impl Table {
         .count(touch);
     }
 
+    /// Reduces the writes that follow no lookup to a `share`.
+    pub(super) fn keep_unread(&mut self, share: f64) {
+        let Tally {
+            touches,
+            stores,
+            updates,
+            sets_ttl,
+            ..
+        } = &mut self.unread;
+        [touches, stores, updates, sets_ttl]
+            .into_iter()
+            .for_each(|count| *count *= share);
+    }
+
     fn hits(&self) -> f64 {
         self.fresh.touches + self.stale.touches + self.unknown.touches
     }
@@ -114,6 +128,11 @@ impl Habits {
         if let Found::Stale { after_ms } = touch.found {
             self.stale_s = Some(f64::from(after_ms) / 1000.0);
         }
+    }
+
+    pub(super) fn keep_unread(&mut self, share: f64) {
+        self.all.keep_unread(share);
+        self.later.keep_unread(share);
     }
 
     /// The lookups of keys that a larger cache could have, if the log shows which of them have missed.

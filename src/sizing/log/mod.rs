@@ -7,6 +7,7 @@ pub(crate) mod habits;
 pub(crate) mod pauses;
 pub(crate) mod periodic;
 pub(crate) mod sampled_ttls;
+pub(crate) mod schedule;
 pub mod touches;
 
 use crate::advice::ServerKind;
@@ -16,6 +17,7 @@ use crate::log::bursts::Peaks;
 use crate::log::costs::Costs;
 use crate::log::habits::Habits;
 use crate::log::sampled_ttls::TTLS_MAX;
+use crate::log::schedule::Schedule;
 use crate::log::touches::{Key, TouchCollector};
 use crate::model::members::quantile;
 use crate::sample::capture::HotKey;
@@ -70,6 +72,7 @@ pub struct Logged {
     pub place: u8,
     pub contents: Contents,
     pub(super) habits: Habits,
+    pub(crate) schedule: Option<Schedule>,
     pub keys: f64,
     /// Number of keys whose touches [`Log::touches`] contains.
     pub(super) sampled_keys: f64,
@@ -81,12 +84,21 @@ pub struct Logged {
 
 impl Log {
     pub(super) fn new(mut collected: TouchCollector, names: &[String]) -> Self {
+        let of_server = if collected.is_of_server {
+            collected.patterns.len()
+        } else {
+            0
+        };
+        let schedules: Vec<_> = (0..of_server)
+            .map(|place| Schedule::extract(&mut collected, place as u8))
+            .collect();
         let habits = std::mem::take(&mut collected.patterns).into_iter();
         let patterns = habits.zip(names).zip(0..=u8::MAX);
         let patterns = patterns.map(|((habits, name), place)| Logged {
             name: name.clone(),
             place,
             habits,
+            schedule: schedules.get(usize::from(place)).copied().flatten(),
             ..Logged::default()
         });
         let mut patterns: Vec<Logged> = patterns.collect();
@@ -104,6 +116,10 @@ impl Log {
         for pattern in &mut patterns {
             if pattern.removal_ttl_s().is_some() {
                 pattern.habits.deletes = 0.0;
+            }
+            if pattern.schedule.is_some() {
+                // The first write of a job is no birth.
+                pattern.habits.firsts.keep_unread(0.0);
             }
             pattern.bytes.sort_unstable_by(f64::total_cmp);
             pattern.ttls_s.sort_unstable_by(|a, b| a.0.total_cmp(&b.0));

@@ -33,7 +33,7 @@ pub(crate) struct Span {
 }
 
 /// The classes of a pattern, and what touches do with its keys.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct Grid {
     pub(crate) classes: Vec<Rates>,
     pub(crate) usage: Usage,

@@ -39,12 +39,10 @@ pub struct Pattern {
 
 impl Pattern {
     pub fn reads_per_s(&self) -> f64 {
-        let usage = self.usage;
-        let reads = |class: &Class| {
-            class.keys
-                * (class.touches_per_s * usage.reads + class.deaths_per_s * usage.first_reads)
-        };
-        self.classes.iter().map(reads).sum()
+        self.classes
+            .iter()
+            .map(|class| class.reads_per_s(self.usage))
+            .sum()
     }
 }
 
@@ -82,6 +80,12 @@ pub struct Usage {
     pub deletes: f64,
     /// The age in seconds above which a hit is refilled too; infinite if there is none. Only those hits restart the TTL then.
     pub stale_s: f64,
+}
+
+impl Default for Usage {
+    fn default() -> Self {
+        Self::CACHE_ASIDE
+    }
 }
 
 impl Usage {
@@ -138,6 +142,10 @@ impl Class {
             // The additional requests go to keys that are in the cache anyway.
             KeyGrowth::Flash => self,
         }
+    }
+
+    pub(crate) fn reads_per_s(self, usage: Usage) -> f64 {
+        self.keys * (self.touches_per_s * usage.reads + self.deaths_per_s * usage.first_reads)
     }
 
     /// Touches per second of all keys of the class, including the first touches of new keys.

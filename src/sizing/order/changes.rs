@@ -157,7 +157,7 @@ fn options(situation: &Situation<'_>, unchanged: &Scenario, changed: &Scenario) 
 }
 
 /// Formats a TTL as users write it.
-fn typed(seconds: f64) -> String {
+pub(super) fn typed(seconds: f64) -> String {
     match seconds {
         f64::INFINITY => "none".to_owned(),
         hours if hours % 3600.0 == 0.0 => format!("{}h", hours / 3600.0),

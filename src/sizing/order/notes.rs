@@ -2,7 +2,7 @@
 
 use super::changes::EVICTED_MIN;
 use super::margin::lowest;
-use super::orders::{too_slow, unknown_network};
+use super::orders::{burst_network, too_slow, unknown_network};
 use super::situation::{Outcome, Situation};
 use crate::answer::{Goal, SourceKind};
 use crate::details::{Details, PatternResult};
@@ -27,7 +27,7 @@ pub(crate) fn notes(
     let (order, sale) = (&outcome.order, &outcome.sale);
     let planned = details.changes.iter().filter(|change| change.is_planned);
     let planned = planned.filter(|change| !change.consequences.is_empty());
-    let mut notes: Vec<String> = (!order.satisfies_goal)
+    let mut notes: Vec<String> = (!outcome.is_likely_enough)
         .then(|| unsatisfied(situation, outcome))
         .into_iter()
         .collect();
@@ -60,6 +60,7 @@ pub(crate) fn notes(
             .cloned(),
     );
     notes.extend(outcome.margin_note(situation.goal));
+    notes.extend(burst_network(situation.offers, order));
     notes.extend(other_policy(situation, outcome));
     notes.extend(too_short(situation, outcome));
     notes.extend(unknown_network(situation.offers, order));

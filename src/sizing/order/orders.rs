@@ -38,6 +38,28 @@ pub(crate) struct Candidate {
 pub(crate) struct Offer {
     pub(crate) node: NodeType,
     pub(crate) usable_bytes: Option<u64>,
+    pub(crate) has_burst_network: bool,
+}
+
+pub(crate) fn offer_of<'a>(offers: &'a [Offer], order: &Order) -> Option<&'a Offer> {
+    offers
+        .iter()
+        .find(|offer| offer.node.name == order.node_type)
+}
+
+/// Returns a note if the price list gives the bandwidth of the ordered nodes as "up to".
+pub(crate) fn burst_network(offers: &[Offer], order: &Order) -> Option<String> {
+    let listed = offer_of(offers, order)
+        .filter(|offer| offer.has_burst_network)?
+        .node
+        .network_mbit_per_s?;
+    Some(format!(
+        "Check that the baseline bandwidth of {} is above {} Mbit/s. Its \"up to\" {} Mbit/s holds only in bursts, and the baseline of \
+         small nodes can be a hundredth of that.",
+        order.node_type,
+        format::estimated_count(order.busiest_master_mbit_per_s),
+        format::estimated_count(listed)
+    ))
 }
 
 /// Nodes of common sizes, whose price is their memory.
@@ -76,11 +98,16 @@ pub(crate) fn candidates(
             .total_cmp(&b.cost)
             .then(hit_ratio(b).total_cmp(&hit_ratio(a)))
     });
+    let mut generous_bytes = sale.generous.map(|generous| generous.bytes);
     let mut best = f64::NEG_INFINITY;
     candidates.retain(|candidate| {
-        // The cheapest order that satisfies the goal stays, however little better it is.
+        // The cheapest order that satisfies the goal, and the cheapest generous one, stay however little better they are.
         let is_better = hit_ratio(candidate) > best + BETTER
             || (candidate.order.satisfies_goal && hit_ratio(candidate) > best);
+        let is_generous = generous_bytes
+            .take_if(|bytes| candidate.order.cache_bytes as f64 >= *bytes)
+            .is_some();
+        let is_better = is_better || is_generous;
         if is_better {
             best = hit_ratio(candidate);
         }
@@ -114,11 +141,8 @@ pub(crate) fn too_slow(
 /// Returns a note if the busiest master has more network traffic than usual nodes can serve, and the network of the ordered ones
 /// is unknown.
 pub(crate) fn unknown_network(nodes: &[Offer], order: &Order) -> Option<String> {
-    let mut ordered = nodes
-        .iter()
-        .map(|offer| &offer.node)
-        .filter(|node| node.name == order.node_type);
-    let is_known = ordered.any(|node| node.network_mbit_per_s.is_some());
+    let is_known =
+        offer_of(nodes, order).is_some_and(|offer| offer.node.network_mbit_per_s.is_some());
     let load = order.busiest_master_mbit_per_s;
     (!is_known && load > USUAL_NETWORK_MBIT_PER_S).then(|| {
         format!(
@@ -207,9 +231,7 @@ pub(crate) fn node_bytes_needed(
     let (cache_bytes, masters) = (sale.needed_bytes(goal)?, order.masters);
     let keys = cache_bytes * fullest(masters) / f64::from(masters);
     let maxmemory = keys + sale.server_bytes.min(keys);
-    let offer = nodes
-        .iter()
-        .find(|offer| offer.node.name == order.node_type);
+    let offer = offer_of(nodes, order);
     let overhead = sale.overhead(
         sale.busiest_share(masters),
         sale.curve.at(cache_bytes).misses.value,
@@ -280,6 +302,7 @@ mod tests {
             [Offer {
                 node,
                 usable_bytes: None,
+                has_burst_network: false,
             }]
         };
         let (unknown, known) = (nodes(""), nodes("5000"));

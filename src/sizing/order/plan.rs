@@ -6,14 +6,15 @@ use super::changes::changes;
 use crate::answer::{Answer, Goal, Question, SCHEMA, VisitorCase};
 use crate::details::{Details, OpenQuestion};
 use crate::error::SizingError;
+use crate::fit::described::NEVER_PER_S;
 use crate::fit::evidence::Sources;
 use crate::fit::fitted::Fitted;
-use crate::predict::forecast::Scenario;
+use crate::predict::forecast::{Forecast, Scenario};
 use crate::predict::predictor::Predictor;
 
 use super::node_loss::node_loss;
 use super::notes::notes;
-use super::orders::{Load, Offer, common_nodes};
+use super::orders::{Load, Offer, common_nodes, offer_of};
 use super::price_list::NodeType;
 use super::questions::{ALL_PER_VISITOR, worst_case};
 use super::situation::{Outcome, Situation};
@@ -56,6 +57,8 @@ pub struct Wishes {
     pub absent_is_query: Option<bool>,
     /// For each node type, the `maxmemory` that its provider allows.
     pub usable_bytes: Vec<Option<u64>>,
+    /// For each node type, whether it has its bandwidth only in bursts.
+    pub has_burst_network: Vec<bool>,
     /// The rate that nodes serve whose type does not say it.
     pub node_requests_per_s: Option<f64>,
 }
@@ -100,34 +103,17 @@ pub fn plan_with(
         None => outcome.scenario().policy.clone(),
     };
     let today = predictor.forecast(&Scenario {
-        policy: unchanged_policy.clone(),
+        policy: unchanged_policy,
         reach_database: outcome.scenario().reach_database.clone(),
         absent_is_query: outcome.scenario().absent_is_query,
         ..predictor.scenario_of_today(1.0)
     });
-    let (changes, cheapest_change) = changes(&situation, &outcome, unchanged_policy);
     let (start, beginning) = start(&situation, &outcome, &today, wishes.rise_s);
     let details = Details {
-        server_kind: fitted.server_kind,
-        caveat: predictor.caveat(),
-        verdict: Some(outcome.verdict(situation.goal)),
         todays_server: situation.todays_server(&outcome, &wished, wishes.node_requests_per_s),
-        advised_watch: situation
-            .advised_watch(&outcome, outcome.needed_bytes.unwrap_or(f64::INFINITY))
-            .or_else(|| situation.advised_watch(&outcome, outcome.order.cache_bytes as f64)),
-        today_check: fitted.check.clone(),
-        server_name: Some(fitted.server.name()),
-        key_spaces: Vec::new(),
-        policy_today: fitted.policy.clone().map(|policy| policy.0),
-        burst_factor: fitted.today.burst,
-        sale_lasts_s: outcome.scenario().lasts_s,
-        least_cache_bytes: outcome.sale.least_bytes,
-        patterns: by_pattern(predictor, &today, &outcome),
         open_questions,
-        changes,
-        cheapest_change,
-        warming: Some(warming(&outcome.sale, situation.goal, &outcome.order)),
         start: Some(start),
+        ..details(&situation, &outcome, &today)
     };
     let mut answer = answer(&situation, &outcome, &details, request);
     answer.today = predictor.curve(&today).shown();
@@ -139,6 +125,39 @@ pub fn plan_with(
         sale,
         beginning,
     })
+}
+
+fn details(situation: &Situation<'_>, outcome: &Outcome, today: &Forecast) -> Details {
+    let Situation {
+        predictor, fitted, ..
+    } = *situation;
+    let (changes, cheapest_change) = changes(situation, outcome, today.scenario.policy.clone());
+    Details {
+        server_kind: fitted.server_kind,
+        caveat: predictor.caveat(),
+        verdict: Some(outcome.verdict(situation.goal)),
+        doubts: predictor.notes.doubts.clone(),
+        cheaper_order: outcome.cheaper.clone(),
+        knows_usable_memory: offer_of(situation.offers, &outcome.order)
+            .is_some_and(|offer| offer.usable_bytes.is_some()),
+        is_of_workload: fitted.is_described,
+        lacks_reads: fitted.today.reads_per_s <= NEVER_PER_S,
+        advised_watch: situation
+            .advised_watch(outcome, outcome.needed_bytes.unwrap_or(f64::INFINITY))
+            .or_else(|| situation.advised_watch(outcome, outcome.order.cache_bytes as f64)),
+        today_check: fitted.check.clone(),
+        server_name: Some(fitted.server.name()),
+        key_spaces: Vec::new(),
+        policy_today: fitted.policy.clone().map(|policy| policy.0),
+        burst_factor: fitted.today.burst,
+        sale_lasts_s: outcome.scenario().lasts_s,
+        least_cache_bytes: outcome.sale.least_bytes,
+        patterns: by_pattern(predictor, today, outcome),
+        changes,
+        cheapest_change,
+        warming: Some(warming(&outcome.sale, situation.goal, &outcome.order)),
+        ..Details::default()
+    }
 }
 
 fn wished(fitted: &Fitted, wishes: &Wishes, usual: &Scenario) -> Scenario {
@@ -212,7 +231,7 @@ pub fn check(request: &PlanRequest) -> Result<(), SizingError> {
     }
 }
 
-fn offers(request: &PlanRequest, wishes: &Wishes) -> Vec<Offer> {
+pub(super) fn offers(request: &PlanRequest, wishes: &Wishes) -> Vec<Offer> {
     let nodes = match request.node_types.as_slice() {
         [] => common_nodes(),
         nodes => nodes.to_vec(),
@@ -223,6 +242,7 @@ fn offers(request: &PlanRequest, wishes: &Wishes) -> Vec<Offer> {
             ..node
         },
         usable_bytes: wishes.usable_bytes.get(place).copied().flatten(),
+        has_burst_network: wishes.has_burst_network.get(place) == Some(&true),
     });
     offers.collect()
 }

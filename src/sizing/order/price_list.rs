@@ -94,6 +94,8 @@ pub struct PriceList {
     pub nodes: Vec<NodeType>,
     /// For each node type, the `maxmemory` that the provider allows.
     pub usable_bytes: Vec<Option<u64>>,
+    /// For each node type, whether its bandwidth is given as "up to".
+    pub has_burst_network: Vec<bool>,
     /// The headings of the columns that were not read.
     pub unused: Vec<String>,
 }
@@ -112,6 +114,13 @@ impl PriceList {
             column.mark = table.decimal_mark(column.place, &numeric);
         }
         let rows = table.rows.iter().filter(|row| !columns.is_total(row));
+        let is_burst = |row| {
+            columns
+                .network
+                .as_ref()
+                .is_some_and(|column| after_up_to(column.text(row)).is_some())
+        };
+        let has_burst_network = rows.clone().map(is_burst).collect();
         let nodes = rows.map(|row| {
             let node = columns.node(row, table.headings.len())?;
             Ok((columns.usable_bytes(row, node.memory_bytes)?, node))
@@ -129,6 +138,7 @@ impl PriceList {
         Ok(Self {
             nodes,
             usable_bytes,
+            has_burst_network,
             unused: unused.collect(),
         })
     }
@@ -271,7 +281,9 @@ impl Column {
 
     fn value(&self, row: &Row) -> Result<f64, PriceListError> {
         let invalid = || self.invalid(row, self.quantity.expected);
-        let text = price_units::with_bytes_spelled(self.text(row));
+        let peak =
+            after_up_to(self.text(row)).filter(|_| self.quantity.headings == NETWORK.headings);
+        let text = price_units::with_bytes_spelled(peak.unwrap_or(self.text(row)));
         let number = Number::within(&text).filter(|number| price_units::is_currency(number.before));
         let number = number.ok_or_else(invalid)?;
         let bare = self.scale.or((!self.quantity.needs_unit).then_some(1.0));
@@ -295,6 +307,14 @@ impl Column {
             _ => Err(invalid()),
         }
     }
+}
+
+/// Returns the bandwidth in a cell such as `Up to 5 Gigabit`.
+fn after_up_to(cell: &str) -> Option<&str> {
+    let (start, rest) = cell.trim_start().split_at_checked("up to".len())?;
+    start
+        .eq_ignore_ascii_case("up to")
+        .then(|| rest.trim_start())
 }
 
 /// Returns the name in a heading whose unit is percent, such as `Usable (% of RAM)`.

@@ -1,6 +1,7 @@
 //! What no source shows: each such question gets two answers, and the order is for the worse one. If no order is enough for a
 //! guess about the traffic, the order is for the worst answers for which one is.
 
+use super::changes::typed;
 use super::plan::Wishes;
 use super::situation::{Outcome, Situation};
 use crate::details::{OpenQuestion, PossibleAnswer};
@@ -54,7 +55,10 @@ pub(crate) fn worst_case(
         repeats(fitted).filter(|_| wishes.visitors_repeat.is_none()),
         database(fitted),
         absent(fitted).filter(|_| wishes.absent_is_query.is_none()),
-        wishes.lasts_s.is_none().then(length),
+        wishes
+            .lasts_s
+            .is_none()
+            .then(|| length(situation.predictor.usual_length_s())),
     ];
     let mut questions: Vec<Question> = questions.into_iter().flatten().collect();
     questions
@@ -74,7 +78,7 @@ pub(crate) fn worst_case(
             worst = other;
         }
     }
-    if !worst.order.satisfies_goal
+    if !worst.is_likely_enough
         && let Some(other) = worst_possible(situation, &worst, &questions)
     {
         worst = other;
@@ -151,12 +155,12 @@ fn worst_possible(
     };
     let all = (1 << (others.len() + unknown.len().min(NAMES_MAX))) - 1;
     let (mut largest, mut enough) = (with(all)?, Vec::new());
-    if !largest.order.satisfies_goal {
+    if !largest.is_likely_enough {
         return Some(largest);
     }
     for bits in 1..all {
         if enough.iter().all(|fewer| bits & fewer != *fewer)
-            && let Some(outcome) = with(bits).filter(|one| one.order.satisfies_goal)
+            && let Some(outcome) = with(bits).filter(|one| one.is_likely_enough)
         {
             enough.push(bits);
             if outcome.needed_bytes >= largest.needed_bytes {
@@ -319,12 +323,20 @@ fn absent(fitted: &Fitted) -> Option<Question> {
     })
 }
 
-fn length() -> Question {
+fn length(usual_s: f64) -> Question {
     Question {
         option: "--lasts",
         text: "How long does the sale last?".to_owned(),
         answers: [
-            choice("a day", "--lasts 24h", |scenario| scenario.lasts_s = DAY_S),
+            choice(
+                if usual_s > DAY_S {
+                    "as long as the longest TTL"
+                } else {
+                    "a day"
+                },
+                format!("--lasts {}", typed(usual_s)),
+                move |scenario| scenario.lasts_s = usual_s,
+            ),
             choice("an hour", "--lasts 1h", |scenario| {
                 scenario.lasts_s = HOUR_S
             }),

@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use super::margin::Generous;
 use super::node_memory::Overhead;
 use super::orders::Load;
 use crate::answer::Goal;
@@ -29,6 +30,10 @@ pub(crate) struct Sale {
     pub(crate) fragmentation: f64,
     /// The part of each node's `maxmemory` that the server itself, its clients and its replication backlog take.
     pub(crate) server_bytes: f64,
+    /// Whether the model is too little proven for the curve to call an order enough.
+    pub(crate) is_doubted: bool,
+    /// What is safe in that case, if today's server is known.
+    pub(crate) generous: Option<Generous>,
 }
 
 impl Sale {

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use super::margin::with_margin;
+use super::margin::{Generous, with_margin};
 use super::node_memory::FRAGMENTATION;
 use super::orders::{Candidate, Load, Offer, candidates, recommended};
 use super::sale::Sale;
@@ -35,6 +35,10 @@ pub(crate) struct Outcome {
     pub(crate) order: Order,
     pub(crate) cost: f64,
     pub(crate) needed_bytes: Option<f64>,
+    /// Whether the order meets the goal in the middle of the interval. Its `satisfies_goal` says whether that is proven.
+    pub(crate) is_likely_enough: bool,
+    /// The cheapest order of which that holds, if the margin has made the recommended one dearer.
+    pub(crate) cheaper: Option<Order>,
 }
 
 impl Situation<'_> {
@@ -56,7 +60,10 @@ impl Situation<'_> {
             });
         let (today, reads_per_s) = (&fitted.today, forecast.reads_per_s * fitted.today.burst);
         let requests_per_read = today.requests_per_s / today.busier / today.reads_per_s;
+        let is_doubted = !self.predictor.notes.doubts.is_empty();
         Sale {
+            is_doubted,
+            generous: self.generous(scenario).filter(|_| is_doubted),
             curve: self.predictor.curve(forecast),
             warming,
             least_bytes: forecast.least_bytes,
@@ -76,16 +83,53 @@ impl Situation<'_> {
         }
     }
 
+    /// Only a server's own figures prove anything, and only for its own TTLs and policy.
+    fn generous(&self, scenario: &Scenario) -> Option<Generous> {
+        let fitted = self.fitted;
+        let is_unchanged = scenario.ttls_s.iter().all(Option::is_none)
+            && fitted.policy.as_ref() == Some(&scenario.policy);
+        let patterns = fitted.patterns.iter().enumerate();
+        let others: f64 = patterns
+            .map(|(place, pattern)| scenario.queries(pattern, place).others_per_s)
+            .sum();
+        let has_stale_hits = fitted
+            .patterns
+            .iter()
+            .any(|pattern| pattern.population.grid.usage.stale_s.is_finite());
+        let queries = (fitted.today.misses_per_s()? + others) * fitted.today.burst;
+        let bytes = self
+            .predictor
+            .today_bytes()
+            .filter(|_| is_unchanged && !has_stale_hits && fitted.other_bytes.is_some())?;
+        Some(Generous::of(
+            bytes,
+            queries,
+            scenario.factor * fitted.today.busier,
+        ))
+    }
+
     /// Returns the order for a scenario, or nothing if no nodes can serve its requests.
     pub(crate) fn outcome(&self, scenario: &Scenario) -> Option<Outcome> {
         let forecast = self.predictor.forecast(scenario);
         let sale = self.sale(&forecast);
-        let candidates = candidates(&sale, self.goal, self.offers, self.replicas_per_master);
-        let chosen =
-            with_margin(&sale, self.goal, &candidates).or_else(|| recommended(&candidates))?;
+        let mut candidates = candidates(&sale, self.goal, self.offers, self.replicas_per_master);
+        let mut chosen = with_margin(&sale, self.goal, &candidates)
+            .or_else(|| recommended(&candidates))?
+            .clone();
+        let cheapest = candidates
+            .iter()
+            .position(|candidate| candidate.order.satisfies_goal && candidate.cost < chosen.cost);
+        let is_likely_enough = chosen.order.satisfies_goal;
+        for Candidate { order, .. } in candidates.iter_mut().chain([&mut chosen]) {
+            order.satisfies_goal =
+                sale.is_enough(self.goal, order.cache_bytes as f64, order.database_per_s);
+            sale.widen(order);
+        }
         Some(Outcome {
-            order: chosen.order.clone(),
+            order: chosen.order,
             cost: chosen.cost,
+            is_likely_enough,
+            cheaper: cheapest.map(|place| candidates[place].order.clone()),
             needed_bytes: sale.needed_bytes(self.goal),
             forecast,
             sale,
@@ -105,7 +149,7 @@ impl Outcome {
             self.order.database_per_s.value,
             other.order.database_per_s.value,
         );
-        match (self.order.satisfies_goal, other.order.satisfies_goal) {
+        match (self.is_likely_enough, other.is_likely_enough) {
             (true, true) if self.cost != other.cost => self.cost > other.cost,
             (true, true) => self.needed_bytes > other.needed_bytes.map(|bytes| bytes * ALIKE),
             (false, false) => load > other_load * ALIKE,

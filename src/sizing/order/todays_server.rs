@@ -49,12 +49,11 @@ impl Situation<'_> {
             point.database.high,
         ]
         .map(|share| share * sale.reads_per_s);
-        let (load, satisfies) = (
-            Estimate { value, low, high },
-            sale.satisfies(self.goal, bytes),
-        );
+        let load = Estimate { value, low, high };
+        let satisfies = sale.is_enough(self.goal, bytes, load);
         let is_unobserved = self.advised_watch(outcome, 2.0 * bytes).is_some();
         let memory = match self.goal {
+            _ if sale.is_doubted && !satisfies && fitted.is_described => Verdict::Undecided,
             _ if bytes < outcome.forecast.least_at_best_bytes => Verdict::NotEnough,
             Goal::DatabaseLimitPerS(limit) if load.low > limit => Verdict::NotEnough,
             Goal::DatabaseLimitPerS(limit) if satisfies && cautious(load) <= limit => {

@@ -159,7 +159,7 @@ impl Predictor {
                 .clone()
                 .filter(|policy| can_simulate(self.replay, policy))
                 .unwrap_or_else(Policy::all_keys),
-            lasts_s: DAY_S,
+            lasts_s: self.usual_length_s(),
             is_today: false,
             ttls_s: vec![None; self.fitted.patterns.len()],
             reach_database: self
@@ -171,10 +171,22 @@ impl Predictor {
         }
     }
 
+    /// A day, or for a workload as long as its keys need to reach their steady number.
+    pub(crate) fn usual_length_s(&self) -> f64 {
+        let described = self
+            .fitted
+            .patterns
+            .iter()
+            .filter(|_| self.fitted.is_described);
+        let ttls = described.map(|pattern| pattern.population.grid.longest_ttl_s());
+        ttls.filter(|ttl_s| ttl_s.is_finite()).fold(DAY_S, f64::max)
+    }
+
     pub(crate) fn scenario_of_today(&self, factor: f64) -> Scenario {
         Scenario {
             is_today: true,
-            lasts_s: DAY_S
+            lasts_s: self
+                .usual_length_s()
                 .max(LONGER_AGES * self.fitted.age_s * f64::from(self.fitted.reading.evicts)),
             ..self.scenario(factor)
         }

@@ -11,9 +11,10 @@ use super::reference::Reference;
 use crate::SizingErrorExt as _;
 use crate::advice::{FullMemcached, ServerKind};
 use crate::error::SizingError;
+use crate::fit::described::Described;
 use crate::fit::evidence::Sources;
 use crate::fit::fitted::Fitted;
-use crate::fit::source_notes::{Notes, caveats, flaw_of_log};
+use crate::fit::source_notes::{Notes, SCHEDULED_WRITES, caveats, flaw_of_log};
 use crate::fit::today::Disagreement;
 use crate::log::Log;
 use crate::miss_curve::MissCurve;
@@ -72,7 +73,41 @@ impl Predictor {
             ..turnover
         });
         predictor.notes.sources.insert(0, note);
+        if sources.log.is_some_and(|log| {
+            log.patterns
+                .iter()
+                .any(|pattern| pattern.schedule.is_some())
+        }) {
+            predictor.notes.doubts.push(SCHEDULED_WRITES.to_owned());
+        }
         Ok(predictor)
+    }
+
+    /// Takes the model from a steady `workload`, and checks the figures in `sources` against it.
+    ///
+    /// # Errors
+    ///
+    /// When the traffic factor is out of range.
+    pub fn of_workload(
+        sources: &Sources<'_>,
+        workload: &Described,
+        traffic_factor: f64,
+    ) -> Result<Self, SizingError> {
+        SizingError::check_traffic_factor(traffic_factor)?;
+        let first = Self::of_model(
+            Fitted::of_workload(sources, workload, traffic_factor),
+            sources.replay,
+        );
+        let curve = first.curve(&first.forecast(&first.scenario_of_today(1.0)));
+        let mut notes = Notes::default();
+        let fitted = first
+            .fitted
+            .checked_against(&sources.given, &curve, &mut notes);
+        Ok(Self {
+            fitted,
+            notes,
+            ..first
+        })
     }
 
     pub(super) fn of_model(fitted: Fitted, replay: Replay) -> Self {

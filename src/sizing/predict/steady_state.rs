@@ -103,7 +103,10 @@ impl Predictor {
             .is_some_and(|all| all > 0.0 && self.fitted.other_misses.median() > all / 2.0);
         let why = if self.thrashes() {
             "nearly all keys are evicted before they are read again, so nothing shows at which size they would hit".to_owned()
-        } else if !self.fitted.reading.uses_sample && self.watched.is_none() {
+        } else if !self.fitted.reading.uses_sample
+            && !self.fitted.is_described
+            && self.watched.is_none()
+        {
             match self.anchor.filter(|_| self.fitted.other_bytes.is_some()) {
                 // The answer itself says what observes other sizes.
                 _ if self.fitted.server_kind == ServerKind::Memcached && self.fitted.check.memory_bytes.is_some() => "only the log shows how the keys are used".to_owned(),

@@ -166,6 +166,8 @@ impl Predictor {
             .powi(2)
             .min(1.0)
             .max(unexplained(self.fitted.check.misfit));
+        // A watch that has ended early has shown a slow cache, of which the sample's minute says even less.
+        let unsteady = self.watched.as_ref().map_or(unsteady, |_| 1.0);
         (unsteady * long_lived.sum::<f64>()).min(1.0)
     }
 }

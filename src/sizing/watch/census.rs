@@ -192,7 +192,7 @@ impl<'a> Counted<'a> {
         };
         let (mut seen, mut previous, mut samples) = (Seen::default(), first, 0.0);
         seen.apply(first, &counted, &mut Period::default());
-        let evicts = segment.polls.iter().any(|poll| !poll.evicted.is_empty());
+        let evicts = segment.polls[1..].iter().any(Poll::has_evictions);
         for polls in counted.polls_by_period() {
             counted.take_stock(&seen, previous);
             let mut period = Period {
@@ -203,7 +203,7 @@ impl<'a> Counted<'a> {
             for poll in polls {
                 seen.apply(poll, &counted, &mut period);
                 period.seconds += poll.at_s - std::mem::replace(&mut previous, poll).at_s;
-                if !evicts || !poll.evicted.is_empty() {
+                if !evicts || poll.has_evictions() {
                     samples += 1.0;
                     counted.keys += (seen.present[0] - counted.keys) / samples;
                     counted.today_bytes += (seen.present[1] - counted.today_bytes) / samples;
@@ -211,7 +211,7 @@ impl<'a> Counted<'a> {
                         (poll.dataset_bytes.max(1) as f64 - counted.dataset_bytes) / samples;
                 }
             }
-            period.is_usual = period.evicted > 0.0
+            period.is_usual = polls.iter().any(Poll::has_evictions)
                 || counted.periods.last().is_some_and(|before| before.is_usual);
             counted.periods.push(period);
         }
@@ -345,9 +345,23 @@ impl<'a> Census<'a> {
         })
     }
 
+    /// The same, but infinite for a server that has evicted nothing, because more memory would have changed nothing there.
+    pub fn observed_multiple(&self) -> Option<f64> {
+        let mut polls = self
+            .segments
+            .iter()
+            .flat_map(|counted| &counted.segment.polls[1..]);
+        let reach = self.reach()?;
+        Some(if polls.any(Poll::has_evictions) {
+            reach
+        } else {
+            f64::INFINITY
+        })
+    }
+
     /// The same as the `maxmemory` of all masters.
     pub fn largest_maxmemory(&self, capture: &Capture) -> Option<f64> {
-        Some(self.maxmemory(capture, self.reach()?))
+        Some(self.maxmemory(capture, self.observed_multiple()?))
     }
 
     /// The `maxmemory` of all masters with room for a `multiple` of today's keys.

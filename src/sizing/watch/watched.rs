@@ -22,7 +22,7 @@ pub(crate) struct Watched {
     pub(crate) observed: Observed,
     pub(crate) seconds: f64,
     pub(crate) evicts: bool,
-    /// See [`Census::reach`].
+    /// See [`Census::observed_multiple`].
     pub(crate) reach: f64,
     /// The memory of the keys during the watch, divided by that during the sample.
     pub(crate) memory: f64,
@@ -46,7 +46,7 @@ impl Watched {
         let (watch, reach) = capture
             .watch
             .as_ref()
-            .zip(census.reach())
+            .zip(census.observed_multiple())
             .ok_or("too few polls")?;
         let costs = match log {
             Some(log) => MissCosts::of_log(watch, log),

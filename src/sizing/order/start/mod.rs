@@ -82,7 +82,7 @@ pub(crate) fn start(
     };
     if let Goal::DatabaseLimitPerS(limit) = situation.goal {
         start.overloads = overloads(&start.series, limit);
-        if outcome.order.satisfies_goal
+        if outcome.is_likely_enough
             && let Some(adviser) = Adviser::new(&course, fitted, &start, limit)
         {
             // Which keys are worth loading is known only to the model.

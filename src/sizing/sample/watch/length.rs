@@ -36,10 +36,10 @@ impl Turnover {
                 ADVISED_MAX
             });
         }
-        let length = length_for(multiple.clamp(2.0, ADVISED_MAX), self.seconds)
-            .max(rounded_up(2.0 * self.watched_s));
+        let multiple = multiple.ceil().clamp(2.0, ADVISED_MAX);
+        let length = length_for(multiple, self.seconds).max(rounded_up(2.0 * self.watched_s));
         format!(
-            "`cachebench capture redis://HOST --watch {} --out keys.json`",
+            "`cachebench capture redis://HOST --watch {multiple}x --out keys.json`, which takes about {}",
             words::time(length)
         )
     }

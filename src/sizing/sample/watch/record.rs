@@ -108,6 +108,11 @@ impl Lookups {
 }
 
 impl Poll {
+    /// Whether the server has evicted since the previous poll, in the slice or elsewhere.
+    pub(crate) fn has_evictions(&self) -> bool {
+        self.evictions > 0 || !self.evicted.is_empty()
+    }
+
     /// About the memory that it takes.
     pub fn memory_bytes(&self) -> usize {
         let removed = self.evicted.len() + self.expired.len() + self.deleted.len();

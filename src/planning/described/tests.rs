@@ -1,0 +1,178 @@
+//! Compares the model of a workload with formulas, and with a simulation of the same workload.
+
+use rand::rngs::Xoshiro256PlusPlus as Random;
+use rand::{RngExt as _, SeedableRng as _};
+
+use crate::files::Sampled;
+use crate::loaded::{Loaded, Stated};
+use crate::patterns::PatternRules;
+use cachebench_model::plan::{Capacity, Plan};
+use cachebench_model::server_memory::ServerVersion;
+use cachebench_simulator::{Policy, simulate, variants};
+use cachebench_sizing::details::Verdict;
+use cachebench_sizing::fit::evidence::Given;
+use cachebench_sizing::order::plan::{PlanRequest, Planned, Wishes, plan_with};
+use cachebench_traces::Traces;
+
+const MIB: f64 = 1024.0 * 1024.0;
+
+fn workload(spaces: &str, phases: &str) -> Plan {
+    cachebench_workload::parse(&format!("keys: {{ {spaces} }}\nphases: [ {phases} ]")).unwrap()
+}
+
+fn loaded(plan: Plan, given: Given) -> Loaded {
+    let stated = Stated {
+        server: None,
+        sizes: None,
+        rules: PatternRules::default(),
+        given,
+    };
+    Loaded::read(
+        Sampled::default(),
+        &Traces::default(),
+        Some((plan, true)),
+        stated,
+    )
+    .unwrap()
+    .0
+}
+
+fn planned(
+    spaces: &str,
+    given: Given,
+    traffic_factor: f64,
+    database_limit_per_s: Option<f64>,
+) -> Planned {
+    let request = PlanRequest {
+        traffic_factor,
+        database_limit_per_s,
+        requests_per_s: None,
+        server: ServerVersion::USUAL.memory(),
+        node_types: Vec::new(),
+        replicas_per_master: 0,
+    };
+    let loaded = loaded(workload(spaces, "traffic: { for: 10m }"), given);
+    assert!(loaded.is_described());
+    let planned = loaded.fit(traffic_factor, |sources, predictor| {
+        plan_with(sources, &predictor, &request, &Wishes::default())
+    });
+    planned.unwrap().unwrap()
+}
+
+#[track_caller]
+fn assert_near(found: f64, truth: f64, share: f64) {
+    assert!((found / truth - 1.0).abs() < share, "{found} for {truth}");
+}
+
+#[test]
+fn new_keys_accumulate_for_their_ttl_however_short_the_phase() {
+    let given = Given {
+        policy: Some("noeviction".to_owned()),
+        ..Given::default()
+    };
+    let logins =
+        "logins: { new: 4/s, lifetime: 5m, rate: 40/s, values: 8kb, ttl: 12h, sliding: true }";
+    let answer = planned(logins, given, 5.0, None).answer;
+    // Little's law gives 869,000 keys, and Redis allocates 10 KiB for each value.
+    assert_near(answer.needed_cache_bytes.unwrap(), 8.4 * 1024.0 * MIB, 0.05);
+    assert!(answer.order.database_per_s.value < 1.0);
+}
+
+#[test]
+fn equally_popular_keys_hit_as_often_as_they_fit() {
+    let answer = planned(
+        "pages: { count: 100k, rate: 1000/s, values: 900b }",
+        Given::default(),
+        4.0,
+        Some(1000.0),
+    )
+    .answer;
+    assert_near(answer.needed_cache_bytes.unwrap(), 75_000.0 * 1114.0, 0.05);
+}
+
+#[test]
+fn figures_that_contradict_the_workload_leave_the_plan_undecided() {
+    let verdict = |hit_ratio| {
+        let given = Given {
+            hit_ratio: Some(hit_ratio),
+            maxmemory_bytes: Some(1 << 30),
+            ..Given::default()
+        };
+        planned(
+            "pages: { count: 100k, rate: 1000/s, values: 900b }",
+            given,
+            5.0,
+            Some(3000.0),
+        )
+        .details
+        .verdict
+    };
+    assert_eq!(verdict(1.0), Some(Verdict::Enough));
+    assert_eq!(verdict(0.92), Some(Verdict::Undecided));
+}
+
+#[test]
+fn changing_traffic_is_fitted() {
+    let plan = cachebench_workload::parse(
+        "keys: 1000\nphases: [ read: { count: 9k, on_miss: set }, mix: { count: 9k, operations: { set: 1 } } ]",
+    );
+    assert!(!loaded(plan.unwrap(), Given::default()).is_described());
+}
+
+fn drawn_spaces(random: &mut Random) -> String {
+    let distribution =
+        ["uniform", "{ zipfian: 0.7 }", "{ zipfian: 1.1 }"][random.random_range(0..3)];
+    let ttl =
+        ["", ", ttl: 20s", ", ttl: 60s", ", ttl: 30s, sliding: true"][random.random_range(0..4)];
+    let mut spaces = format!(
+        "pages: {{ count: {}, rate: {}/s, distribution: {distribution}, values: {}b{ttl} }}",
+        random.random_range(20_000..60_000),
+        random.random_range(500..1500),
+        random.random_range(500..3000)
+    );
+    if random.random_bool(0.6) {
+        spaces += &format!(
+            ", logins: {{ new: {}/s, lifetime: {}s, rate: 300/s, values: 2kb, ttl: {}s, sliding: true }}",
+            random.random_range(20..80),
+            random.random_range(5..30),
+            random.random_range(20..90)
+        );
+    }
+    spaces
+}
+
+#[test]
+fn drawn_workloads_have_the_misses_of_their_simulation() {
+    let mut random = Random::seed_from_u64(1);
+    let (server, traces) = (ServerVersion::USUAL.memory(), Traces::default());
+    for _ in 0..12 {
+        let spaces = drawn_spaces(&mut random);
+        let loaded = loaded(workload(&spaces, "traffic: { for: 1m }"), Given::default());
+        let outlook = loaded
+            .fit(1.0, |_, predictor| {
+                predictor.outlook(&["allkeys-lru".to_owned()], &|_| ())
+            })
+            .unwrap();
+        let curve = &outlook.curves[0];
+        let share: f64 = random.random_range(0.2..0.8);
+        let all_bytes = curve.curve.points.last().unwrap().memory_bytes;
+        let bytes = (share * all_bytes).min(16.0 * MIB);
+
+        let mut plan = workload(
+            &spaces,
+            "traffic: { name: warm, for: 3m }, traffic: { for: 1m }",
+        );
+        let size = variants::size(Capacity::Bytes(bytes as u64), Some(server));
+        let policy = Policy::named("allkeys-lru").unwrap();
+        let settings =
+            variants::choose(&mut plan, &traces, Some(server), &[policy], &[size], 1.0).unwrap();
+        let recording = simulate(&plan, &traces, &settings, 1.0, Vec::new()).unwrap();
+        let phase = recording.variants[0].repetitions[0].phases.last().unwrap();
+        let truth = phase.misses as f64 / (phase.hits + phase.misses) as f64;
+        let said = 1.0 - curve.hit_ratio(bytes).unwrap().value;
+        assert!(
+            (said / truth - 1.0).abs() < 0.1,
+            "{said} for {truth} with {bytes} bytes: {spaces}"
+        );
+    }
+}

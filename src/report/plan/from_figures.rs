@@ -1,0 +1,125 @@
+//! The answer of `cachebench plan` for today's figures alone.
+
+use super::sections::{figures, network, rate, tile};
+use super::steps::{maxmemory, reserve};
+use crate::document::{Block, Document, Notice, Section, Tile, detail, prose};
+use cachebench_model::stats::format;
+use cachebench_sizing::order::from_figures::FromFigures;
+use cachebench_sizing::words;
+
+const CAPTURE: &str = "`cachebench capture redis://HOST --with-log --watch --out keys.json`";
+
+pub fn describe(plan: &FromFigures) -> Document {
+    let title = format!(
+        "How much cache for {} traffic?",
+        words::traffic_factor(plan.traffic_factor)
+    );
+    let mut steps = Vec::new();
+    if let Some(order) = &plan.order {
+        steps.push(format!(
+            "Set `maxmemory {}` on each node, and keep today's `maxmemory-policy`.",
+            maxmemory(order)
+        ));
+        steps.extend(reserve(order, plan.knows_usable_memory));
+        steps.push(format!(
+            "To find a smaller size, run {CAPTURE} at a busy time, and plan with its files."
+        ));
+    }
+    Document {
+        title: detail(&title),
+        name: title,
+        answer: prose(&answer(plan)),
+        sections: vec![
+            figures(tiles(plan)),
+            Section::notices(plan.notes.iter().map(|note| Notice::caution("note", note))),
+            Section::headed("Next steps")
+                .with(Block::Steps(steps.iter().map(|step| prose(step)).collect()))
+                .gists(&steps),
+        ],
+        ..Document::default()
+    }
+}
+
+fn answer(plan: &FromFigures) -> String {
+    let traffic = format!("{} traffic", words::traffic_factor(plan.traffic_factor));
+    let safe = format::redis_memory(plan.safe_bytes as f64);
+    let Some(order) = &plan.order else {
+        return match plan.database_limit_per_s {
+            Some(limit) if plan.database_at_most_per_s > limit => format!(
+                "Undecided for {traffic}: figures alone cannot tell whether any size keeps the database below {}/s. They promise only \
+                 at most {} with {safe}. To settle it, run {CAPTURE} at a busy time, and plan with its files.",
+                format::limit(limit),
+                rate(plan.database_at_most_per_s)
+            ),
+            Some(_) if plan.today.is_average => format!(
+                "Undecided for {traffic}: one output of INFO has only means since the server started, and the busiest time decides. \
+                 Give its rate with `--rate`, or add a second output from a minute later at that time."
+            ),
+            _ => format!(
+                "Undecided for {traffic}: no cluster of the available nodes has the {safe} that figures alone call safe. To find a smaller size, run {CAPTURE}."
+            ),
+        };
+    };
+    let today = match plan.today.maxmemory_bytes {
+        Some(bytes) if bytes >= plan.safe_bytes => format!(
+            " Today's `maxmemory` of {} is enough too.",
+            format::redis_memory(bytes as f64)
+        ),
+        _ => String::new(),
+    };
+    format!(
+        "Enough for {traffic}: {}. That is generous, because figures do not show how many keys the visitors share; a third of it is often \
+         enough.{today}",
+        words::order(order)
+    )
+}
+
+fn tiles(plan: &FromFigures) -> Vec<Tile> {
+    let today = &plan.today;
+    let limit = plan
+        .database_limit_per_s
+        .map(|limit| format!("; the limit is {}", format::limit(limit)));
+    let mut tiles = vec![
+        tile(
+            "requests",
+            rate(plan.requests_per_s),
+            format!("{} today", rate(today.requests_per_s)),
+        ),
+        tile(
+            "safe memory",
+            format::redis_memory(plan.safe_bytes as f64),
+            format!("{} today", format::redis_memory(today.used_bytes as f64)),
+        ),
+        tile(
+            "database, at most",
+            rate(plan.database_at_most_per_s),
+            format!(
+                "{} today{}",
+                rate(today.database_per_s),
+                limit.unwrap_or_default()
+            ),
+        ),
+    ];
+    if let Some(order) = &plan.order {
+        tiles.push(match today.request_bytes {
+            Some(_) => network(order),
+            None => {
+                let mbit_per_s =
+                    format::estimated_count(order.busiest_master_per_s * 1024.0 * 8.0 / 1e6);
+                tile(
+                    "network",
+                    format!("{mbit_per_s} Mbit/s"),
+                    "for a master, per KB of a mean value",
+                )
+            }
+        });
+        tiles.extend(order.price_per_month.map(|price| {
+            tile(
+                "price per month",
+                format!("{price:.2}"),
+                "all nodes, list price",
+            )
+        }));
+    }
+    tiles
+}

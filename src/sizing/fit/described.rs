@@ -1,0 +1,290 @@
+//! The model of a steady workload, which states its classes, so that nothing has to be fitted.
+
+use super::evidence::{Given, PatternOptions, Sources, sampled_shape};
+use super::executed::Executed;
+use super::fitted::{Fitted, FittedPattern, Population};
+use super::key_shape::Measured;
+use super::network::Network;
+use super::reading::Reading;
+use super::source_notes::Notes;
+use super::today::Today;
+use super::uncertainty::Uncertainty;
+use crate::answer::{Basis, SourceKind};
+use crate::chance::FIGURE_ERROR_MAX;
+use crate::details::{Compared, TodayCheck};
+use crate::miss_curve::MissCurve;
+use crate::model::day::{DAY_S, Day};
+use crate::model::formulas::Rates;
+use crate::model::grid::Grid;
+use crate::model::members::Members;
+use crate::model::{Class, Usage};
+use crate::popularity::Popularity;
+use cachebench_model::stats::format;
+
+/// Takes the place of a rate of 0, by which the formulas would divide.
+pub(crate) const NEVER_PER_S: f64 = 1e-12;
+
+/// The steady traffic of a workload.
+#[derive(Debug, Clone)]
+pub struct Described {
+    pub patterns: Vec<DescribedPattern>,
+    /// The length of its phases.
+    pub seconds: f64,
+}
+
+#[derive(Debug, Clone)]
+pub struct DescribedPattern {
+    pub name: String,
+    pub options: PatternOptions,
+    pub usage: Usage,
+    pub classes: Vec<Class>,
+    pub value_type: &'static str,
+    pub name_bytes: u32,
+    /// The memory of equally likely keys without the hash tables, in ascending order.
+    pub key_bytes: Vec<f64>,
+    /// The mean bytes of a request with its reply.
+    pub network_bytes: f64,
+}
+
+impl DescribedPattern {
+    fn sum(&self, figure: impl Fn(&Class) -> f64) -> f64 {
+        self.classes.iter().map(figure).sum()
+    }
+
+    pub fn reads_per_s(&self) -> f64 {
+        self.sum(|class| class.reads_per_s(self.usage))
+    }
+
+    fn requests_per_s(&self) -> f64 {
+        self.sum(|class| {
+            class.all_touches_per_s() + class.keys * class.touches_per_s * self.usage.deletes
+        })
+    }
+
+    fn fitted(&self, sources: &Sources<'_>, all_keys: f64) -> FittedPattern {
+        let measured = Measured {
+            server: sources.server.memory(),
+            bytes: &self.key_bytes,
+            includes_tables: false,
+            name_bytes: self.name_bytes,
+            has_ttl: self.usage.ttl_s.is_finite(),
+            all_keys: all_keys as u64,
+        };
+        let rates = |class: &Class| Rates {
+            touches: class.touches_per_s.max(NEVER_PER_S),
+            deaths: class.deaths_per_s,
+            first_reads: self.usage.first_reads,
+        };
+        FittedPattern {
+            name: self.name.clone(),
+            options: self.options,
+            shape: sampled_shape(sources, &self.name)
+                .unwrap_or_else(|| measured.on(measured.server, self.value_type.to_owned())),
+            population: Population {
+                grid: Grid {
+                    classes: self.classes.iter().map(rates).collect(),
+                    usage: self.usage,
+                    ttls: vec![(self.usage.ttl_s, 1.0)],
+                },
+                keys: self
+                    .classes
+                    .iter()
+                    .map(|class| Members::all(class.keys))
+                    .collect(),
+                traffic: 1.0,
+            },
+            reads_per_s: Some(self.reads_per_s()),
+            executed: Some(Executed::constant()),
+            ..FittedPattern::default()
+        }
+    }
+}
+
+impl Described {
+    fn sum(&self, figure: impl Fn(&DescribedPattern) -> f64) -> f64 {
+        self.patterns.iter().map(figure).sum()
+    }
+
+    /// For how long today's cache is taken to have run: until it is steady, unless new keys without a TTL pile up for ever.
+    fn age_s(&self, traffic_factor: f64) -> f64 {
+        let (mut age_s, mut filled_s) = (self.seconds, 0.0_f64);
+        for pattern in &self.patterns {
+            if pattern.usage.ttl_s.is_finite() {
+                age_s = age_s.max(pattern.usage.ttl_s);
+                continue;
+            }
+            for class in &pattern.classes {
+                // After five mean gaps, fewer than 1% of the keys are still to come.
+                let class_s = if class.deaths_per_s > 0.0 {
+                    f64::INFINITY
+                } else {
+                    (5.0 / class.touches_per_s).min(30.0 * DAY_S)
+                };
+                filled_s = filled_s.max(class_s);
+            }
+        }
+        // A forecast divides the age by the traffic factor.
+        if filled_s.is_finite() {
+            age_s.max(filled_s * traffic_factor)
+        } else {
+            age_s
+        }
+    }
+}
+
+impl Fitted {
+    pub(crate) fn of_workload(
+        sources: &Sources<'_>,
+        workload: &Described,
+        traffic_factor: f64,
+    ) -> Self {
+        let age_s = workload.age_s(traffic_factor);
+        let stored = |pattern: &DescribedPattern| {
+            pattern.sum(|class| class.keys_and_misses(pattern.usage, age_s)[0])
+        };
+        let keys = workload.sum(stored).max(1.0);
+        let patterns: Vec<FittedPattern> = workload
+            .patterns
+            .iter()
+            .map(|pattern| pattern.fitted(sources, keys))
+            .collect();
+        let bytes = workload
+            .patterns
+            .iter()
+            .zip(&patterns)
+            .map(|(described, pattern)| stored(described) * pattern.shape.memory_bytes);
+        let stated_per_s = workload.sum(DescribedPattern::requests_per_s);
+        let today = Today::stated(
+            &sources.given,
+            workload.sum(DescribedPattern::reads_per_s).max(NEVER_PER_S),
+            stated_per_s,
+        );
+        let classes = workload.patterns.iter().flat_map(|pattern| {
+            pattern
+                .classes
+                .iter()
+                .map(|class| (*class, pattern.network_bytes))
+        });
+        let mut fitted = Self {
+            basis: Basis {
+                source: SourceKind::Requests,
+                observations: (stated_per_s * workload.seconds).round() as u64,
+                keys: keys as u64,
+                duration_s: workload.seconds,
+                requests_per_s: today.requests_per_s,
+                mean_key_bytes: (bytes.sum::<f64>() / keys).max(1.0),
+            },
+            patterns,
+            other_misses: Members::ZERO,
+            constant_share: 0.0,
+            today,
+            day: Day::default(),
+            network: Network {
+                popularity: Popularity::of_classes(&classes.collect::<Vec<_>>()),
+                mbit_per_s: None,
+            },
+            server: sources.server,
+            server_kind: sources.server_kind(),
+            other_bytes: None,
+            clients: None,
+            rise_bytes: 0.0,
+            passing: 0.0,
+            unsampled_bytes: 0.0,
+            policy: sources.policy(),
+            maxmemory_bytes: sources.maxmemory_bytes(),
+            reading: Reading::default(),
+            is_steady: true,
+            is_described: true,
+            age_s,
+            missed_share: 1.0,
+            uncertainty: Uncertainty::of_formulas(),
+            check: TodayCheck {
+                memory_bytes: sources.given_key_bytes(),
+                ..TodayCheck::default()
+            },
+            counted_misses: None,
+            disagreement: None,
+            masters: 1.0,
+        };
+        fitted.spread_constant_traffic();
+        fitted
+    }
+
+    /// Checks the `given` figures against the workload, whose `curve` is that of today's traffic.
+    pub(crate) fn checked_against(
+        mut self,
+        given: &Given,
+        curve: &MissCurve,
+        notes: &mut Notes,
+    ) -> Self {
+        let reads_per_s = self.today.reads_per_s * self.today.busier;
+        let misses = given.hit_ratio.map(|hits| 1.0 - hits);
+        let room = self.check.memory_bytes;
+        // Without a figure of the memory, any size with the given hit ratio can be today's.
+        let bytes = room.or_else(|| curve.bytes_for(|point| point.misses.value, misses?));
+        let model = curve.at(bytes.unwrap_or(f64::INFINITY));
+        let differs = |given: f64, own: f64, rounding: f64| {
+            (given - own).abs() > rounding + FIGURE_ERROR_MAX * given.max(own)
+        };
+        let memory = room.map_or("even with unlimited memory".to_owned(), |bytes| {
+            format!("with {} for keys", format::redis_memory(bytes))
+        });
+        let count = format::estimated_count;
+        let mut found = Vec::new();
+        if differs(self.today.busier, 1.0, 0.0) {
+            found.push(format!(
+                "it has {} requests/s, not {}",
+                count(self.today.requests_per_s / self.today.busier),
+                count(self.today.requests_per_s)
+            ));
+        }
+        // Dashboards round a hit ratio to whole points.
+        if let Some(misses) = misses.filter(|misses| differs(*misses, model.misses.value, 0.005)) {
+            found.push(format!(
+                "it has {} hits {memory}, not {}",
+                format::percent(1.0 - model.misses.value),
+                format::percent(1.0 - misses)
+            ));
+        }
+        let queries_per_s = model.database.value * reads_per_s;
+        if let Some(given) = given.database_per_s.filter(|given| {
+            (bytes.is_some() || *given < queries_per_s)
+                && differs(*given, queries_per_s, 0.005 * reads_per_s)
+        }) {
+            found.push(format!(
+                "it sends {} queries/s to the database {memory}, not {}",
+                count(queries_per_s),
+                count(given)
+            ));
+        }
+        if let Some(used) = given.used_bytes.filter(|_| {
+            room.is_some_and(|room| {
+                room > model.bytes && differs(room, model.bytes, FIGURE_ERROR_MAX * room)
+            })
+        }) {
+            found.push(format!(
+                "its keys need {}, not {}",
+                format::redis_memory(model.bytes),
+                format::redis_memory(used as f64)
+            ));
+        }
+        if !found.is_empty() {
+            notes.caveats.push(format!(
+                "The workload contradicts the given figures: {}. The plan follows the keys of the workload; correct it, or leave it out to plan from the figures alone.",
+                found.join("; ")
+            ));
+            notes
+                .doubts
+                .push("the workload is not today's traffic".to_owned());
+        }
+        self.check.memory_bytes = bytes.map(|_| model.bytes);
+        self.check.hit_ratio = given
+            .hit_ratio
+            .filter(|_| room.is_some())
+            .map(|server| Compared {
+                server,
+                model: 1.0 - model.misses.value,
+            });
+        self
+    }
+}

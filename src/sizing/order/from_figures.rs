@@ -1,0 +1,147 @@
+//! What a few figures of a dashboard can promise for more traffic: a generous size, or nothing.
+
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::margin::Generous;
+use super::node_memory::FRAGMENTATION;
+use super::orders::{Load, burst_network, candidates, offer_of};
+use super::plan::{PlanRequest, Wishes, offers};
+use super::sale::Sale;
+use crate::answer::{Estimate, Goal, Order};
+use crate::details::Verdict;
+use crate::error::SizingError;
+use crate::miss_curve::{MissCurve, MissPoint};
+use crate::popularity::Popularity;
+
+/// Today's figures for all masters together.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct Figures {
+    /// At the busiest time, unless `is_average` is true.
+    pub requests_per_s: f64,
+    /// Whether the rates are means since the start of the server.
+    pub is_average: bool,
+    /// Share of the reads that find their key; absent if it was not given.
+    pub hit_ratio: Option<f64>,
+    /// The queries of the database: the given ones, or else the misses.
+    pub database_per_s: f64,
+    /// The memory in use, or else `maxmemory`.
+    pub used_bytes: u64,
+    /// Absent if it was not given, and 0 without a limit.
+    pub maxmemory_bytes: Option<u64>,
+    /// The mean bytes of a request with its reply; absent if unknown.
+    pub request_bytes: Option<f64>,
+}
+
+/// The answer of `cachebench plan` without a source of keys.
+#[derive(Debug, Clone, Serialize, JsonSchema)]
+pub struct FromFigures {
+    /// The name and version of this format: `cachebench.plan-from-figures/1`.
+    pub schema: &'static str,
+    /// Never `not_enough`, which figures cannot show.
+    pub verdict: Verdict,
+    /// The figures from which the answer follows.
+    pub today: Figures,
+    /// The traffic of the sale divided by today's.
+    pub traffic_factor: f64,
+    /// Requests per second at the sale.
+    pub requests_per_s: f64,
+    /// Absent if it was not given.
+    pub database_limit_per_s: Option<f64>,
+    /// The `maxmemory` of all masters together with which the database gets at most `database_at_most_per_s`.
+    pub safe_bytes: u64,
+    /// A bound, not a prediction. The true load is usually half of it or less.
+    pub database_at_most_per_s: f64,
+    /// The cheapest nodes with that memory; absent unless the verdict is `enough`. Their hit ratio and their load range from the
+    /// bound, which is also their `value`, to no misses. Their network traffic is 0 if it is unknown.
+    pub order: Option<Order>,
+    /// Whether the provider's `maxmemory` of these nodes is known from the price list.
+    pub knows_usable_memory: bool,
+    /// Notes for the user in complete sentences.
+    pub notes: Vec<String>,
+}
+
+/// # Errors
+///
+/// When no nodes can serve the requests.
+pub fn plan(
+    today: Figures,
+    request: &PlanRequest,
+    wishes: &Wishes,
+) -> Result<FromFigures, SizingError> {
+    let generous = Generous::of(
+        today.used_bytes as f64,
+        today.database_per_s,
+        request.traffic_factor,
+    );
+    let requests_per_s = today.requests_per_s * request.traffic_factor;
+    let up_to = |high: f64| Estimate {
+        value: high,
+        low: 0.0,
+        high,
+    };
+    let misses = today.hit_ratio.map_or(1.0, |hits| {
+        (Generous::of(0.0, 1.0 - hits, 1.0).database_per_s).min(1.0)
+    });
+    let mut curve = MissCurve::from_bytes(generous.bytes, 0.0);
+    curve.push(MissPoint {
+        bytes: generous.bytes,
+        misses: up_to(misses),
+        database: up_to(generous.database_per_s / requests_per_s),
+        ..curve.last()
+    });
+    let sale = Sale {
+        curve,
+        warming: Vec::new(),
+        least_bytes: generous.bytes,
+        reads_per_s: requests_per_s,
+        database_reads_per_s: requests_per_s,
+        writes_per_s: 0.0,
+        loads: Load::all(&Popularity::assumed(today.request_bytes.unwrap_or(0.0))),
+        hottest: None,
+        mean_key_bytes: 0.0,
+        fragmentation: FRAGMENTATION,
+        // Today's used memory includes it.
+        server_bytes: 0.0,
+        is_doubted: false,
+        generous: None,
+    };
+    let offers = offers(request, wishes);
+    let all = candidates(
+        &sale,
+        Goal::NearBestHitRatio(0.0),
+        &offers,
+        request.replicas_per_master,
+    );
+    let cheapest = all
+        .into_iter()
+        .next()
+        .ok_or(SizingError::NoNodes { requests_per_s })?
+        .order;
+    let keeps_limit = request
+        .database_limit_per_s
+        .is_none_or(|limit| generous.database_per_s <= limit && !today.is_average);
+    let order = (keeps_limit && cheapest.cache_bytes as f64 >= generous.bytes).then_some(cheapest);
+    Ok(FromFigures {
+        schema: "cachebench.plan-from-figures/1",
+        verdict: order
+            .as_ref()
+            .map_or(Verdict::Undecided, |_| Verdict::Enough),
+        traffic_factor: request.traffic_factor,
+        requests_per_s,
+        database_limit_per_s: request.database_limit_per_s,
+        safe_bytes: generous.bytes.ceil() as u64,
+        database_at_most_per_s: generous.database_per_s,
+        knows_usable_memory: order
+            .as_ref()
+            .and_then(|order| offer_of(&offers, order)?.usable_bytes)
+            .is_some(),
+        notes: order
+            .as_ref()
+            .and_then(|order| burst_network(&offers, order))
+            .into_iter()
+            .collect(),
+        order,
+        today,
+    })
+}
