@@ -135,6 +135,24 @@ impl Habits {
         self.later.keep_unread(share);
     }
 
+    /// A job often writes a popular key just after a hit, which then looks like the refill of a stale value.
+    pub(super) fn forget_refills_of_hits(&mut self) {
+        self.stale_s = None;
+        for table in [&mut self.all, &mut self.later] {
+            let stale = std::mem::take(&mut table.stale);
+            let fresh = &mut table.fresh;
+            *fresh = Tally {
+                touches: fresh.touches + stale.touches,
+                reads: fresh.reads + stale.reads,
+                shown: fresh.shown + stale.shown,
+                lookups: fresh.lookups + stale.lookups,
+                further: fresh.further + stale.further,
+                sets_ttl: (fresh.sets_ttl - fresh.stores).max(0.0),
+                ..Tally::default()
+            };
+        }
+    }
+
     /// The lookups of keys that a larger cache could have, if the log shows which of them have missed.
     pub(crate) fn shown_misses(&self) -> Option<f64> {
         let all = &self.all;

@@ -120,6 +120,7 @@ impl Log {
             if pattern.schedule.is_some() {
                 // The first write of a job is no birth.
                 pattern.habits.firsts.keep_unread(0.0);
+                pattern.habits.forget_refills_of_hits();
             }
             pattern.bytes.sort_unstable_by(f64::total_cmp);
             pattern.ttls_s.sort_unstable_by(|a, b| a.0.total_cmp(&b.0));
