@@ -138,7 +138,7 @@ fn a_plan_has_its_order_and_what_to_do_on_one_screen() {
         &text,
         &[
             "recommended",
-            "Today: 20k requests/s",
+            "20k/s today",
             "Set `maxmemory",
             "run p/sale.yaml",
         ],

@@ -186,7 +186,7 @@ impl Watcher {
         mut self,
         capture: &mut Capture,
         interrupt: &StopFlag,
-        on_poll: &mut dyn FnMut(&Capture, Option<&str>, bool) -> ControlFlow<()>,
+        on_poll: &mut impl FnMut(&Capture, Option<&str>, bool) -> ControlFlow<()>,
     ) {
         let patterns = names::most_specific_first(capture);
         self.naming.globs = patterns

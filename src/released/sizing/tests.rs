@@ -157,7 +157,7 @@ fn a_short_trace_is_not_certain_of_a_full_hit_ratio() {
     let interval = |requests: u32| {
         let requests: Vec<u32> = (0..requests).map(|request| request * 7 % 40).collect();
         let answer = plan(&profile(&requests, 6.0, KeyGrowth::Same), &request(6.0)).unwrap();
-        assert!(answer.order.hit_ratio.value > 0.9999);
+        assert!(answer.order.hit_ratio.value > 0.9999, "{:?}", answer.order);
         1.0 - answer.order.hit_ratio.low
     };
     assert!(interval(4000) > 0.005, "{}", interval(4000));
@@ -229,9 +229,15 @@ fn nodes_that_only_just_spare_the_database_are_not_recommended() {
     let cheapest = answer
         .candidates
         .iter()
-        .find(|order| order.satisfies_goal)
+        .find(|order| order.database_per_s.value <= 330.0)
         .unwrap();
-    assert_eq!(cheapest.database_per_s.value.round(), 313.0);
+    assert_eq!(
+        (
+            cheapest.database_per_s.value.round(),
+            cheapest.satisfies_goal
+        ),
+        (313.0, false)
+    );
     assert!(
         answer.order.database_per_s.value < 300.0,
         "{:?}",
@@ -244,7 +250,7 @@ fn the_order_is_the_cheapest_that_spares_the_database() {
     let answer = answer(370.0);
     let order = &answer.order;
     assert!(
-        order.satisfies_goal && order.database_per_s.value <= 370.0,
+        order.satisfies_goal && order.database_per_s.high <= 370.0,
         "{order:?}"
     );
     for cheaper in answer
@@ -260,10 +266,7 @@ fn the_order_is_the_cheapest_that_spares_the_database() {
             .candidates
             .is_sorted_by(|a, b| a.hit_ratio.value < b.hit_ratio.value)
     );
-    let cautious = answer.cautious_order.unwrap();
-    assert!(
-        cautious.database_per_s.high <= 370.0 && cautious.price_per_month > order.price_per_month
-    );
+    assert_eq!(answer.cautious_order, None);
 }
 
 #[test]

@@ -172,7 +172,7 @@ fn todays_server(answer: &Answer, details: &Details) -> Option<String> {
                 .to_owned()
         }
         Verdict::Enough => {
-            format!("You need no new nodes: today's {server} is enough{change}: {result}.")
+            format!("You need no new nodes, because today's {server} is enough{change}: {result}.")
         }
         Verdict::Undecided if today.holds_keys => {
             format!("Today's {server} may not be enough{change}: {result}.")

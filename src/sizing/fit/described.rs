@@ -12,7 +12,7 @@ use super::uncertainty::Uncertainty;
 use crate::answer::{Basis, SourceKind};
 use crate::chance::FIGURE_ERROR_MAX;
 use crate::details::{Compared, TodayCheck};
-use crate::miss_curve::MissCurve;
+use crate::miss_curve::{MissCurve, MissPoint};
 use crate::model::day::{DAY_S, Day};
 use crate::model::formulas::Rates;
 use crate::model::grid::Grid;
@@ -105,6 +105,19 @@ impl Described {
         self.patterns.iter().map(figure).sum()
     }
 
+    fn network(&self) -> Network {
+        let classes = self.patterns.iter().flat_map(|pattern| {
+            pattern
+                .classes
+                .iter()
+                .map(|class| (*class, pattern.network_bytes))
+        });
+        Network {
+            popularity: Popularity::of_classes(&classes.collect::<Vec<_>>()),
+            mbit_per_s: None,
+        }
+    }
+
     /// For how long today's cache is taken to have run: until it is steady, unless new keys without a TTL pile up for ever.
     fn age_s(&self, traffic_factor: f64) -> f64 {
         let (mut age_s, mut filled_s) = (self.seconds, 0.0_f64);
@@ -159,12 +172,6 @@ impl Fitted {
             workload.sum(DescribedPattern::reads_per_s).max(NEVER_PER_S),
             stated_per_s,
         );
-        let classes = workload.patterns.iter().flat_map(|pattern| {
-            pattern
-                .classes
-                .iter()
-                .map(|class| (*class, pattern.network_bytes))
-        });
         let mut fitted = Self {
             basis: Basis {
                 source: SourceKind::Requests,
@@ -179,10 +186,7 @@ impl Fitted {
             constant_share: 0.0,
             today,
             day: Day::default(),
-            network: Network {
-                popularity: Popularity::of_classes(&classes.collect::<Vec<_>>()),
-                mbit_per_s: None,
-            },
+            network: workload.network(),
             server: sources.server,
             server_kind: sources.server_kind(),
             other_bytes: None,
@@ -217,12 +221,37 @@ impl Fitted {
         curve: &MissCurve,
         notes: &mut Notes,
     ) -> Self {
-        let reads_per_s = self.today.reads_per_s * self.today.busier;
         let misses = given.hit_ratio.map(|hits| 1.0 - hits);
         let room = self.check.memory_bytes;
         // Without a figure of the memory, any size with the given hit ratio can be today's.
         let bytes = room.or_else(|| curve.bytes_for(|point| point.misses.value, misses?));
         let model = curve.at(bytes.unwrap_or(f64::INFINITY));
+        let found = self.contradictions(given, &model, bytes.is_some());
+        if !found.is_empty() {
+            notes.caveats.push(format!(
+                "The workload contradicts the given figures: {}. The plan follows the keys of the workload; correct it, or leave it out to plan from the figures alone.",
+                found.join("; ")
+            ));
+            notes
+                .doubts
+                .push("the workload is not today's traffic".to_owned());
+        }
+        self.check.memory_bytes = bytes.map(|_| model.bytes);
+        self.check.hit_ratio = given
+            .hit_ratio
+            .filter(|_| room.is_some())
+            .map(|server| Compared {
+                server,
+                model: 1.0 - model.misses.value,
+            });
+        self
+    }
+
+    /// Says how the `model` of today's cache differs from the `given` figures. Unless it `is_sized` by them, its memory is unlimited.
+    fn contradictions(&self, given: &Given, model: &MissPoint, is_sized: bool) -> Vec<String> {
+        let reads_per_s = self.today.reads_per_s * self.today.busier;
+        let misses = given.hit_ratio.map(|hits| 1.0 - hits);
+        let room = self.check.memory_bytes;
         let differs = |given: f64, own: f64, rounding: f64| {
             (given - own).abs() > rounding + FIGURE_ERROR_MAX * given.max(own)
         };
@@ -248,7 +277,7 @@ impl Fitted {
         }
         let queries_per_s = model.database.value * reads_per_s;
         if let Some(given) = given.database_per_s.filter(|given| {
-            (bytes.is_some() || *given < queries_per_s)
+            (is_sized || *given < queries_per_s)
                 && differs(*given, queries_per_s, 0.005 * reads_per_s)
         }) {
             found.push(format!(
@@ -268,23 +297,6 @@ impl Fitted {
                 format::redis_memory(used as f64)
             ));
         }
-        if !found.is_empty() {
-            notes.caveats.push(format!(
-                "The workload contradicts the given figures: {}. The plan follows the keys of the workload; correct it, or leave it out to plan from the figures alone.",
-                found.join("; ")
-            ));
-            notes
-                .doubts
-                .push("the workload is not today's traffic".to_owned());
-        }
-        self.check.memory_bytes = bytes.map(|_| model.bytes);
-        self.check.hit_ratio = given
-            .hit_ratio
-            .filter(|_| room.is_some())
-            .map(|server| Compared {
-                server,
-                model: 1.0 - model.misses.value,
-            });
-        self
+        found
     }
 }

@@ -83,14 +83,15 @@ pub struct Logged {
 }
 
 impl Log {
-    pub(super) fn new(mut collected: TouchCollector, names: &[String]) -> Self {
+    /// Takes the habits out of `collected`, and the writes of jobs out of its touches.
+    fn patterns(collected: &mut TouchCollector, names: &[String]) -> Vec<Logged> {
         let of_server = if collected.is_of_server {
             collected.patterns.len()
         } else {
             0
         };
         let schedules: Vec<_> = (0..of_server)
-            .map(|place| Schedule::extract(&mut collected, place as u8))
+            .map(|place| Schedule::extract(collected, place as u8))
             .collect();
         let habits = std::mem::take(&mut collected.patterns).into_iter();
         let patterns = habits.zip(names).zip(0..=u8::MAX);
@@ -125,6 +126,11 @@ impl Log {
             pattern.bytes.sort_unstable_by(f64::total_cmp);
             pattern.ttls_s.sort_unstable_by(|a, b| a.0.total_cmp(&b.0));
         }
+        patterns
+    }
+
+    pub(super) fn new(mut collected: TouchCollector, names: &[String]) -> Self {
+        let patterns = Self::patterns(&mut collected, names);
         let is_cut = collected.is_cut();
         // A clock with longer ticks would show each of them as a burst.
         let has_seconds = collected

@@ -75,37 +75,7 @@ pub fn plan(
         request.traffic_factor,
     );
     let requests_per_s = today.requests_per_s * request.traffic_factor;
-    let up_to = |high: f64| Estimate {
-        value: high,
-        low: 0.0,
-        high,
-    };
-    let misses = today.hit_ratio.map_or(1.0, |hits| {
-        (Generous::of(0.0, 1.0 - hits, 1.0).database_per_s).min(1.0)
-    });
-    let mut curve = MissCurve::from_bytes(generous.bytes, 0.0);
-    curve.push(MissPoint {
-        bytes: generous.bytes,
-        misses: up_to(misses),
-        database: up_to(generous.database_per_s / requests_per_s),
-        ..curve.last()
-    });
-    let sale = Sale {
-        curve,
-        warming: Vec::new(),
-        least_bytes: generous.bytes,
-        reads_per_s: requests_per_s,
-        database_reads_per_s: requests_per_s,
-        writes_per_s: 0.0,
-        loads: Load::all(&Popularity::assumed(today.request_bytes.unwrap_or(0.0))),
-        hottest: None,
-        mean_key_bytes: 0.0,
-        fragmentation: FRAGMENTATION,
-        // Today's used memory includes it.
-        server_bytes: 0.0,
-        is_doubted: false,
-        generous: None,
-    };
+    let sale = sale(&today, generous, requests_per_s);
     let offers = offers(request, wishes);
     let all = candidates(
         &sale,
@@ -144,4 +114,39 @@ pub fn plan(
         order,
         today,
     })
+}
+
+/// A sale for which only the `generous` size is known.
+fn sale(today: &Figures, generous: Generous, requests_per_s: f64) -> Sale {
+    let up_to = |high: f64| Estimate {
+        value: high,
+        low: 0.0,
+        high,
+    };
+    let misses = today.hit_ratio.map_or(1.0, |hits| {
+        (Generous::of(0.0, 1.0 - hits, 1.0).database_per_s).min(1.0)
+    });
+    let mut curve = MissCurve::from_bytes(generous.bytes, 0.0);
+    curve.push(MissPoint {
+        bytes: generous.bytes,
+        misses: up_to(misses),
+        database: up_to(generous.database_per_s / requests_per_s),
+        ..curve.last()
+    });
+    Sale {
+        curve,
+        warming: Vec::new(),
+        least_bytes: generous.bytes,
+        reads_per_s: requests_per_s,
+        database_reads_per_s: requests_per_s,
+        writes_per_s: 0.0,
+        loads: Load::all(&Popularity::assumed(today.request_bytes.unwrap_or(0.0))),
+        hottest: None,
+        mean_key_bytes: 0.0,
+        fragmentation: FRAGMENTATION,
+        // Today's used memory includes it.
+        server_bytes: 0.0,
+        is_doubted: false,
+        generous: None,
+    }
 }

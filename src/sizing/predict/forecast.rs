@@ -425,6 +425,19 @@ impl Predictor {
         rows
     }
 
+    /// Writes spare misses that today's cache would have. A smaller cache has the additional ones all the same.
+    fn spare_misses(&self, rows: &mut [Row], ages: &[f64]) {
+        let today = rows
+            .get(ages.partition_point(|age| *age < self.fitted.age_s))
+            .or(rows.last());
+        let today = today.copied().unwrap_or_default().misses_per_s;
+        for row in rows {
+            let spared = Members::of(|member| row.misses_per_s[member].min(today[member]));
+            row.misses_per_s
+                .add_scaled(self.fitted.missed_share - 1.0, &spared);
+        }
+    }
+
     /// Returns the rows of a pattern that can be evicted.
     fn rows(&self, scenario: &Scenario, place: usize, grid: &Grid, ages: &[f64]) -> Vec<Row> {
         let pattern = &self.fitted.patterns[place];
@@ -477,16 +490,7 @@ impl Predictor {
             }
         }
         if self.fitted.missed_share < 1.0 {
-            // Writes spare misses that today's cache would have. A smaller cache has the additional ones all the same.
-            let today = rows
-                .get(ages.partition_point(|age| *age < self.fitted.age_s))
-                .or(rows.last());
-            let today = today.copied().unwrap_or_default().misses_per_s;
-            for row in &mut rows {
-                let spared = Members::of(|member| row.misses_per_s[member].min(today[member]));
-                row.misses_per_s
-                    .add_scaled(self.fitted.missed_share - 1.0, &spared);
-            }
+            self.spare_misses(&mut rows, ages);
         }
         if let Some(last) = rows.last_mut() {
             (last.evicted_per_s, last.lost_per_s) = (Members::ZERO, Members::ZERO);

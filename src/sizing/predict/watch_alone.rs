@@ -29,11 +29,8 @@ pub fn outlook(sources: &Sources<'_>, policies: &[String], reason: &str) -> Opti
     let lasting = Some(watched.lasting.min(1.0)).filter(|share| *share > FIGURE_ERROR_MAX);
     let usual = today.clone().with_rivals(lasting.is_some());
     let (mut curves, mut unobserved) = (Vec::new(), Vec::new());
-    for name in if policies.is_empty() {
-        &usual
-    } else {
-        policies
-    } {
+    let asked = Some(policies).filter(|names| !names.is_empty());
+    for name in asked.unwrap_or(&usual) {
         let policy = Policy(name.clone());
         let kept = match lasting {
             _ if policy.evicts_nothing() => (!watched.evicts).then_some(1.0),
@@ -59,10 +56,6 @@ pub fn outlook(sources: &Sources<'_>, policies: &[String], reason: &str) -> Opti
     }
     let smallest = watched.observed.curve(&today.replayed()).first()?.0;
     let caveats = caveats(sources, true);
-    let mut notes = vec![format!(
-        "Sizes that the watch has not observed are a guess. No model could be fitted: {reason}."
-    )];
-    notes.extend(watched.notes(sources.log.is_some(), sources.given.hit_ratio.is_some()));
     let is_volatile = today.evicts_only_with_ttl()
         || curves
             .iter()
@@ -86,8 +79,16 @@ pub fn outlook(sources: &Sources<'_>, policies: &[String], reason: &str) -> Opti
         policy: Some(today.0),
         curves,
         caveat: Some(caveats.join(" ")).filter(|text| !text.is_empty()),
-        notes,
+        notes: notes(sources, &watched, reason),
     })
+}
+
+fn notes(sources: &Sources<'_>, watched: &Watched, reason: &str) -> Vec<String> {
+    let mut notes = vec![format!(
+        "Sizes that the watch has not observed are a guess. No model could be fitted: {reason}."
+    )];
+    notes.extend(watched.notes(sources.log.is_some(), sources.given.hit_ratio.is_some()));
+    notes
 }
 
 /// Continues the observed `points` on both sides. The `bytes` of the curve are multiples of today's memory.

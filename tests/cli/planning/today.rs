@@ -117,19 +117,20 @@ fn another_policy_has_its_own_misses_in_simulate_and_in_plan() {
 }
 
 #[test]
-fn a_plan_says_first_whether_todays_server_is_enough() {
+fn a_plan_says_whether_todays_server_is_enough() {
     let (shop, place) = captured();
     let load = 600.0 * true_miss_ratio(&shop, ROOM);
     for (limit, verdict) in [
-        (1.4 * load, ") is enough: "),
-        (0.6 * load, ") is not enough: "),
+        (1.4 * load, "because today's server (781 KB) is enough: "),
+        (0.6 * load, "Today's server (781 KB) is not enough: "),
     ] {
         let options = format!(
             "keys.json today.monitor --traffic 2x --growth *=same --database-limit {limit:.0}/s"
         );
         let text = place.must_end(0, &super::line(&options)).stdout;
         assert!(
-            text.starts_with("Today's server (") && text.contains(verdict),
+            text.starts_with("Enough for 2x traffic: ")
+                && text.replace('\n', " ").contains(verdict),
             "{text}"
         );
     }
