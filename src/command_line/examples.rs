@@ -16,6 +16,33 @@ const NEXT_STEPS: &str = "\
 `cachebench run NAME` runs an example.
 `cachebench init NAME` writes a copy to edit.";
 
+/// The tasks, each with its examples and the one to try first at the front. The last task gets all other examples.
+const TASKS: [(&str, &str); 5] = [
+    (
+        "Choose an eviction policy",
+        "lru_flood policies moving_readers shared_cache lru_samples lru_exact redis_or_memcached hosted_flood write_flood",
+    ),
+    (
+        "Size a cache",
+        "visitors black_friday leaderboard zipf_read zipf_definitions",
+    ),
+    ("Protect a database", "shop stampede ttl_jitter shop_outage"),
+    (
+        "Run a cluster",
+        "cluster_failover what_clients_see failover_hit_ratio restart_empties_cache cluster_growth add_a_node cluster_reshard hot_slot",
+    ),
+    ("Measure other traffic", "queue rate_limiter fan_out intact"),
+];
+
+/// Returns the index of an example's task, and its place there.
+fn place(name: &str) -> (usize, usize) {
+    let mut tasks = TASKS.iter().enumerate();
+    let listed = tasks.find_map(|(task, (_, names))| {
+        Some((task, names.split(' ').position(|listed| listed == name)?))
+    });
+    listed.unwrap_or((TASKS.len() - 1, usize::MAX))
+}
+
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
     #[command(flatten)]
@@ -45,7 +72,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         name: example.name(),
         question: example.question(),
     });
-    let examples: Vec<Example> = examples.collect();
+    let mut examples: Vec<Example> = examples.collect();
     if arguments.format.is_json() {
         let schema = SCHEMA;
         arguments.format.print(&Examples { schema, examples })?;
@@ -53,14 +80,21 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     }
     let longest = examples.iter().map(|example| example.name.len()).max();
     let width = longest.unwrap_or_default() + 2;
-    let lines = examples.iter().map(|Example { name, question }| {
+    examples.sort_by_key(|example| place(example.name));
+    let line = |Example { name, question }: &Example| {
         // In a pipe, each example stays on one line, for grep.
         let question = match terminal::is_result_piped() {
             true => (*question).to_owned(),
             false => wrap(question, &" ".repeat(width), terminal::columns()),
         };
         format!("{name:width$}{question}\n")
+    };
+    let tasks = TASKS.iter().enumerate().map(|(task, (title, _))| {
+        let own = examples
+            .iter()
+            .filter(|example| place(example.name).0 == task);
+        format!("{title}:\n{}\n", own.map(line).collect::<String>())
     });
-    terminal::result(&format!("{}\n{NEXT_STEPS}", lines.collect::<String>()))?;
+    terminal::result(&format!("{}{NEXT_STEPS}", tasks.collect::<String>()))?;
     Ok(Exit::Done)
 }

@@ -18,6 +18,8 @@ mod health;
 mod help;
 mod init;
 mod key_patterns;
+mod live_charts;
+mod live_history;
 mod live_lines;
 mod long_step;
 mod merge;

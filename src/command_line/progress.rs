@@ -2,19 +2,22 @@
 
 use std::time::{Duration, Instant};
 
+use super::live_history::History;
 use super::long_step::LongStep;
 use super::time_left::TimeLeft;
-use super::{progress_view, terminal};
+use super::{live_charts, progress_view, terminal};
 use cachebench_model::plan::{Plan, Variant};
 use cachebench_model::recording::records::PhaseRecord;
 use cachebench_model::stats::format;
 use cachebench_report::text::wrap;
 use cachebench_runner as runner;
-use cachebench_runner::{Event, Observer, PhaseLength};
+use cachebench_runner::{Event, Observer, PhaseLength, ServersNow};
 use cachebench_workload::outline;
 
 /// The most lines of notes above the live view, which can be redrawn only while it fits the terminal.
 const PASSING_LINES: usize = 10;
+/// The charts leave so many lines for the latest notes, such as events.
+const LINES_BESIDE_CHARTS: usize = 3;
 
 /// Minimum time between two updates of the live view.
 pub(super) const REDRAW_INTERVAL: Duration = Duration::from_millis(200);
@@ -45,6 +48,9 @@ pub(super) struct Progress {
     coming: Vec<Planned>,
     /// The notes so far, if they vanish with the live view.
     passing: Option<Vec<String>>,
+    history: History,
+    /// The lines of the charts, with the columns and rows that they were drawn for.
+    charts: Option<([usize; 2], Vec<String>)>,
 }
 
 /// An event of the workload.
@@ -116,6 +122,8 @@ impl Progress {
             variant: 0,
             coming: Vec::new(),
             passing: None,
+            history: History::default(),
+            charts: None,
         }
     }
 
@@ -126,7 +134,7 @@ impl Progress {
         progress
     }
 
-    fn passing_lines(&self, columns: usize) -> Vec<String> {
+    fn passing_lines(&self, columns: usize, most: usize) -> Vec<String> {
         let room = columns.saturating_sub(1);
         let notes: Vec<String> = self
             .passing
@@ -135,7 +143,10 @@ impl Progress {
             .map(|note| wrap(note, "  ", room))
             .collect();
         let lines = notes.iter().flat_map(|note| note.lines());
-        let older = lines.clone().count().saturating_sub(PASSING_LINES);
+        let older = lines
+            .clone()
+            .count()
+            .saturating_sub(most.min(PASSING_LINES));
         lines
             .skip(older)
             .map(|line| line.chars().take(room).collect())
@@ -174,6 +185,8 @@ impl Progress {
             .cloned()
             .collect();
         (self.phase, self.extent) = (name.to_owned(), extent);
+        self.history = History::default();
+        self.charts = None;
         self.draw(&runner::Progress::default(), true);
     }
 
@@ -186,15 +199,32 @@ impl Progress {
             *last = Some(Instant::now());
             let title = self.title(&self.phase);
             let columns = terminal::stderr_columns();
-            let mut lines = self.passing_lines(columns);
-            lines.extend(progress_view::lines(&title, self.extent, progress, columns));
+            let mut lines = progress_view::lines(&title, self.extent, progress, columns);
             let next = self
                 .coming
                 .last()
                 .map(|one| (one.what.as_str(), one.at_s - progress.elapsed_s));
             lines.extend(progress_view::outlook(self.left_s(progress), next, columns));
-            terminal::show(&lines);
+            // The cursor cannot return to a line that has left the screen.
+            let rows = terminal::stderr_rows().saturating_sub(1);
+            let room = [
+                progress_view::room(columns),
+                rows.saturating_sub(lines.len() + LINES_BESIDE_CHARTS),
+            ];
+            lines.extend_from_slice(self.charts(room));
+            let notes = self.passing_lines(columns, rows.saturating_sub(lines.len()));
+            terminal::show(&[notes, lines].concat());
         }
+    }
+
+    /// Drawing takes far longer than the other lines, so it waits for a new moment or another size.
+    fn charts(&mut self, room: [usize; 2]) -> &[String] {
+        self.charts.take_if(|(drawn_for, _)| *drawn_for != room);
+        let [columns, rows] = room;
+        &self
+            .charts
+            .get_or_insert_with(|| (room, live_charts::lines(&self.history, columns, rows)))
+            .1
     }
 
     fn left_s(&self, progress: &runner::Progress) -> Option<f64> {
@@ -278,6 +308,12 @@ impl Observer for Progress {
         self.step = None;
         let is_quiet = matches!(self.style, Style::Silent);
         self.step = Some(LongStep::begin(&self.title(name), is_quiet));
+    }
+
+    fn on_servers(&mut self, progress: &runner::Progress, servers: &dyn Fn() -> ServersNow) {
+        if matches!(self.style, Style::Live(_)) && self.history.add(progress, servers) {
+            self.charts = None;
+        }
     }
 
     fn on(&mut self, event: Event<'_>) {

@@ -14,6 +14,11 @@ const BAR_WIDTH: (usize, usize) = (10, 30);
 /// Width in characters of a column of values, such as `p99 1.2ms`.
 const FIGURE_WIDTH: usize = 18;
 
+/// The characters that a line may have on a terminal with this number of `columns`.
+pub(super) fn room(columns: usize) -> usize {
+    columns.saturating_sub(RIGHT_MARGIN).clamp(1, COLUMNS_MAX)
+}
+
 /// Returns the lines of the live view.
 pub(super) fn lines(
     title: &str,
@@ -21,7 +26,7 @@ pub(super) fn lines(
     progress: &Progress,
     columns: usize,
 ) -> Vec<String> {
-    let room = columns.saturating_sub(RIGHT_MARGIN).clamp(1, COLUMNS_MAX);
+    let room = room(columns);
     let mut lines = head(title, extent, progress, room);
     if progress.so_far.counts.operations + progress.so_far.in_flight > 0 {
         lines.extend(grid(&figures(progress), room));
@@ -38,7 +43,7 @@ pub(super) fn outlook(
     let next =
         next.map(|(what, in_s)| format!("in {}: {what}", format::seconds(in_s.max(0.0).ceil())));
     let parts: Vec<String> = left_s.map(time_left).into_iter().chain(next).collect();
-    let room = columns.saturating_sub(RIGHT_MARGIN).clamp(1, COLUMNS_MAX);
+    let room = room(columns);
     (!parts.is_empty()).then(|| truncate(&parts.join("; "), room))
 }
 
@@ -75,7 +80,7 @@ pub(super) fn step(
     let Some(columns) = columns else {
         return format!("{title}: {said}{left}");
     };
-    let room = columns.saturating_sub(RIGHT_MARGIN).clamp(1, COLUMNS_MAX);
+    let room = room(columns);
     if title.chars().count() + 2 + said.len() + left.len() <= room {
         said.push_str(&left);
     }

@@ -167,6 +167,14 @@ impl Observer for Observers {
         self.progress.on_step(name);
     }
 
+    fn on_servers(
+        &mut self,
+        progress: &runner::Progress,
+        servers: &dyn Fn() -> runner::ServersNow,
+    ) {
+        self.progress.on_servers(progress, servers);
+    }
+
     fn on(&mut self, event: Event<'_>) {
         self.progress.on(event);
         if let Some(metrics) = &mut self.metrics {

@@ -222,6 +222,11 @@ pub(super) fn stderr_columns() -> usize {
     terminal_size::terminal_size_of(io::stderr()).map_or(80, |(width, _)| usize::from(width.0))
 }
 
+/// Returns the height in lines of the terminal to which stderr is connected, or 24 if there is none.
+pub(super) fn stderr_rows() -> usize {
+    terminal_size::terminal_size_of(io::stderr()).map_or(24, |(_, height)| usize::from(height.0))
+}
+
 /// Returns the width in characters for a result on stdout: that of the terminal, or 80 if there is none.
 pub(super) fn columns() -> usize {
     terminal_size::terminal_size_of(io::stdout()).map_or(80, |(width, _)| usize::from(width.0))

@@ -17,6 +17,7 @@ use super::stalls::Waits;
 use super::timeline::{Intervals, Timeline};
 use crate::resp::scan::Reply;
 use cachebench_model::plan::{FanOut, KeySpace, Operation};
+use cachebench_model::recording::cache_timeline::recorder::Recorder;
 use cachebench_model::recording::counts::Refills;
 use cachebench_model::recording::records::{Reads, Verified};
 use cachebench_model::recording::replies::Replies;
@@ -72,6 +73,8 @@ pub struct Totals {
     pub open_lookups: OpenLookups,
     pub misses: BySecond,
     pub errors: BySecond,
+    /// The requests by the virtual clock of the server, if it has one.
+    pub in_cache_time: Option<Recorder>,
     /// The page queries that the database of an application has answered.
     pub queries: BySecond,
     /// The longest time between two turns of a worker.
@@ -114,6 +117,9 @@ impl Totals {
             (mine, theirs) => mine.or(theirs),
         };
         self.blocked += other.blocked;
+        if let Some(theirs) = &other.in_cache_time {
+            self.in_cache_time.get_or_insert_default().merge(theirs);
+        }
         self.misses.merge(other.misses);
         self.errors.merge(other.errors);
         self.queries.merge(other.queries);
@@ -315,18 +321,13 @@ impl WorkerCounters {
     #[inline]
     pub fn begin_batch(&mut self, now_ns: u64) {
         self.timeline.advance(now_ns, &self.counts);
-        self.seconds.advance(now_ns, self.misses_and_errors());
+        self.seconds.advance(now_ns, &self.counts);
     }
 
     /// See [`Seconds::begin_reply`].
     #[inline]
     pub(super) fn begin_reply(&mut self) {
-        self.seconds.begin_reply(self.misses_and_errors());
-    }
-
-    #[inline]
-    fn misses_and_errors(&self) -> [u64; 2] {
-        [self.counts.misses, self.counts.errors]
+        self.seconds.begin_reply(&self.counts);
     }
 
     /// Ends the batch of replies, and adds its latencies to the histograms.
@@ -545,8 +546,10 @@ impl WorkerCounters {
         self.end_batch();
         self.unsent
             .flush(|ns, times| self.timeline.record(ns, times));
-        let totals = self.misses_and_errors();
-        [self.totals.misses, self.totals.errors] = self.seconds.finish(totals);
+        (
+            [self.totals.misses, self.totals.errors],
+            self.totals.in_cache_time,
+        ) = self.seconds.finish(&self.counts);
         self.totals.by_due_time = self.by_due_time.finish();
         let queued = self.open.as_ref().map_or(0, |open| open.queued);
         let (service, lateness) = match self.open {

@@ -284,7 +284,7 @@ impl Engine {
                 Some(since_ns) => time.pass_to(since_ns, out),
                 None => time.pass(out),
             }
-            self.tally.seconds.send_in(time.second(), self.in_flight);
+            self.tally.seconds.send_at(time.told_ms(), self.in_flight);
         }
     }
 
@@ -443,7 +443,7 @@ impl Engine {
             && let Some(at_ns) = replay.recorded_ns()
         {
             time.pass_to(at_ns, out);
-            self.tally.seconds.send_in(time.second(), self.in_flight);
+            self.tally.seconds.send_at(time.told_ms(), self.in_flight);
         }
         let size = replay.as_ref().map_or(0, |replay| replay.next_size());
         if let Some(operation) = replay.and_then(|replay| replay.append(&mut connection.asked, out))

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::thread::{self, JoinHandle};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use tokio::runtime::Builder;
 use tokio::time::timeout;
@@ -22,6 +22,9 @@ use cachebench_traffic::phase::encode::Encoder;
 
 /// As often as workers report their progress.
 const INTERVAL: Duration = Duration::from_millis(100);
+
+/// With this many samples, neighbours are merged.
+const SAMPLES_MAX: usize = 1024;
 
 /// The replies to TYPE, each with the command for the length of such a key.
 const COMMANDS: [(&str, &str); 5] = [
@@ -42,17 +45,18 @@ struct Questions {
 pub struct LengthSampler {
     peak: Arc<AtomicU64>,
     running: Sender<()>,
-    thread: JoinHandle<Result<u64, LoadError>>,
+    thread: JoinHandle<Result<Lengths, LoadError>>,
 }
 
 impl LengthSampler {
     /// `watched` has arguments that name keys, each with the key numbers to fill in. A sample may
-    /// take as long as `limit`.
+    /// take as long as `limit`. The times of samples count from `origin`.
     pub fn start(
         access: &Access,
         keys: &KeySpace,
         watched: &[(Argument, Range<u64>)],
         limit: Duration,
+        origin: Instant,
     ) -> Result<Self, LoadError> {
         let mut questions = Vec::new();
         for (name, numbers) in watched {
@@ -71,7 +75,8 @@ impl LengthSampler {
         let (peak, (running, ended)) = (Arc::<AtomicU64>::default(), channel());
         let (access, shared) = (access.clone(), Arc::clone(&peak));
         let thread = thread::Builder::new().name("lengths".to_owned());
-        let thread = thread.spawn(move || sample(&access, &questions, limit, &shared, &ended))?;
+        let thread =
+            thread.spawn(move || sample(&access, &questions, (limit, origin), &shared, &ended))?;
         Ok(Self {
             peak,
             running,
@@ -87,22 +92,44 @@ impl LengthSampler {
     /// Takes a last sample, and returns an error if that fails.
     pub fn finish(self) -> Result<Lengths, LoadError> {
         drop(self.running);
-        let last = self.thread.join().map_err(|_| LoadError::Cancelled)??;
-        Ok(Lengths {
-            peak: self.peak.load(Ordering::Relaxed),
-            last,
-        })
+        self.thread.join().map_err(|_| LoadError::Cancelled)?
     }
 }
 
-/// Returns the last sample. Earlier ones may fail, as they do during a failover.
+/// The lengths over time, in limited memory.
+#[derive(Default)]
+struct History {
+    samples: Vec<(f64, u64)>,
+    /// Samples that follow each other sooner are merged.
+    distance_s: f64,
+}
+
+impl History {
+    fn add(&mut self, at_s: f64, length: u64) {
+        match self.samples.last_mut() {
+            Some((last_s, highest)) if at_s - *last_s < self.distance_s => {
+                *highest = length.max(*highest)
+            }
+            _ => self.samples.push((at_s, length)),
+        }
+        if self.samples.len() >= SAMPLES_MAX {
+            self.distance_s = 2.0 * self.distance_s.max(INTERVAL.as_secs_f64());
+            for (at_s, length) in std::mem::take(&mut self.samples) {
+                self.add(at_s, length);
+            }
+        }
+    }
+}
+
+/// Samples until the phase has `ended`. All but the last sample may fail, as they do during a failover.
 fn sample(
     access: &Access,
     questions: &[Questions],
-    limit: Duration,
+    (limit, origin): (Duration, Instant),
     peak: &AtomicU64,
     ended: &Receiver<()>,
-) -> Result<u64, LoadError> {
+) -> Result<Lengths, LoadError> {
+    let mut history = History::default();
     let runtime = Builder::new_current_thread().enable_all().build()?;
     let (mut kept, mut is_last) = (None, false);
     loop {
@@ -117,8 +144,19 @@ fn sample(
             Ok(length)
         };
         let length = runtime.block_on(async { timeout(limit, ask).await });
+        let length: Result<u64, LoadError> = length.unwrap_or(Err(LoadError::Timeout(limit)));
+        let at_s = origin.elapsed().as_secs_f64();
         if is_last {
-            return length.map_err(|_| LoadError::Timeout(limit))?;
+            let last = length?;
+            history.samples.push((at_s, last));
+            return Ok(Lengths {
+                peak: peak.load(Ordering::Relaxed),
+                last,
+                samples: history.samples,
+            });
+        }
+        if let Ok(length) = length {
+            history.add(at_s, length);
         }
         is_last = ended.recv_timeout(INTERVAL) != Err(RecvTimeoutError::Timeout);
     }

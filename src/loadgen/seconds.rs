@@ -1,8 +1,12 @@
 //! Counts misses and errors for each second of a phase. The intervals of the timeline grow too long
-//! for that, and they follow the real clock even if keys expire by a virtual one.
+//! for that, and they follow the real clock even if keys expire by a virtual one. On a virtual clock, this also gives the timeline in the
+//! cache's time.
 
 use std::collections::{BTreeMap, VecDeque};
 
+use super::counters::Counts;
+use cachebench_model::recording::cache_timeline::CacheInterval;
+use cachebench_model::recording::cache_timeline::recorder::{Recorder, step_end_ms};
 use cachebench_model::recording::peaks::Peak;
 
 const SECOND_NS: u64 = 1_000_000_000;
@@ -33,24 +37,35 @@ impl BySecond {
         }
     }
 
+    /// The seconds that have events, each with their number.
+    pub fn counts(&self) -> impl Iterator<Item = (u64, u64)> {
+        self.0.iter().map(|(second, count)| (*second, *count))
+    }
+
     pub fn peak(&self) -> Peak {
-        Peak::of(self.0.iter().map(|(second, count)| (*second, *count)))
+        Peak::of(self.counts())
     }
 }
 
-/// Divides the growing totals of a worker, its misses and its errors, into seconds.
+/// Divides the growing totals of a worker into seconds, and on a virtual clock into the steps of a [`Recorder`].
 #[derive(Debug, Default)]
 pub(super) struct Seconds {
     began_ns: u64,
-    current: u64,
+    /// When the current second or step began, in milliseconds since the start of the phase.
+    current_ms: u64,
     /// When the current second ends; never on a virtual clock.
     ends_ns: u64,
-    /// The totals at the start of the current second.
-    before: [u64; 2],
+    /// The totals at `current_ms`.
+    before: Counts,
     ended: [BySecond; 2],
-    /// The virtual seconds that no reply has reached yet, each after the number of earlier replies.
+    /// The virtual steps that no reply has reached yet, each after the number of earlier replies.
     starts: VecDeque<(u64, u64)>,
     replies: u64,
+    /// The virtual time of the last request, and the end of its step.
+    sent_ms: u64,
+    step_ends_ms: u64,
+    /// Present on a virtual clock.
+    recorder: Option<Recorder>,
 }
 
 impl Seconds {
@@ -63,45 +78,70 @@ impl Seconds {
     }
 
     #[inline]
-    pub(super) fn advance(&mut self, now_ns: u64, totals: [u64; 2]) {
+    pub(super) fn advance(&mut self, now_ns: u64, totals: &Counts) {
         if now_ns >= self.ends_ns {
-            self.begin((now_ns - self.began_ns) / SECOND_NS, totals);
-            self.ends_ns = self.began_ns + (self.current + 1) * SECOND_NS;
+            let second = (now_ns - self.began_ns) / SECOND_NS;
+            self.begin(second * 1000, totals);
+            self.ends_ns = self.began_ns + (second + 1) * SECOND_NS;
         }
     }
 
-    /// Notes that the next request is sent in this virtual `second`, behind `in_flight` others.
+    /// Notes that the next request is sent at this virtual time, behind `in_flight` others.
     #[inline]
-    pub(super) fn send_in(&mut self, second: u64, in_flight: u64) {
-        self.ends_ns = u64::MAX;
-        if second > self.starts.back().map_or(self.current, |(_, last)| *last) {
-            self.starts.push_back((self.replies + in_flight, second));
+    pub(super) fn send_at(&mut self, at_ms: u64, in_flight: u64) {
+        self.sent_ms = at_ms;
+        if at_ms >= self.step_ends_ms {
+            self.ends_ns = u64::MAX;
+            self.step_ends_ms = step_end_ms(at_ms);
+            self.recorder.get_or_insert_default();
+            self.starts.push_back((self.replies + in_flight, at_ms));
         }
     }
 
     /// On a virtual clock, this must precede the counting of each reply.
     #[inline]
-    pub(super) fn begin_reply(&mut self, totals: [u64; 2]) {
-        while let Some(&(earlier, second)) = self.starts.front()
+    pub(super) fn begin_reply(&mut self, totals: &Counts) {
+        while let Some(&(earlier, at_ms)) = self.starts.front()
             && earlier <= self.replies
         {
             self.starts.pop_front();
-            self.begin(second, totals);
+            self.begin(at_ms, totals);
         }
         self.replies += 1;
     }
 
     #[cold]
-    fn begin(&mut self, second: u64, totals: [u64; 2]) {
-        for ((ended, before), total) in self.ended.iter_mut().zip(self.before).zip(totals) {
-            ended.add(self.current, total - before);
+    fn begin(&mut self, at_ms: u64, totals: &Counts) {
+        let Counts {
+            operations,
+            hits,
+            misses,
+            errors,
+        } = totals.since(&self.before);
+        for (ended, count) in self.ended.iter_mut().zip([misses, errors]) {
+            ended.add(self.current_ms / 1000, count);
         }
-        (self.current, self.before) = (second, totals);
+        if let Some(recorder) = &mut self.recorder {
+            recorder.add(
+                self.current_ms,
+                &CacheInterval {
+                    operations,
+                    hits,
+                    misses,
+                    ..CacheInterval::default()
+                },
+            );
+        }
+        self.current_ms = at_ms;
+        self.before = *totals;
     }
 
-    pub(super) fn finish(mut self, totals: [u64; 2]) -> [BySecond; 2] {
-        self.begin(self.current, totals);
-        self.ended
+    /// Returns the misses and the errors, and on a virtual clock the timeline.
+    pub(super) fn finish(mut self, totals: &Counts) -> ([BySecond; 2], Option<Recorder>) {
+        self.begin(self.sent_ms, totals);
+        // The timeline lasts until the last request.
+        self.begin(self.sent_ms, totals);
+        (self.ended, self.recorder)
     }
 }
 
@@ -109,24 +149,42 @@ impl Seconds {
 mod tests {
     use super::*;
 
+    fn totals(misses: u64, errors: u64) -> Counts {
+        Counts {
+            misses,
+            errors,
+            ..Counts::default()
+        }
+    }
+
     #[test]
     fn seconds_count_from_the_start_of_the_phase() {
         let mut seconds = Seconds::new(500);
-        seconds.advance(SECOND_NS + 499, [3, 0]);
-        seconds.advance(2 * SECOND_NS + 500, [4, 1]);
-        let [misses, errors] = seconds.finish([11, 1]).map(|all| all.peak().by_second);
+        seconds.advance(SECOND_NS + 499, &totals(3, 0));
+        seconds.advance(2 * SECOND_NS + 500, &totals(4, 1));
+        let [misses, errors] = seconds
+            .finish(&totals(11, 1))
+            .0
+            .map(|all| all.peak().by_second);
         assert_eq!((misses, errors), (vec![4, 0, 7], vec![1]));
     }
 
     #[test]
-    fn a_pipelined_reply_counts_in_the_virtual_second_of_its_request() {
+    fn a_pipelined_reply_counts_at_the_virtual_time_of_its_request() {
         let mut seconds = Seconds::new(0);
-        for (in_flight, second) in (0..).zip([0, 0, 1, 3, 3, 3]) {
-            seconds.send_in(second, in_flight);
+        for (in_flight, at_ms) in (0..).zip([0, 5, 1000, 3000, 3000, 3500]) {
+            seconds.send_at(at_ms, in_flight);
         }
-        seconds.advance(9 * SECOND_NS, [0, 0]);
-        (0..6).for_each(|misses| seconds.begin_reply([misses, 0]));
-        assert_eq!(seconds.finish([6, 0])[0].peak().by_second, [2, 1, 0, 3]);
+        seconds.advance(9 * SECOND_NS, &totals(0, 0));
+        (0..6).for_each(|misses| seconds.begin_reply(&totals(misses, 0)));
+        let ([misses, _], recorder) = seconds.finish(&totals(6, 0));
+        assert_eq!(misses.peak().by_second, [2, 1, 0, 3]);
+        let intervals = recorder.unwrap().finish(0).intervals.into_iter();
+        let missed: Vec<_> = intervals
+            .filter(|interval| interval.misses > 0)
+            .map(|interval| (interval.at_s, interval.misses))
+            .collect();
+        assert_eq!(missed, [(0.0, 2), (1.0, 1), (3.0, 2), (3.48, 1)]);
     }
 
     #[test]

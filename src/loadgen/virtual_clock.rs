@@ -83,9 +83,9 @@ impl TimeTeller {
         self.tell(since_us / STEP_US * STEP_US, out);
     }
 
-    /// The whole seconds of virtual time since the start of the phase.
-    pub(super) fn second(&self) -> u64 {
-        self.told_us / 1_000_000
+    /// The milliseconds of virtual time since the start of the phase.
+    pub(super) fn told_ms(&self) -> u64 {
+        self.told_us / 1000
     }
 
     /// Appends the command that sets the server's virtual clock to `out`, unless the server already has that time.

@@ -54,6 +54,7 @@ pub(super) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
                 row("duplicates/s", |interval| interval.duplicate_queries),
                 row("stale reads/s", |interval| interval.stale_reads),
             ],
+            ..Subject::default()
         },
     )
 }
@@ -101,7 +102,7 @@ fn percentile(intervals: &[&Interval], quantile: f64) -> Option<f64> {
     range.map(|(range, _)| quarter_s(range.saturating_add(1)))
 }
 
-fn load(
+pub(super) fn load(
     repetition: &Repetition,
     time: &LoadTime,
     count: fn(&OriginInterval) -> u64,

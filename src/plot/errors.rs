@@ -36,6 +36,7 @@ pub(super) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
             how_to_read: "each row shows how many requests per second failed with one kind of error: an error code in the \
                 reply, such as OOM, or a failure of the connection. The shading separates the phases.",
             rows,
+            ..Subject::default()
         },
     )
 }

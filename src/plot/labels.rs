@@ -248,14 +248,17 @@ fn line_swatch(canvas: &mut Canvas, (x, y): (f64, f64), ink: Ink) {
 pub(super) fn markers(canvas: &mut Canvas, panel: &Panel, ink: Ink, values: &[(f64, Option<f64>)]) {
     let spacing = (panel.area.width() / 7.0).max(60.0);
     let mut due = panel.area.left + spacing * (number_of(ink) as f64 + 0.5) / theme::SERIES as f64;
-    let points = values
+    let points: Vec<_> = values
         .iter()
-        .filter_map(|(x, value)| Some((panel.x(*x), panel.y((*value)?))));
-    let points: Vec<(f64, f64)> = points.collect();
-    for (from, to) in points.iter().zip(points.iter().skip(1)) {
-        while due > from.0 && due <= to.0 {
-            let share = (due - from.0) / (to.0 - from.0);
-            marker(canvas, ink, (due, from.1 + share * (to.1 - from.1)));
+        .map(|(x, value)| Some((panel.x(*x), panel.y((*value)?))))
+        .collect();
+    // A line has gaps where it has no values, and no marker stands there.
+    for (from, to) in points.windows(2).filter_map(|ends| ends[0].zip(ends[1])) {
+        while due <= to.0 {
+            if due > from.0 {
+                let share = (due - from.0) / (to.0 - from.0);
+                marker(canvas, ink, (due, from.1 + share * (to.1 - from.1)));
+            }
             due += spacing;
         }
     }

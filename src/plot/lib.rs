@@ -9,12 +9,14 @@ mod application;
 mod axis;
 pub mod banner;
 pub mod baseline_changes;
+mod cache_time;
 mod canvas;
 pub mod cited;
 mod clients;
 mod cluster_events;
 mod delivery_percentiles;
 mod errors;
+mod exact_lru;
 mod free_place;
 mod grid;
 pub mod hit_ratio_by_size;
@@ -25,6 +27,7 @@ pub mod latency_percentiles;
 mod mean_and_band;
 pub mod memory;
 pub mod memory_account;
+pub mod moment;
 mod node_load;
 mod node_shares;
 mod panel;
@@ -81,7 +84,7 @@ pub struct Plot {
 type Draw = fn(&Recording) -> Result<Option<Svg>, PlotError>;
 
 /// All plots in the order in which a report shows them.
-const PLOTS: [(&str, Draw); 19] = [
+const PLOTS: [(&str, Draw); 20] = [
     ("application", application::draw),
     ("clients", clients::draw),
     ("hit_ratio_by_size", hit_ratio_by_size::draw),
@@ -94,6 +97,7 @@ const PLOTS: [(&str, Draw); 19] = [
     ("delivery_by_percentile", delivery_percentiles::draw),
     ("latency_by_percentile", latency_percentiles::draw),
     ("latency_over_time", latency_heatmap::draw),
+    ("cache_timeline", cache_time::draw),
     ("timeline", timeline::draw),
     ("errors", errors::draw),
     ("node_shares", node_shares::draw),

@@ -33,6 +33,8 @@ pub fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
                     limit: Box::new(|_| None),
                 },
             ],
+            in_cache_time: super::cache_time::variants(recording),
+            ..Subject::default()
         },
     )
 }
@@ -70,6 +72,7 @@ pub(super) fn draw_resident(recording: &Recording) -> Result<Option<Svg>, PlotEr
             title: "Resident memory",
             how_to_read,
             rows,
+            ..Subject::default()
         },
     )
 }

@@ -23,9 +23,11 @@ const WHISKER_ROOM: f64 = 5.0;
 
 /// Draws the plot. Returns `None` if no key is missing.
 pub fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
+    let exact = super::exact_lru::variant(recording);
     let variants: Vec<(&VariantRecord, Vec<Share>)> = recording
         .variants
         .iter()
+        .chain(&exact)
         .map(|variant| (variant, shares(variant, |survival| &survival.by_insertion)))
         .filter(|(_, shares)| !shares.is_empty())
         .collect();

@@ -1,11 +1,11 @@
-//! Plots the survival rate of keys that are ordered by a rank, for example by last access. All variants share one
-//! panel. If there are more variants than colours, each has a panel of its own.
+//! Plots the survival rate of keys that are ordered by a rank, for example by last access. Two variants share one
+//! panel. More lines would hide each other, so each then has a panel of its own.
 
 use super::axis::Axis;
 use super::canvas::{self, Align, Canvas, PlotError, Rect, Stroke, Text};
 use super::grid::Grid;
 use super::labels;
-use super::labels::Entry;
+use super::labels::{Entry, Swatch};
 use super::mean_and_band::{Curve, shares};
 use super::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
 use super::readings::Point;
@@ -19,6 +19,7 @@ use cachebench_model::stats::format;
 const HEIGHT: f64 = 280.0;
 const SMALL_HEIGHT: f64 = 130.0;
 const HEAD: f64 = 24.0;
+const TOGETHER_MAX: usize = 2;
 
 /// What distinguishes one survival plot from another: its texts and the order of its keys.
 pub(super) struct Subject {
@@ -51,9 +52,10 @@ pub(super) fn draw(recording: &Recording, subject: &Subject) -> Result<Option<Sv
         subject.title,
         &subject.how_to_read,
         |canvas| {
-            let area = match recording.variants.len() <= theme::SERIES {
-                true => together(canvas, subject, &lines),
-                false => apart(canvas, &lines),
+            let area = if lines.len() <= TOGETHER_MAX {
+                together(canvas, subject, &lines)
+            } else {
+                apart(canvas, subject, &lines)
             };
             draw_x_axis_name(canvas, &area, subject.x_name);
             draw_y_axis_name(canvas, &area, "share of keys still present");
@@ -138,8 +140,13 @@ fn together(canvas: &mut Canvas, subject: &Subject, lines: &[Line<'_>]) -> Rect 
     panel.area
 }
 
-fn apart(canvas: &mut Canvas, lines: &[Line<'_>]) -> Rect {
-    let grid = Grid::new(canvas, lines.len(), 0.0, HEAD, SMALL_HEIGHT);
+fn apart(canvas: &mut Canvas, subject: &Subject, lines: &[Line<'_>]) -> Rect {
+    let mark = subject
+        .mark
+        .as_ref()
+        .map(|(_, what)| Entry::new(Ink::Limit, Swatch::Dashed, what));
+    let top = mark.map_or(0.0, |entry| labels::legend(canvas, 0.0, &[entry]));
+    let grid = Grid::new(canvas, lines.len(), top, HEAD, SMALL_HEIGHT);
     let names: Vec<&str> = lines.iter().map(|line| line.name).collect();
     let names = fit_panel_names(&names, grid.area(0).width());
     for (index, (line, name)) in lines.iter().zip(names).enumerate() {
@@ -150,6 +157,13 @@ fn apart(canvas: &mut Canvas, lines: &[Line<'_>]) -> Rect {
             panel.draw_y_ticks(canvas);
         }
         draw_panel_name(canvas, &panel.area, &name);
+        if let Some((rank, _)) = subject.mark {
+            panel.draw_line(
+                canvas,
+                &[(rank, Some(0.0)), (rank, Some(1.0))],
+                Stroke::new(Ink::Limit, 1.2).dashed(),
+            );
+        }
         panel.draw_spread(canvas, &line.curve.spread, line.ink);
         line.draw(canvas, &panel);
     }

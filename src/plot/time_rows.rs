@@ -3,6 +3,7 @@
 
 use super::axis::Axis;
 use super::canvas::{self, Align, Canvas, PlotError, Rect, Stroke, Text};
+use super::cited::draw_rings;
 use super::cluster_events::{self, Events};
 use super::labels::{self, Entry, Swatch};
 use super::mean_and_band::Curve;
@@ -43,6 +44,8 @@ pub(super) enum Range {
     Share,
     /// The axis starts at 0 and ends at a round decimal number.
     Number,
+    /// Like `Number`, but a point shows the highest value in its time, and not the mean.
+    Peaks,
     /// Like `Number`, for failures.
     Failures,
     /// Like `Number`, but larger values are drawn at the upper edge.
@@ -64,10 +67,56 @@ pub(super) struct Period {
 }
 
 /// What distinguishes one plot over time from another: its texts and its rows.
+#[derive(Default)]
 pub(super) struct Subject {
     pub(super) title: &'static str,
     pub(super) how_to_read: &'static str,
     pub(super) rows: Vec<Row>,
+    /// These take the place of the recording's variants.
+    pub(super) in_cache_time: Option<Vec<VariantRecord>>,
+    pub(super) points_max: Option<usize>,
+    pub(super) marks: Vec<Mark>,
+}
+
+/// A ring on the curve of a variant in a row, which are both given by their indices.
+pub(super) struct Mark {
+    pub(super) row: usize,
+    pub(super) variant: usize,
+    /// In seconds of the variant's first repetition.
+    pub(super) during_s: std::ops::Range<f64>,
+    pub(super) spot: Spot,
+    /// Without one, the ring gets the value of the curve.
+    pub(super) label: Option<String>,
+}
+
+/// Which point of its time a [`Mark`] is on.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Spot {
+    Highest,
+    Lowest,
+}
+
+impl Mark {
+    /// Returns the point of the ring.
+    fn on(&self, curve: &Curve, first: &Repetition, time: &LoadTime) -> Option<(f64, f64)> {
+        let [from, to] = [self.during_s.start, self.during_s.end].map(|at_s| time.at(first, at_s));
+        let points = curve
+            .mean
+            .iter()
+            .filter_map(|(at, value)| Some((*at, (*value)?)));
+        let rank = |(at, value): &(f64, f64)| {
+            let distance = (from - at).max(at - to).max(0.0);
+            match self.spot {
+                Spot::Highest => (distance, -value),
+                Spot::Lowest => (distance, *value),
+            }
+        };
+        points.min_by(|a, b| {
+            rank(a)
+                .partial_cmp(&rank(b))
+                .unwrap_or(std::cmp::Ordering::Equal)
+        })
+    }
 }
 
 /// A variant with one curve per row.
@@ -75,6 +124,8 @@ struct Line<'a> {
     variant: &'a VariantRecord,
     ink: Ink,
     curves: Vec<Curve>,
+    /// Each with the index of its row, its point and its label.
+    rings: Vec<(usize, (f64, f64), String)>,
 }
 
 /// The variants that share a time axis.
@@ -104,13 +155,14 @@ pub(super) fn draw(recording: &Recording, subject: &Subject) -> Result<Option<Sv
         "{}: {}{}{}",
         recording.plan.name,
         subject.how_to_read,
-        pauses(&columns),
+        pauses(&columns, subject),
         repeats(recording)
     );
     let sheet = Sheet {
         rows: &rows,
         columns: &columns,
         is_alone: recording.variants.len() == 1,
+        is_in_cache_time: subject.in_cache_time.is_some(),
     };
     Ok(Some(canvas::draw(subject.title, &how_to_read, |canvas| {
         sheet.draw(canvas)
@@ -129,9 +181,9 @@ fn shows_something(columns: &[Column<'_>], index: usize, row: &Row) -> bool {
     values.any(|(_, value)| value.is_some_and(|value| value != usual))
 }
 
-fn pauses(columns: &[Column<'_>]) -> &'static str {
+fn pauses(columns: &[Column<'_>], subject: &Subject) -> &'static str {
     let has_pause = |column: &Column<'_>| column.time.end() > column.time.load() * 1.001;
-    if columns.iter().any(|column| column.lines.len() > 1) {
+    if subject.in_cache_time.is_none() && columns.iter().any(|column| column.lines.len() > 1) {
         " Each phase starts at the same place for all variants, and is as wide as its longest run."
     } else if columns.iter().any(has_pause) {
         " Pauses between phases are shortened to narrow gaps."
@@ -140,20 +192,44 @@ fn pauses(columns: &[Column<'_>]) -> &'static str {
     }
 }
 
-fn columns<'a>(recording: &'a Recording, subject: &Subject) -> Vec<Column<'a>> {
-    let variants = recording.variants.iter();
+fn columns<'a>(recording: &'a Recording, subject: &'a Subject) -> Vec<Column<'a>> {
+    let variants = subject
+        .in_cache_time
+        .as_ref()
+        .unwrap_or(&recording.variants);
     let timed: Vec<_> = variants
-        .filter_map(|variant| Some((variant, LoadTime::of(&variant.repetitions)?)))
+        .iter()
+        .enumerate()
+        .filter_map(|(index, variant)| Some((index, LoadTime::of(&variant.repetitions)?)))
         .collect();
-    let points = POINTS / timed.len().clamp(1, 3);
-    let line = |variant: &'a VariantRecord, time: &LoadTime, end: f64| Line {
-        variant,
-        ink: Ink::of_variant(recording, variant),
-        curves: subject
+    let points = (POINTS / timed.len().clamp(1, 3)).min(subject.points_max.unwrap_or(POINTS));
+    let line = |index: usize, time: &LoadTime, end: f64| {
+        let variant = &variants[index];
+        let curves: Vec<Curve> = subject
             .rows
             .iter()
             .map(|row| curve(variant, time, row, (end, points)))
-            .collect(),
+            .collect();
+        let ring = |mark: &Mark| {
+            let point = mark.on(curves.get(mark.row)?, variant.repetitions.first()?, time)?;
+            let label = mark
+                .label
+                .clone()
+                .unwrap_or_else(|| (subject.rows[mark.row].label)(point.1));
+            Some((mark.row, point, label))
+        };
+        let rings = subject
+            .marks
+            .iter()
+            .filter(|mark| mark.variant == index)
+            .filter_map(ring)
+            .collect();
+        Line {
+            variant,
+            ink: Ink::of_variant(recording, &recording.variants[index]),
+            curves,
+            rings,
+        }
     };
     let times: Vec<&LoadTime> = timed.iter().map(|(_, time)| time).collect();
     if let Some(shared) =
@@ -161,14 +237,14 @@ fn columns<'a>(recording: &'a Recording, subject: &Subject) -> Vec<Column<'a>> {
     {
         let lines = timed
             .iter()
-            .map(|(variant, time)| line(variant, &time.placed_on(&shared), shared.end()));
+            .map(|(index, time)| line(*index, &time.placed_on(&shared), shared.end()));
         return vec![Column {
             lines: lines.collect(),
             time: shared,
         }];
     }
-    let alone = |(variant, time): (_, LoadTime)| Column {
-        lines: vec![line(variant, &time, time.end())],
+    let alone = |(index, time): (_, LoadTime)| Column {
+        lines: vec![line(index, &time, time.end())],
         time,
     };
     timed.into_iter().map(alone).collect()
@@ -191,23 +267,28 @@ fn curve(
         let (from, to) = (step * i as f64, step * (i + 1) as f64);
         let values = repetitions
             .iter()
-            .filter_map(|periods| pooled(periods, from, to))
+            .filter_map(|periods| pooled(periods, from, to, row.range))
             .collect();
         (f64::midpoint(from, to), values)
     };
     Curve::of(variant.repetitions.len(), (0..points).map(at))
 }
 
-/// Returns the mean value of a quantity over the time `from..to`, weighted by the length of the periods.
-fn pooled(periods: &[Period], from: f64, to: f64) -> Option<f64> {
+/// Returns the mean value of a quantity over the time `from..to`, weighted by the length of the periods, or its highest.
+fn pooled(periods: &[Period], from: f64, to: f64, range: Range) -> Option<f64> {
     // The periods are sorted by time, so a binary search finds the first one that ends after `from`.
     let first = periods.partition_point(|period| period.to <= from);
-    let (mut value, mut of) = (0.0, 0.0);
-    for period in periods
+    let within = periods
         .iter()
         .skip(first)
-        .take_while(|period| period.from < to)
-    {
+        .take_while(|period| period.from < to);
+    if range == Range::Peaks {
+        return within
+            .map(|period| period.value / period.of)
+            .reduce(f64::max);
+    }
+    let (mut value, mut of) = (0.0, 0.0);
+    for period in within {
         let overlap = period.to.min(to) - period.from.max(from);
         value += period.value * overlap;
         of += period.of * overlap;
@@ -221,6 +302,7 @@ struct Sheet<'a> {
     columns: &'a [Column<'a>],
     /// Whether there is only one variant, which then needs no name.
     is_alone: bool,
+    is_in_cache_time: bool,
 }
 
 impl Sheet<'_> {
@@ -283,8 +365,27 @@ impl Sheet<'_> {
             bottom: top - theme::TICK_ROOM - 6.0,
             ..whole
         };
-        draw_x_axis_name(canvas, &all, "time under load (seconds)");
+        let name = if self.is_in_cache_time {
+            "time of the cache"
+        } else {
+            "time under load"
+        };
+        draw_x_axis_name(canvas, &all, &format!("{name} ({})", self.unit().1));
         all.below_axis()
+    }
+
+    /// The seconds in a unit of the time axis, and its name.
+    fn unit(&self) -> (f64, &'static str) {
+        let longest_s = self
+            .columns
+            .iter()
+            .map(|column| column.time.load())
+            .fold(0.0, f64::max);
+        let units = [(86_400.0, "days"), (3600.0, "hours"), (60.0, "minutes")];
+        units
+            .into_iter()
+            .find(|(unit_s, _)| longest_s >= 4.0 * unit_s)
+            .unwrap_or((1.0, "seconds"))
     }
 
     fn row_height(&self) -> f64 {
@@ -330,7 +431,12 @@ impl Sheet<'_> {
     fn whole_panel(&self, column: &Column<'_>, area: Rect) -> Panel {
         let ends = self.columns.iter().map(|column| column.time.end());
         Panel {
-            x: time_axis(&column.time, ends.fold(0.0, f64::max), area.width()),
+            x: axis_in(
+                self.unit().0,
+                &column.time,
+                ends.fold(0.0, f64::max),
+                area.width(),
+            ),
             y: Axis::blank(),
             area,
         }
@@ -401,6 +507,16 @@ impl Sheet<'_> {
                 canvas.line(ends, Stroke::new(Ink::Limit, 1.2).dashed());
             }
         }
+        let rings = column
+            .lines
+            .iter()
+            .flat_map(|line| &line.rings)
+            .filter(|(row, ..)| *row == index);
+        draw_rings(
+            canvas,
+            panel,
+            rings.map(|(_, point, label)| (*point, label.as_str())),
+        );
     }
 
     /// Returns the vertical axis of a row. All variants share it, so that they can be compared.
@@ -416,7 +532,9 @@ impl Sheet<'_> {
         let height = self.row_height();
         match row.range {
             Range::Share => Axis::shares(height),
-            Range::Number | Range::Failures => Axis::up_to(largest, 1.0, height, row.label),
+            Range::Number | Range::Peaks | Range::Failures => {
+                Axis::up_to(largest, 1.0, height, row.label)
+            }
             Range::UpTo(most) => Axis::up_to(largest.min(most), 1.0, height, row.label),
             Range::Bytes => Axis::up_to(largest, binary_unit(largest), height, row.label),
         }
@@ -447,12 +565,17 @@ impl Column<'_> {
 
 /// Returns an axis with ticks at round numbers of seconds under load, but not within pauses.
 pub(super) fn time_axis(time: &LoadTime, end: f64, room: f64) -> Axis {
+    axis_in(1.0, time, end, room)
+}
+
+/// Like [`time_axis`], with ticks in units of `unit_s` seconds.
+fn axis_in(unit_s: f64, time: &LoadTime, end: f64, room: f64) -> Axis {
     let pixels = room * time.load() / end.max(1e-9);
-    let by_load = Axis::with_fitting_labels(0.0, time.load(), pixels, seconds);
+    let by_load = Axis::with_fitting_labels(0.0, time.load() / unit_s, pixels, seconds);
     let ticks = by_load
         .ticks
         .into_iter()
-        .map(|(load, label)| (time.at_load(load), label))
+        .map(|(load, label)| (time.at_load(load * unit_s), label))
         .collect();
     Axis {
         from: 0.0,

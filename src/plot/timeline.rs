@@ -13,42 +13,53 @@ const PERIOD_MIN: f64 = 1e-9;
 
 /// Draws the plot. Returns `None` if no phase took any time.
 pub fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
+    let mut rows = vec![
+        row("requests/s", Range::Number, |one, time| {
+            intervals(one, time, &|interval| (interval.operations, None))
+        }),
+        row("errors/s", Range::Failures, |one, time| {
+            intervals(one, time, &|interval| (interval.errors, None))
+        }),
+        Row {
+            label: |nanoseconds| format::seconds(nanoseconds * 1e-9),
+            ..row("p99 latency", Range::Number, |one, time| {
+                intervals(one, time, &|interval| {
+                    let weighted = interval.p99_s * 1e9 * interval.operations as f64;
+                    (weighted as u64, Some(interval.operations))
+                })
+            })
+        },
+    ];
+    // On a virtual clock, these rows belong to the plot in the cache's time.
+    if !super::cache_time::is_recorded(recording) {
+        let reads = |interval: &Interval| {
+            (
+                interval.hits,
+                Some(interval.hits.saturating_add(interval.misses)),
+            )
+        };
+        rows.insert(
+            2,
+            row("hit ratio", Range::Share, move |repetition, time| {
+                intervals(repetition, time, &reads)
+            }),
+        );
+        rows.push(row("evictions/s", Range::Number, |repetition, time| {
+            removals(repetition, time, |sample| sample.evicted_keys)
+        }));
+    }
     time_rows::draw(
         recording,
         &Subject {
             title: "Requests over time",
             how_to_read: "each row shows a rate or a ratio over time. The shading separates the phases.",
-            rows: vec![
-                row("requests/s", Range::Number, |one, time| {
-                    intervals(one, time, &|interval| (interval.operations, None))
-                }),
-                row("errors/s", Range::Failures, |one, time| {
-                    intervals(one, time, &|interval| (interval.errors, None))
-                }),
-                row("hit ratio", Range::Share, |one, time| {
-                    intervals(one, time, &|interval| {
-                        (
-                            interval.hits,
-                            Some(interval.hits.saturating_add(interval.misses)),
-                        )
-                    })
-                }),
-                Row {
-                    label: |nanoseconds| format::seconds(nanoseconds * 1e-9),
-                    ..row("p99 latency", Range::Number, |one, time| {
-                        intervals(one, time, &|interval| {
-                            let weighted = interval.p99_s * 1e9 * interval.operations as f64;
-                            (weighted as u64, Some(interval.operations))
-                        })
-                    })
-                },
-                row("evictions/s", Range::Number, evictions),
-            ],
+            rows,
+            ..Subject::default()
         },
     )
 }
 
-fn row(
+pub(super) fn row(
     name: &'static str,
     range: Range,
     periods: impl Fn(&Repetition, &LoadTime) -> Vec<Period> + 'static,
@@ -96,7 +107,7 @@ pub(super) fn intervals(
 }
 
 /// Adds up the values of phases that ran in parallel, so that periods no longer overlap.
-fn added(periods: Vec<Period>, is_share: bool) -> Vec<Period> {
+pub(super) fn added(periods: Vec<Period>, is_share: bool) -> Vec<Period> {
     let overlap = |pair: &[Period]| matches!(pair, [a, b] if b.from < a.to - PERIOD_MIN);
     if !periods.windows(2).any(overlap) {
         return periods;
@@ -125,10 +136,14 @@ fn added(periods: Vec<Period>, is_share: bool) -> Vec<Period> {
     together
 }
 
-/// Returns the evictions per second between consecutive samples of the server's INFO.
-fn evictions(repetition: &Repetition, time: &LoadTime) -> Vec<Period> {
+/// Returns the growth per second of a `counter` between consecutive samples of the server's INFO.
+pub(super) fn removals(
+    repetition: &Repetition,
+    time: &LoadTime,
+    counter: fn(&Sample) -> u64,
+) -> Vec<Period> {
     let period = |(a, b): (&Sample, &Sample)| {
-        let rate = b.evicted_keys.saturating_sub(a.evicted_keys) as f64 / (b.at_s - a.at_s);
+        let rate = counter(b).saturating_sub(counter(a)) as f64 / (b.at_s - a.at_s);
         Period {
             from: time.at(repetition, a.at_s),
             to: time.at(repetition, b.at_s),

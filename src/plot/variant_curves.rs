@@ -76,7 +76,7 @@ pub fn draw(
         super::repetitions::repeats(recording),
         cited::noise_note(&metrics)
     );
-    let name = match across.name.as_str() {
+    let name = match across.name.trim_start_matches(Dimension::OF_KEYS) {
         Dimension::VALUES => "value size",
         name => name,
     };
@@ -110,7 +110,7 @@ fn axis(dimension: &Dimension) -> (Axis, Vec<f64>, &'static str) {
     let places: Vec<f64> = dimension.numbers.iter().map(place).collect();
     let tick = |label: &String| {
         label
-            .strip_prefix(&dimension.name)
+            .strip_prefix(dimension.name.trim_start_matches(Dimension::OF_KEYS))
             .unwrap_or(label)
             .trim()
             .to_owned()

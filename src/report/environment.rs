@@ -50,7 +50,7 @@ pub(super) fn section(recording: &Recording, is_page: bool) -> Section {
     facts.extend(parts.map(|parts| ("load from", parts.into())));
     facts.extend([
         ("seed", recording.plan.seed.to_string().into()),
-        ("started", time(&recording.started_at)),
+        ("started", time(&recording.started_at).into()),
         ("command", literal(command.join(" "))),
     ]);
     let section = Section::background("Server and machine")

@@ -7,7 +7,7 @@ use cachebench_model::plan::metric::{AnyMetric, RunMeasure, Topic};
 use cachebench_model::plan::{Comparison, Expectation};
 use cachebench_model::recording::merge::leaves_out;
 use cachebench_model::recording::records::{Outcome, Recording, Verdict};
-use cachebench_verdicts::gate::expectations::{holds, open_range};
+use cachebench_verdicts::gate::expectations::{has_missed_goal, holds, open_range};
 use cachebench_verdicts::gate::{batched_latency, failed_latency};
 
 pub(super) fn section(figures: &Figures) -> Section {
@@ -88,7 +88,20 @@ pub(super) fn rows(recording: &Recording) -> Vec<ExpectationFigures> {
 /// Returns the observed values as text, such as `67% > 12%` if the expectation was met, and `12%, not > 67%` if it was
 /// not.
 fn observed(recording: &Recording, verdict: &Verdict, expectation: Option<&Expectation>) -> String {
+    let variant = recording
+        .variants
+        .iter()
+        .find(|variant| variant.label == verdict.variant);
     let (Some(left), Some(right)) = (verdict.left, verdict.right) else {
+        if expectation
+            .zip(variant)
+            .is_some_and(|(expectation, variant)| {
+                has_missed_goal(&recording.plan, expectation, variant)
+            })
+        {
+            return "never, because the goal was not reached and kept before the phase ended"
+                .to_owned();
+        }
         let why = why_not_measured(recording, verdict, expectation);
         return format!("not measured, {why}");
     };
@@ -106,10 +119,6 @@ fn observed(recording: &Recording, verdict: &Verdict, expectation: Option<&Expec
             Unit::Share.format(share)
         );
     }
-    let variant = recording
-        .variants
-        .iter()
-        .find(|one| one.label == verdict.variant);
     if let Some((expectation, variant)) = expectation.zip(variant)
         && let Some(range) = open_range(&recording.plan, expectation, variant)
     {
@@ -227,6 +236,21 @@ mod tests {
         });
         let lost = observed(&recording);
         assert!(lost.contains("`cachebench merge` cannot"), "{lost}");
+    }
+
+    #[test]
+    fn a_goal_that_was_never_reached_is_not_called_unmeasured() {
+        let mut recording = fixture::zipf_read();
+        let yaml = "keys: { count: 9 }\nphases: [ save, read ]\nexpect: [ read.time_to_hit_ratio(100%) < 5s ]";
+        recording.plan = cachebench_workload::parse(yaml).unwrap();
+        recording.expectations =
+            cachebench_verdicts::gate::expectations::verdicts(&recording.plan, &recording.variants);
+        let row = rows(&recording).remove(0);
+        assert!(!row.held);
+        assert_eq!(
+            row.observed,
+            "never, because the goal was not reached and kept before the phase ended"
+        );
     }
 
     #[test]

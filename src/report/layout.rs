@@ -16,6 +16,9 @@ const SIDE_BY_SIDE: &str = "variants";
 /// The name of the plot with these metrics over the numbers in `compare`. If there is one, it comes first.
 const CURVES: &str = "curves";
 
+/// The name of the plot with the curve behind an answer about a moment. It comes first if the answer is of that topic.
+const MOMENT: &str = "moment";
+
 const BY_SIZE: &str = "hit_ratio_by_size";
 
 /// A taller plot would not end within the first 1,000 pixels of the page.
@@ -50,13 +53,21 @@ pub(super) fn plots(recording: &Recording, headline: &Headline) -> Result<Vec<Pl
     {
         plot.svg = svg;
     }
+    // A comparison of sizes or loads is about their totals, even if the hit ratio has a dip.
+    let with_dips = headline.topic == Topic::HitRatio
+        && !plots
+            .iter()
+            .any(|plot| [CURVES, BY_SIZE].contains(&plot.name));
+    plots.extend(
+        plot::moment::draw(recording, &metrics, with_dips).map(|svg| Plot { name: MOMENT, svg }),
+    );
     Ok(plots)
 }
 
 /// Whether the report of any recording can have a plot with this name.
 pub(super) fn is_plot_name(name: &str) -> bool {
     plot::names()
-        .chain([CURVES, SIDE_BY_SIDE])
+        .chain([MOMENT, CURVES, SIDE_BY_SIDE])
         .any(|known| known == name)
 }
 
@@ -109,7 +120,7 @@ fn telling(topic: Topic) -> &'static [&'static str] {
             "survival_by_last_access",
             SIDE_BY_SIDE,
         ],
-        Topic::HitRatio => &[BY_SIZE, SIDE_BY_SIDE, "timeline"],
+        Topic::HitRatio => &[BY_SIZE, SIDE_BY_SIDE, "cache_timeline", "timeline"],
         Topic::Outage => &[
             "clients",
             "application",
@@ -143,13 +154,26 @@ pub(super) struct Plots {
 impl Plots {
     pub(super) fn of(plots: &[Plot], headline: &Headline) -> Self {
         let bars = needs_bars(headline).then_some(SIDE_BY_SIDE);
+        let moment = (!matches!(
+            headline.topic,
+            Topic::Survival | Topic::Speed | Topic::Outage
+        ))
+        .then_some(MOMENT);
         let is_stalled = headline.shows_stalls && headline.topic == Topic::Speed;
         let stalls: &[&str] = if is_stalled {
             &["search", "latency_over_time"]
         } else {
             &[]
         };
-        let names = [&[CURVES], bars.as_slice(), stalls, telling(headline.topic)].concat();
+        let names = [
+            moment.as_slice(),
+            &[CURVES],
+            bars.as_slice(),
+            stalls,
+            telling(headline.topic),
+            &[MOMENT],
+        ]
+        .concat();
         let rank = |plot: &Plot| {
             let fits = plot
                 .svg

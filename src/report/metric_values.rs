@@ -78,13 +78,26 @@ fn values(plan: &Plan, variant: &VariantRecord) -> BTreeMap<String, Option<f64>>
             (name, Scope::phase(phase).metric(measure))
         })
     });
+    let timed = plan
+        .timed_goals()
+        .into_iter()
+        .filter_map(|(phase, measure)| {
+            let phase = &plan.phases.get(phase)?.name;
+            Some((
+                format!("{phase}.{}", measure.name()),
+                Scope::phase(phase).metric(measure),
+            ))
+        });
     let groups = &plan.survival.group_names();
     let of_run = RunMeasure::with_groups(groups).into_iter();
     let of_run = of_run.map(|measure| (measure.name(groups), Selector::Run(measure)));
-    let measured = of_phases.chain(of_run).filter_map(|(name, metric)| {
-        let value = metric.value(variant)?;
-        Some((name, value.is_finite().then_some(value)))
-    });
+    let measured = of_phases
+        .chain(timed)
+        .chain(of_run)
+        .filter_map(|(name, metric)| {
+            let value = metric.value(variant)?;
+            Some((name, value.is_finite().then_some(value)))
+        });
     // Scripts read the optimum of each phase with reads, so it keeps its field where it is unknown.
     let has_reads = |phase: &str| {
         Scope::phase(phase)

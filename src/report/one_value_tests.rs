@@ -118,6 +118,7 @@ fn counts(k: u64) -> PhaseRecord {
         lengths: Some(Lengths {
             peak: 40 * k,
             last: 4 * k,
+            samples: Vec::new(),
         }),
         stalls: Some(stalls(k)),
         moved_keys: Some(Portion { some: k, all: 10 }),

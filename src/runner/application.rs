@@ -94,7 +94,7 @@ impl Run<'_> {
         let (observer, mut recent) = (&mut self.observer, LastSecond::default());
         let mut progress = |now: &PhaseProgress| {
             self.checks.look(now, self.interrupt);
-            observer.on(Event::Progress(&recent.progress(now)));
+            observer.on_progress(&recent.progress(now), &|| state.servers_now(None));
         };
         let (driven, done, missed) = with_events(events.collect(), state.origin, |started| {
             started();

@@ -52,7 +52,7 @@ use std::time::Instant;
 pub use cachebench_loadgen::latency_buckets::LatencyBuckets;
 pub use cachebench_loadgen::{PhaseProgress, StopFlag};
 pub use concurrency::concurrency;
-pub use observer::{Event, NoObserver, Observer};
+pub use observer::{Event, NoObserver, Observer, ServersNow};
 pub use observer::{PhaseLength, Progress};
 pub use repetition::complete_optimums;
 pub use threads::threads;

@@ -2,6 +2,7 @@
 //! condition of `stop_if` is true.
 
 use std::ops::Range;
+use std::time::Instant;
 
 use cachebench_loadgen::lengths::LengthSampler;
 use cachebench_loadgen::{Access, LoadError, PhaseProgress, StopFlag, StopFlagExt as _};
@@ -24,7 +25,12 @@ pub(crate) struct LiveChecks {
 
 impl LiveChecks {
     /// Lengths cost requests, so they are sampled only for the `phases` of which `plan` names one.
-    pub(crate) fn begin(plan: &Plan, phases: Range<usize>, access: &Access) -> Self {
+    pub(crate) fn begin(
+        plan: &Plan,
+        phases: Range<usize>,
+        access: &Access,
+        origin: Instant,
+    ) -> Self {
         let mut conditions = stop_if::conditions(plan);
         conditions.retain(|condition| phases.contains(&condition.phase));
         let is_asked = |phase: &usize| {
@@ -42,7 +48,7 @@ impl LiveChecks {
             let watched = watched_keys(plan, phase).ok()?;
             Some((
                 phase,
-                LengthSampler::start(access, &plan.keys, &watched, plan.timeouts.request),
+                LengthSampler::start(access, &plan.keys, &watched, plan.timeouts.request, origin),
             ))
         });
         Self {

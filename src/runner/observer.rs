@@ -13,10 +13,22 @@ pub trait Observer {
     /// and lasts until the next step or event.
     fn on_step(&mut self, _name: &str) {}
 
+    /// Precedes [`Event::Progress`] of a phase with requests. `servers` tells their state, to an observer that shows it.
+    fn on_servers(&mut self, _progress: &Progress, _servers: &dyn Fn() -> ServersNow) {}
+
     /// Whether it passes on the live latencies of every repetition, so that the run must measure them as the plan says.
     fn exports_speed(&self) -> bool {
         false
     }
+}
+
+/// The servers during a phase.
+#[derive(Debug, Clone, Default)]
+pub struct ServersNow {
+    /// The latest `used_memory` of all masters together, if they report it.
+    pub used_bytes: Option<u64>,
+    /// For each of several servers, its name and the requests that it was sent so far.
+    pub requests_by_node: Vec<(String, u64)>,
 }
 
 /// An observer that ignores all events.
@@ -37,6 +49,13 @@ impl Audience<'_> {
     pub(super) fn on(&mut self, event: Event<'_>) {
         if !self.is_muted || matches!(event, Event::Warning(_)) {
             self.observer.on(event);
+        }
+    }
+
+    pub(super) fn on_progress(&mut self, progress: &Progress, servers: &dyn Fn() -> ServersNow) {
+        if !self.is_muted {
+            self.observer.on_servers(progress, servers);
+            self.observer.on(Event::Progress(progress));
         }
     }
 

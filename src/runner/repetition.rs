@@ -24,8 +24,9 @@ use std::time::Instant;
 
 use checks::{info_if_evicting, unix_s};
 use jobs::job;
-use phases::{extent, node_name, record_slot_load};
+use phases::{extent, record_slot_load};
 pub(super) use state::RepetitionState;
+use state::node_name;
 pub use statistics::complete_optimums;
 use statistics::room;
 
@@ -287,6 +288,7 @@ impl Run<'_> {
             slot_load: map.map(|map| SlotLoad::new(map, origin)),
             missed_events: Vec::new(),
             is_left_out: false,
+            used_bytes: Arc::default(),
             repetition: Repetition::default(),
         }
     }
@@ -307,6 +309,7 @@ impl Run<'_> {
                 self.plan.reads_from_replicas(),
             )
             .map_err(|error| self.stop(error))?;
+        state.used_bytes = watch.used_bytes();
         if let Some(slot_load) = &mut state.slot_load {
             let variant = self.plan.variants.get(state.variant);
             let has_library =

@@ -177,6 +177,15 @@ impl SlotLoad {
         self.origin.elapsed().as_secs_f64()
     }
 
+    pub(super) fn requests_by_node(&self) -> Vec<(Peer, u64)> {
+        self.map
+            .peers()
+            .iter()
+            .cloned()
+            .zip(self.map.requests_by_node())
+            .collect()
+    }
+
     fn counts(&self) -> Counts {
         Counts {
             nodes: self.map.requests_by_node(),

@@ -14,13 +14,15 @@ use cachebench_loadgen::counters::Totals;
 use cachebench_loadgen::counters::{Measured, MeasuredKind};
 use cachebench_loadgen::timeline::Intervals;
 use cachebench_model::plan::{Load, Plan, Rate};
+use cachebench_model::recording::cache_timeline::CacheTimeline;
 use cachebench_model::recording::counts::{Bytes, Quota, Transactions};
 use cachebench_model::recording::records::reads_by_space;
 use cachebench_model::recording::records::{
     ClusterRecord, FanOutRecord, Interval, Latency, PhaseRecord,
 };
 use cachebench_support::system::CpuQuota;
-use cachebench_targets::{CpuTimes, RunningTarget};
+use cachebench_targets::cache_states::CacheStates;
+use cachebench_targets::{CpuTimes, RunningTarget, RunningTargetExt as _};
 
 const SECONDS_PER_NS: f64 = 1e-9;
 
@@ -31,6 +33,7 @@ pub(super) struct Seen {
     /// The server's time in the run queue, if it shared a core with the load generator.
     pub(super) shared_delay_s: Option<f64>,
     pub(super) cpu_quota: Option<Quota>,
+    states: Option<CacheStates>,
     server_cpu_s: Option<f64>,
     cluster: Option<ClusterRecord>,
 }
@@ -66,6 +69,24 @@ impl Counters {
         })
     }
 
+    /// Returns what was seen of `server` during phases that ran together.
+    pub(super) fn after_phases(self, server: &mut RunningTarget, driven: &[PhaseResult]) -> Seen {
+        let cpu_quota = self.cpu_quota();
+        // The server's CPU time cannot be divided between parallel phases.
+        let seen = match driven {
+            [_] => self.until_now(server),
+            _ => Seen::default(),
+        };
+        let has_answered = |phase: &PhaseResult| {
+            phase.fault.is_none() && phase.measured.counts.operations >= phase.due
+        };
+        Seen {
+            cpu_quota,
+            states: server.end_states(driven.iter().all(has_answered)),
+            ..seen
+        }
+    }
+
     /// Returns the differences between the current counters of `server` and these earlier ones.
     pub(super) fn until_now(self, server: &mut RunningTarget) -> Seen {
         let now = Self::of(server);
@@ -73,6 +94,7 @@ impl Counters {
         Seen {
             shared_delay_s: None,
             cpu_quota: None,
+            states: None,
             server_cpu_s: now.cpu.since_s(&self.cpu),
             cluster: redirects.map(|(after, before)| {
                 cluster(&after.since(before), &now.node_cpu_s, &self.node_cpu_s)
@@ -171,6 +193,10 @@ pub(super) fn phase(
         shared_core: seen.shared_delay_s.is_some(),
         cpu_quota: seen.cpu_quota,
         reconnects: driven.reconnects,
+        cache_timeline: seen
+            .states
+            .as_ref()
+            .and_then(|states| cache_timeline(measured.totals(), states)),
         cluster: seen.cluster,
         server_cpu_s: seen.server_cpu_s,
         missing_fields: measured.fields().missing,
@@ -178,6 +204,15 @@ pub(super) fn phase(
     };
     add_totals(&mut record, measured.totals(), load);
     record
+}
+
+fn cache_timeline(totals: &Totals, states: &CacheStates) -> Option<CacheTimeline> {
+    let mut recorder = totals.in_cache_time.clone()?;
+    for (second, misses) in totals.misses.counts() {
+        recorder.add_second(second, misses);
+    }
+    recorder.merge(&states.recorder);
+    Some(recorder.finish(states.started_ms()))
 }
 
 fn add_totals(record: &mut PhaseRecord, totals: &Totals, load: &Load) {

@@ -96,14 +96,35 @@ fn correct_phase(
             turn(moved, &mut reads.hits, &mut reads.misses);
         }
     }
-    let intervals = repetition.timeline.iter_mut();
-    let intervals: Vec<_> = intervals.filter(|one| one.phase == index).collect();
+    if let Some(timeline) = record.cache_timeline.as_mut().filter(|_| moved != 0) {
+        let intervals = timeline.intervals.iter_mut();
+        turn_all(
+            moved,
+            intervals
+                .map(|interval| (&mut interval.hits, &mut interval.misses))
+                .collect(),
+        );
+    }
+    let intervals = repetition
+        .timeline
+        .iter_mut()
+        .filter(|interval| interval.phase == index);
+    turn_all(
+        moved,
+        intervals
+            .map(|interval| (&mut interval.hits, &mut interval.misses))
+            .collect(),
+    );
+}
+
+/// Like [`turn`], for the hits and misses of several intervals.
+fn turn_all(moved: i128, intervals: Vec<(&mut u64, &mut u64)>) {
     let from = intervals
         .iter()
-        .map(|one| if moved > 0 { one.misses } else { one.hits });
+        .map(|(hits, misses)| if moved > 0 { **misses } else { **hits });
     let moved = shares(moved, &from.collect::<Vec<_>>());
-    for (interval, moved) in intervals.into_iter().zip(moved) {
-        turn(moved, &mut interval.hits, &mut interval.misses);
+    for ((hits, misses), moved) in intervals.into_iter().zip(moved) {
+        turn(moved, hits, misses);
     }
 }
 

@@ -14,8 +14,9 @@ use super::server_policy::ServerPolicy;
 use super::setting::{CacheSize, Policy};
 use super::steps::Writes;
 use super::tables::Tables;
-use super::worst_second::WorstSeconds;
+use super::timelines::Timelines;
 use cachebench_model::plan::Space;
+use cachebench_model::recording::cache_timeline::CacheState;
 use cachebench_model::recording::records::Reads;
 use cachebench_model::server_memory::TableOf;
 use cachebench_traces::execution::Keys;
@@ -46,7 +47,7 @@ struct Cache {
     /// The hits, misses, evictions and other events, and the number of keys. The memory of all keys is not counted if the size of
     /// the cache is a number of keys.
     counts: Counts,
-    seconds: WorstSeconds,
+    timelines: Timelines,
     /// The accesses to each key, if the survival of keys is reported.
     accesses: Option<AccessTimes>,
     /// For each key space, the number of the key after its last one, and the reads in the current phase.
@@ -156,7 +157,7 @@ impl SimulatedCache {
                 tables: Tables::of(size),
                 slabs: None,
                 counts: Counts::default(),
-                seconds: WorstSeconds::default(),
+                timelines: Timelines::default(),
                 accesses: None,
                 spaces: Vec::new(),
                 reads_by_space: Vec::new(),
@@ -227,18 +228,22 @@ impl SimulatedCache {
     /// Begins or continues a turn of a phase that started at `began_ms`.
     pub(super) fn enter(&mut self, phase: usize, began_ms: u64) {
         let cache = &mut self.cache;
-        cache.seconds.enter(phase, began_ms);
-        cache.seconds.pass_time(cache.now_ms, cache.counts.misses);
+        cache.timelines.enter(phase, began_ms);
+        if cache.timelines.is_due(cache.now_ms) {
+            cache.end_step(cache.now_ms);
+        }
     }
 
-    /// Returns the misses in the worst second of a phase that has ended.
-    pub(super) fn peak_misses(&self, phase: usize) -> Option<u64> {
-        self.cache.seconds.peak(phase)
+    pub(super) fn timelines(&self) -> &Timelines {
+        &self.cache.timelines
     }
 
     /// Ends a turn of the phase with this index.
     pub(super) fn end_turn(&mut self, phase: usize) {
-        (self.cache.seconds).count(self.cache.now_ms, self.cache.counts.misses);
+        let state = Some(self.cache.state());
+        self.cache
+            .timelines
+            .end_turn(self.cache.now_ms, &self.cache.counts, state);
         let Cache {
             spaces,
             reads_by_space: all,
@@ -369,12 +374,30 @@ impl Cache {
     #[inline(always)]
     fn pass_time(&mut self, policy: &mut impl SimulatedEviction, now_ms: u64) {
         if now_ms != self.now_ms {
+            if self.timelines.is_due(now_ms) {
+                self.end_step(now_ms);
+            }
             if self.has_ttls {
                 self.find_expired(policy, now_ms);
             }
-            self.seconds.pass_time(now_ms, self.counts.misses);
             self.now_ms = now_ms;
             policy.set_now_ms(now_ms);
+        }
+    }
+
+    #[cold]
+    fn end_step(&mut self, now_ms: u64) {
+        let state = Some(self.state());
+        self.timelines.count(now_ms, &self.counts, state);
+    }
+
+    /// The memory is that of the keys and their tables.
+    fn state(&self) -> CacheState {
+        CacheState {
+            used_memory_bytes: self.counts.used_bytes + self.table_bytes(),
+            keys: self.counts.keys,
+            evicted_keys: self.counts.evicted,
+            expired_keys: self.counts.expired,
         }
     }
 

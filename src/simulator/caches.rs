@@ -14,10 +14,10 @@ use super::memcached::Slabs;
 use super::optimal::OptimalCaches;
 use super::plan_requests::{self, PlanRequests};
 use super::request::Request;
+use super::timelines::Timelines;
 use super::value_sizes::ValueSizes;
 use super::variants::expire_cycle;
 use super::{CacheSetting, CacheSize, Counts, OnProgress, Policy, Processed, SimulateError, Turn};
-use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure};
 use cachebench_model::plan::{Plan, Space};
 use cachebench_traces::Traces;
 use cachebench_traces::trace::TraceError;
@@ -39,6 +39,17 @@ impl Simulated {
             Self::One(_, cache) => cache.run(requests),
             Self::Lru(_, curve) => curve.run(requests),
             Self::Optimal(_, caches) => caches.run(requests),
+        }
+    }
+
+    /// Returns those of the setting with this index. An optimal cache decides only at the end, and has none.
+    pub(super) fn timelines(&self, index: usize) -> Option<&Timelines> {
+        match self {
+            Self::One(own, cache) => (*own == index).then(|| cache.timelines()),
+            Self::Lru(sizes, curve) => {
+                curve.timelines(sizes.iter().find(|(own, _)| *own == index)?.1)
+            }
+            Self::Optimal(..) => None,
         }
     }
 }
@@ -74,7 +85,7 @@ pub(super) fn caches(
     let mut caches = Vec::new();
     if lru.len() >= CURVE_MIN
         && reads_fill
-        && !(executes || has_ttls || has_late_writes || has_turns || asks_for_peak(plan))
+        && !(executes || has_ttls || has_late_writes || has_turns)
     {
         let curve = LruCurve::weighing(lru.iter().map(|(_, keys)| *keys));
         caches.push(Simulated::Lru(lru, Box::new(curve)));
@@ -110,12 +121,6 @@ pub(super) fn caches(
     caches
 }
 
-/// LRU caches that are computed together know only their totals.
-fn asks_for_peak(plan: &Plan) -> bool {
-    plan.named_metrics()
-        .any(|metric| matches!(metric, AnyMetric::Phase(_, _, PhaseMeasure::PeakMisses)))
-}
-
 fn of_variant(
     plan: &Plan,
     (index, policy): (usize, SimulatedPolicy),
@@ -149,8 +154,10 @@ pub(super) fn run(
     let mut turns = Vec::new();
     while let Some(phase) = requests.next_turn().map_err(SimulateError::Trace)? {
         for cache in caches.iter_mut() {
-            if let Simulated::One(_, cache) = cache {
-                cache.enter(phase, requests.began_ms());
+            match cache {
+                Simulated::One(_, cache) => cache.enter(phase, requests.began_ms()),
+                Simulated::Lru(_, curve) => curve.enter(phase, requests.began_ms()),
+                Simulated::Optimal(..) => {}
             }
         }
         run_turn(&mut requests, caches, progress)?;
@@ -243,6 +250,7 @@ pub(super) fn end_turn(caches: &mut [Simulated], settings: usize, phase: usize) 
                 set(*index, cache.counts());
             }
             Simulated::Lru(sizes, curve) => {
+                curve.end_turn();
                 for (index, counts) in sizes
                     .iter()
                     .map(|(index, keys)| (*index, curve.counts(*keys)))

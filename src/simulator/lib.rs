@@ -42,6 +42,7 @@ mod setting;
 pub mod smallest;
 mod steps;
 mod tables;
+mod timelines;
 mod timing;
 mod to_recording;
 mod trace_keys;
@@ -50,7 +51,6 @@ mod unmodelled;
 mod value_sizes;
 pub mod variants;
 mod warm_up;
-mod worst_second;
 
 pub use accesses::Classify;
 pub use accesses::{for_each_chunk, for_each_use};

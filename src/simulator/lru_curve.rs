@@ -11,6 +11,8 @@ use std::hint::black_box;
 
 use super::counts::Counts;
 use super::request::{BLOCK, Request};
+use super::timelines::Timelines;
+use cachebench_model::recording::cache_timeline::CacheState;
 use cachebench_traffic::belady::Use;
 
 /// Stands for the position of the last access if a key is not in the cache.
@@ -32,20 +34,65 @@ pub(super) struct LruCurve {
     more_hits: BTreeMap<usize, u64>,
     reads: u64,
     writes: u64,
-    /// The sizes of the caches whose byte miss ratio is needed, in ascending order. Each has the bytes of the reads that are hits in
-    /// it, but in no smaller one.
-    hit_bytes: Vec<(u64, u64)>,
+    /// The caches whose missed bytes and timelines are needed, in ascending order of their sizes.
+    followed: Vec<Followed>,
+    now_ms: u64,
     read_bytes: u64,
 }
 
+#[derive(Debug, Default)]
+struct Followed {
+    room: u64,
+    /// The reads that are hits in this cache but in no smaller one, and their bytes.
+    hits: u64,
+    hit_bytes: u64,
+    timelines: Timelines,
+}
+
 impl LruCurve {
-    /// Creates a curve that also counts the missed bytes of caches with room for these numbers of keys.
+    /// Creates a curve that also has the missed bytes and the timelines of caches with room for these numbers of keys.
     pub(super) fn weighing(sizes: impl Iterator<Item = u64>) -> Self {
-        let mut hit_bytes: Vec<_> = sizes.map(|keys| (keys, 0)).collect();
-        hit_bytes.sort_unstable();
+        let mut followed: Vec<_> = sizes
+            .map(|room| Followed {
+                room,
+                ..Followed::default()
+            })
+            .collect();
+        followed.sort_by_key(|cache| cache.room);
         Self {
-            hit_bytes,
+            followed,
             ..Self::default()
+        }
+    }
+
+    /// Begins a phase that started at `began_ms`.
+    pub(super) fn enter(&mut self, phase: usize, began_ms: u64) {
+        self.followed
+            .iter_mut()
+            .for_each(|cache| cache.timelines.enter(phase, began_ms));
+    }
+
+    pub(super) fn end_turn(&mut self) {
+        self.tell_timelines(Timelines::end_turn);
+    }
+
+    pub(super) fn timelines(&self, keys: u64) -> Option<&Timelines> {
+        self.followed
+            .iter()
+            .find(|cache| cache.room == keys)
+            .map(|cache| &cache.timelines)
+    }
+
+    #[cold]
+    fn tell_timelines(&mut self, tell: fn(&mut Timelines, u64, &Counts, Option<CacheState>)) {
+        let mut totals = Counts {
+            writes: self.writes,
+            ..Counts::default()
+        };
+        for cache in &mut self.followed {
+            totals.hits += cache.hits;
+            totals.misses = self.reads - totals.hits;
+            tell(&mut cache.timelines, self.now_ms, &totals, None);
         }
     }
 
@@ -59,6 +106,16 @@ impl LruCurve {
             black_box(last.flatten().fold(0, |sum, last| sum ^ last));
             for request in block {
                 if let Some(used) = request.kind.used() {
+                    if request.at_ms != self.now_ms {
+                        self.now_ms = request.at_ms;
+                        if self
+                            .followed
+                            .first()
+                            .is_some_and(|cache| cache.timelines.is_due(request.at_ms))
+                        {
+                            self.tell_timelines(Timelines::count);
+                        }
+                    }
                     self.request(request.key, used, request.value_bytes.into());
                 }
             }
@@ -68,10 +125,10 @@ impl LruCurve {
     /// Returns the hits, misses and writes of a cache with room for `keys` keys.
     pub(super) fn counts(&self, keys: u64) -> Counts {
         let misses = self.misses(keys);
-        let smaller = self.hit_bytes.iter().take_while(|(room, _)| *room <= keys);
+        let smaller = self.followed.iter().take_while(|cache| cache.room <= keys);
         Counts {
             read_bytes: self.read_bytes,
-            missed_bytes: self.read_bytes - smaller.map(|(_, bytes)| bytes).sum::<u64>(),
+            missed_bytes: self.read_bytes - smaller.map(|cache| cache.hit_bytes).sum::<u64>(),
             hits: self.reads - misses,
             misses,
             writes: self.writes,
@@ -105,10 +162,11 @@ impl LruCurve {
             let others = self.order.after(before);
             self.count_hit(others);
             let smallest = self
-                .hit_bytes
-                .partition_point(|(room, _)| *room <= others as u64);
-            if let Some((_, bytes)) = self.hit_bytes.get_mut(smallest) {
-                *bytes += value_bytes;
+                .followed
+                .partition_point(|cache| cache.room <= others as u64);
+            if let Some(cache) = self.followed.get_mut(smallest) {
+                cache.hits += 1;
+                cache.hit_bytes += value_bytes;
             }
         }
         // The requested key becomes the first in the LRU order. The keys before its old place move back by one, up to the first

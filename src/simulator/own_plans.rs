@@ -124,7 +124,7 @@ fn join(plan: &Plan, written: Matrix, mut parts: Vec<(usize, Recording)>) -> Opt
 /// Puts the label of its load before that of each variant that the simulation has chosen. Returns the matrix of these variants, in
 /// which they take the place of the directives.
 fn relabel(written: &Matrix, parts: &mut [(usize, Recording)]) -> Matrix {
-    let is_kept = |one: &Dimension| Dimension::OF_THE_PLAN.contains(&one.name.as_str());
+    let is_kept = |one: &Dimension| Dimension::needs_plans(&one.name);
     let mut dimensions: Vec<Dimension> = written
         .dimensions
         .iter()

@@ -14,7 +14,6 @@ use cachebench_model::host;
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure};
 use cachebench_model::plan::modes::Mode;
 use cachebench_model::plan::{Directive, Expectation, MEMORY_LIKE, Plan};
-use cachebench_model::recording::peaks::Peak;
 use cachebench_model::recording::records::reads_by_space;
 use cachebench_model::recording::records::{
     FigureKind, Latency, Outcome, PhaseRecord, Recording, Repetition, SCHEMA, Sample, Server,
@@ -58,10 +57,10 @@ pub(super) fn recording(
     warnings.extend(without_reads(&plan, &variants));
     let verdicts = expectations::verdicts(&plan, &variants);
     let (expectations, unknown): (Vec<_>, Vec<_>) = verdicts.into_iter().partition(|verdict| {
-        // A hit ratio is missing only without reads, and then the expectation fails as in a run.
+        // These metrics have no value only without reads or with a missed goal, and then the expectation fails as in a run.
         let mut all = plan.expect.iter();
         verdict.left.is_some() && verdict.right.is_some()
-            || all.any(|one| one.text == verdict.text && is_about_hit_ratio(one))
+            || all.any(|one| one.text == verdict.text && is_about_reads(one))
     });
     let mut unknown: Vec<_> = unknown
         .into_iter()
@@ -211,12 +210,18 @@ fn is_about_speed(expectation: &Expectation) -> bool {
         .any(|metric| metric.definition().kind == FigureKind::Speed)
 }
 
-/// Whether an expectation needs no other metrics than hit ratios.
-fn is_about_hit_ratio(expectation: &Expectation) -> bool {
+/// Whether an expectation needs no other metrics than hit ratios, and the times until a hit ratio or a rate of misses.
+fn is_about_reads(expectation: &Expectation) -> bool {
     let metrics = expectation.metrics().map(|metric| {
         matches!(
             metric,
-            AnyMetric::Phase(_, Part::Whole, PhaseMeasure::HitRatio)
+            AnyMetric::Phase(
+                _,
+                Part::Whole,
+                PhaseMeasure::HitRatio
+                    | PhaseMeasure::TimeToHitRatio(_)
+                    | PhaseMeasure::TimeToMisses(_)
+            )
         )
     });
     metrics.reduce(|one, other| one && other) == Some(true)
@@ -235,19 +240,29 @@ fn repetition(
         Simulated::One(number, cache) if *number == index => Some(cache),
         _ => None,
     });
+    let empty = setting.size.server().map_or(0, |server| {
+        empty_bytes(plan, plan.variants.get(index), server)
+    });
+    // Scaled up, a moment in a sample of the keys would be mostly chance.
+    let timelines = caches
+        .iter()
+        .find_map(|cache| cache.timelines(index))
+        .filter(|_| share >= 1.0);
     let mut before = Counts::default();
     let mut records = Vec::new();
     for (number, (phase, counts)) in plan.phases.iter().zip(phases).enumerate() {
         let counts = counts.get(index).copied().unwrap_or_default();
         let reads = cache.map_or(&[][..], |cache| cache.reads_by_space(number));
         let mut record = phase_record(&phase.name, before, counts);
-        // Scaled up, the worst second of a sample of the keys would be mostly chance.
-        let counted = cache.filter(|_| share >= 1.0 && record.hits + record.misses > 0);
-        let peak = counted.and_then(|cache| cache.peak_misses(number));
-        record.peak_misses = peak.map(|count| Peak {
-            count,
-            ..Peak::default()
-        });
+        if let Some((mut timeline, peak)) = timelines.and_then(|timelines| timelines.of(number)) {
+            let states = timeline
+                .intervals
+                .iter_mut()
+                .flat_map(|interval| &mut interval.state);
+            states.for_each(|state| state.used_memory_bytes += empty);
+            record.cache_timeline = Some(timeline);
+            record.peak_misses = (record.hits + record.misses > 0).then_some(peak);
+        }
         let reacts = cache.is_some() && phase.load().is_some_and(|load| load.reacts());
         record.refills = reacts.then(|| counts.refills.unwrap_or_default());
         let reactions = traces.starting_reactions(plan, number).unwrap_or_default();
@@ -258,9 +273,6 @@ fn repetition(
         before = counts;
     }
     let survival = cache.and_then(|cache| cache.survival());
-    let empty = setting.size.server().map_or(0, |server| {
-        empty_bytes(plan, plan.variants.get(index), server)
-    });
     Repetition {
         maxmemory_bytes: match setting.size.reported() {
             CacheSize::Bytes { bytes, .. } => bytes,

@@ -11,6 +11,7 @@ use embedded_server::{Clock, Config, Handle, Options, Server};
 use tempfile::TempDir;
 
 use super::admin_connection::Control;
+use super::cache_states::{CacheStates, Observer};
 use super::error::TargetError;
 use super::local_cluster::Resume;
 use cachebench_loadgen::Access;
@@ -23,6 +24,8 @@ use cachebench_support::system;
 pub(super) struct Embedded {
     handle: Shared,
     clock: ClockKind,
+    /// Present on a virtual clock.
+    observer: Option<Observer>,
     /// The folder of the append-only file, if the directives name none. It is deleted after the server has stopped.
     _folder: Option<TempDir>,
 }
@@ -140,11 +143,13 @@ impl Embedded {
             Server::start(options).map_err(|error| TargetError::Embedded(error.to_string()))?;
         let access = Access::plain(handle.addr(), timeout);
         let control = Control::open(&access)?;
+        let observer = (clock == ClockKind::Virtual).then(|| Observer::of(&handle));
         let handle = Arc::new(Mutex::new(handle));
         Ok((
             Self {
                 handle,
                 clock,
+                observer,
                 _folder: folder,
             },
             access,
@@ -177,6 +182,18 @@ impl Embedded {
         let handle = lock(&self.handle);
         let clock = handle.clock();
         clock.is_virtual().then(|| clock.now_us())
+    }
+
+    pub(super) fn begin_states(&self) {
+        if let Some((observer, now_us)) = self.observer.as_ref().zip(self.virtual_now_us()) {
+            observer.begin(now_us);
+        }
+    }
+
+    pub(super) fn end_states(&self, is_responsive: bool) -> Option<CacheStates> {
+        self.observer
+            .as_ref()?
+            .end(is_responsive.then_some(&*lock(&self.handle)))
     }
 
     /// Returns the server's uptime on its virtual clock. `None` for a real clock.

@@ -7,7 +7,7 @@
 //! The same thread polls the counters that explain stalls. If a sample and a poll are due together, one INFO command serves both.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
@@ -75,6 +75,7 @@ pub struct Watch {
     stop: Sender<()>,
     thread: JoinHandle<(Watched, Vec<Polled>)>,
     is_held: Arc<AtomicBool>,
+    used_bytes: Arc<AtomicU64>,
 }
 
 struct Watcher {
@@ -82,6 +83,7 @@ struct Watcher {
     nodes: Vec<Node>,
     settings: Settings,
     samples: Vec<Sample>,
+    used_bytes: Arc<AtomicU64>,
     interval: Duration,
 }
 
@@ -167,7 +169,9 @@ impl Watch {
                 }));
             }
         }
+        let used_bytes = Arc::<AtomicU64>::default();
         let mut watcher = Watcher {
+            used_bytes: Arc::clone(&used_bytes),
             nodes,
             settings,
             samples: Vec::new(),
@@ -189,6 +193,7 @@ impl Watch {
             stop,
             thread,
             is_held,
+            used_bytes,
         })
     }
 
@@ -204,6 +209,11 @@ pub impl Watch {
     /// While the sampler is held, it skips its samples, which would disturb the load on another server.
     fn hold(&self, is_held: bool) {
         self.is_held.store(is_held, Ordering::Relaxed);
+    }
+
+    /// Follows `used_memory` of the latest sample, which is 0 if the server does not report it.
+    fn used_bytes(&self) -> Arc<AtomicU64> {
+        Arc::clone(&self.used_bytes)
     }
 
     fn stop_with_polls(self) -> (Watched, Vec<Polled>) {
@@ -302,6 +312,7 @@ impl Watcher {
             let totals = nodes.iter().map(|node| counter(&node.counters).total);
             totals.sum::<u64>()
         };
+        self.used_bytes.store(sum("used_memory"), Ordering::Relaxed);
         self.samples.push(Sample {
             at_s,
             used_memory_bytes: sum("used_memory"),

@@ -7,6 +7,7 @@
 pub mod admin_connection;
 mod atomic_migration;
 mod attach;
+pub mod cache_states;
 pub mod calibrate_maxmemory;
 mod changed_server;
 mod clean_up;
@@ -748,6 +749,21 @@ pub impl RunningTarget {
                 began_us: server.virtual_now_us()?,
                 nominal_rate: plan.nominal_rate?,
             }),
+            Kind::Cluster(_) | Kind::Spawned(_) | Kind::External(..) => None,
+        }
+    }
+
+    /// Begins to record the memory and the keys of a server with a virtual clock.
+    fn begin_states(&self) {
+        if let Kind::Embedded(server) = &self.kind {
+            server.begin_states();
+        }
+    }
+
+    /// Returns what was recorded since [`Self::begin_states`]; `None` for a real clock.
+    fn end_states(&self, is_responsive: bool) -> Option<cache_states::CacheStates> {
+        match &self.kind {
+            Kind::Embedded(server) => server.end_states(is_responsive),
             Kind::Cluster(_) | Kind::Spawned(_) | Kind::External(..) => None,
         }
     }

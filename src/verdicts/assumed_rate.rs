@@ -24,6 +24,14 @@ pub fn effects(plan: &Plan, variant: &Variant, repetition: &Repetition, rate: f6
     let policy = directive(plan, variant, "maxmemory-policy").unwrap_or_default();
     let has_decayed = policy.ends_with("-lfu") && decays(plan, variant, requests_s);
     let effects = [
+        plan.timed_goals()
+            .iter()
+            .any(|(phase, _)| {
+                plan.phases
+                    .get(*phase)
+                    .is_some_and(|phase| !has_times(phase))
+            })
+            .then(|| "the time to a goal is measured".to_owned()),
         (last.expired_keys > 0).then(|| "keys expired".to_owned()),
         (has_decayed && last.evicted_keys > 0)
             .then(|| format!("the access counters of {policy} decayed")),

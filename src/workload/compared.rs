@@ -32,6 +32,7 @@ impl Compared {
     /// Takes the entries out of `tree`, and leaves their labels there.
     pub(super) fn take(tree: &mut Node, overrides: &Overrides, problems: &ProblemList) -> Self {
         let mut compared = Self::default();
+        let spaces = entry::spaces(tree);
         let Some(Content::Map(written)) =
             overrides::child(tree, COMPARE).map(|node| &mut node.content)
         else {
@@ -44,7 +45,7 @@ impl Compared {
             if values.content == Content::Nothing && values.span.source > 0 {
                 return false;
             }
-            let Some(name) = entry::setting_named(text) else {
+            let Some(name) = entry::setting_named(text, &spaces) else {
                 if compared.has_in_variants(text) {
                     problems.report(key.span, format!("`compare` has `{text}` twice; remove one of the two"));
                     return false;
@@ -52,6 +53,7 @@ impl Compared {
                 compared.dimensions.push(of_directive(text, values));
                 return true;
             };
+            let name = name.as_str();
             if let Some(option) = replacing_option(name, overrides) {
                 let warning = format!("{option} replaces the values of `{name}` in `compare`; to compare them, leave {option} out");
                 compared.warnings.push(warning);
@@ -214,6 +216,15 @@ fn replacing_option(name: &str, overrides: &Overrides) -> Option<String> {
             .any(|setting| setting.starts_with(&of_measured)) =>
         {
             Some(overrides::option_of_measured(name))
+        }
+        _ if name.starts_with(Dimension::OF_KEYS) => {
+            let sets_path =
+                |setting: &String| overrides::split(setting).is_ok_and(|(path, _)| path == name);
+            overrides
+                .set
+                .iter()
+                .any(sets_path)
+                .then(|| format!("--set {name}"))
         }
         _ if !overrides.set.iter().any(is_set) => None,
         Dimension::PIPELINE => Some("--pipeline".to_owned()),

@@ -323,7 +323,7 @@ fn space_with_traffic(one: &Space, traffic: &SpaceTraffic) -> String {
     };
     let born = match sum(&KeyClass::births) {
         0.0 => String::new(),
-        births => format!(", {births}/s are born"),
+        births => format!(", {births} new keys/s"),
     };
     let (kind, elements) = (traffic.key_type.name(), traffic.elements);
     let contents = match traffic.key_type {

@@ -331,8 +331,10 @@ fn metric(part: TextPart<'_>, names: &Names<'_>) -> Result<(AnyMetric, Unit), Te
 fn names_its_subject(text: &str, names: &Names<'_>) -> bool {
     let subject = text.split_once('.').map(|(subject, _)| subject);
     let is_phase = |subject: &str| names.plan.phases.iter().any(|phase| phase.name == subject);
-    let looks_like_measure =
-        text.starts_with("latency.") || text.starts_with("delivery.") || percentile(text).is_some();
+    let looks_like_measure = text.starts_with("latency.")
+        || text.starts_with("delivery.")
+        || text.starts_with(TIME_TO)
+        || percentile(text).is_some();
     subject.is_some_and(|subject| is_phase(subject) || !looks_like_measure)
 }
 
@@ -341,7 +343,7 @@ fn metric_of_unnamed(
     part: TextPart<'_>,
     names: &Names<'_>,
 ) -> Result<(AnyMetric, Unit), TextProblem> {
-    if known_measure(part.text).is_some() {
+    if known_measure(part.text).is_some() || part.text.starts_with(TIME_TO) {
         return metric_of_phase(phase, part, names)
             .map(|metric| (metric, metric.definition().unit));
     }
@@ -428,15 +430,7 @@ fn metric_of_phase(
     };
     let (name, publishes) = (&phase.name, phase.publishes());
     let Some(measure) = known_measure(part.text) else {
-        return Err(match part.text.strip_prefix("latency.p") {
-            Some(percentile) => part.problem(format!(
-                "`p{percentile}` is not a percentile; write p50, p99, p99.9 and so on, up to p100"
-            )),
-            None => {
-                let known = known_measures(publishes, names.plan);
-                part.unknown(&format!("metric of `{name}`:"), &known)
-            }
-        });
+        return Err(unknown_measure(part, phase, names.plan));
     };
     let Some(load) = phase.load() else {
         return Err(part.problem(format!(
@@ -487,6 +481,24 @@ fn metric_of_phase(
     Err(part.problem(message))
 }
 
+fn unknown_measure(part: TextPart<'_>, phase: &Phase, plan: &Plan) -> TextProblem {
+    if let Some(percentile) = part.text.strip_prefix("latency.p") {
+        part.problem(format!(
+            "`p{percentile}` is not a percentile; write p50, p99, p99.9 and so on, up to p100"
+        ))
+    } else if part.text.starts_with(TIME_TO) {
+        part.problem(format!(
+            "`{}` is not a metric; write time_to_hit_ratio(80%), time_to_misses(100/s) or time_to_length(10), with your own goal",
+            part.text
+        ))
+    } else {
+        part.unknown(
+            &format!("metric of `{}`:", phase.name),
+            &known_measures(phase.publishes(), plan),
+        )
+    }
+}
+
 /// What the phase with this index needs for metrics of lengths, transactions and connections, if it does not have it.
 fn missing_setting(topic: Topic, plan: &Plan, phase: usize) -> Option<&'static str> {
     let load = plan.phases.get(phase)?.load()?;
@@ -520,7 +532,30 @@ fn known_measure(text: &str) -> Option<PhaseMeasure> {
         Some(("tls_handshake", rest)) => percentile(rest).map(PhaseMeasure::TlsHandshakePercentile),
         _ => percentile(text).map(PhaseMeasure::LatencyPercentile),
     };
-    named.map(|(_, measure)| measure).or_else(percentile)
+    named
+        .map(|(_, measure)| measure)
+        .or_else(percentile)
+        .or_else(|| with_goal(text))
+}
+
+/// How the names of the measures with a goal begin.
+const TIME_TO: &str = "time_to";
+
+/// A measure such as `time_to_hit_ratio(80%)`.
+fn with_goal(text: &str) -> Option<PhaseMeasure> {
+    let (name, goal) = text.strip_suffix(')')?.split_once('(')?;
+    let measure = PhaseMeasure::all()
+        .find(|measure| measure.definition().name.strip_suffix("(N)") == Some(name.trim_end()))?;
+    let (unit, _) = measure.goal()?;
+    let goal = number(
+        unit,
+        TextPart {
+            start: 0,
+            text: goal.trim(),
+        },
+    )
+    .ok()?;
+    Some(measure.with_goal(goal))
 }
 
 /// The percentile in a name such as `p99.9` or `latency.p99.9`.

@@ -13,7 +13,15 @@ mod tests {
         /// The definitions that get a section, in the order in which they are first linked.
         linked: Vec<&'a str>,
         text: String,
+        /// The sections so far, each with its rows.
+        sections: Vec<(String, Vec<Row>)>,
     }
+
+    /// The cells under [`HEADINGS`].
+    type Row = [String; 4];
+    const HEADINGS: [&str; 4] = ["key or word", "value", "default", "meaning"];
+    /// A longer meaning is given once, and linked from other sections.
+    const REPEATED_MAX: usize = 80;
 
     fn one_line(text: &Value) -> String {
         text.as_str()
@@ -74,24 +82,32 @@ mod tests {
             kinds.join(" or ")
         }
 
-        fn rows(&mut self, schema: &'a Value, prefix: &str) -> String {
-            let mut rows = String::new();
+        fn rows(&mut self, schema: &'a Value, prefix: &str) -> Vec<Row> {
+            let mut rows = Vec::new();
             for (key, value) in properties(schema) {
                 let meaning = one_line(value.get("description").unwrap_or(&schema["description"]));
-                writeln!(
-                    rows,
-                    "| `{prefix}{key}` | {} | {} | {meaning} |",
+                let key_name = format!("`{prefix}{key}`");
+                let is_same = |row: &Row| {
+                    row[0] == key_name && row[3] == meaning && meaning.len() > REPEATED_MAX
+                };
+                let earlier = self
+                    .sections
+                    .iter()
+                    .find(|(_, rows)| rows.iter().any(is_same));
+                let link = earlier.map(|(name, _)| format!("As in [{name}](#{name})."));
+                rows.push([
+                    key_name,
                     self.kind(value),
-                    code(&value["default"])
-                )
-                .unwrap();
-                rows += &self.rows(value, &format!("{prefix}{key}."));
+                    code(&value["default"]),
+                    link.unwrap_or(meaning),
+                ]);
+                rows.extend(self.rows(value, &format!("{prefix}{key}.")));
             }
             for form in forms(schema) {
                 if let (Some(word), Some(meaning)) = (form.get("const"), form.get("description")) {
-                    writeln!(rows, "| {} | | | {} |", code(word), one_line(meaning)).unwrap();
+                    rows.push([code(word), String::new(), String::new(), one_line(meaning)]);
                 }
-                rows += &self.rows(form, prefix);
+                rows.extend(self.rows(form, prefix));
             }
             rows
         }
@@ -104,17 +120,28 @@ mod tests {
                 one_line(&schema["description"])
             )
             .unwrap();
-            if !kind.is_empty() {
+            let has_row = |word: &str| rows.iter().any(|row| row[0] == word);
+            if !kind.is_empty() && !kind.split(" or ").all(has_row) {
                 write!(self.text, "\nTakes {kind}.\n").unwrap();
             }
             if !rows.is_empty() {
-                write!(
-                self.text,
-                "\n| key or word | value | default | meaning |\n| --- | --- | --- | --- |\n{rows}"
-            )
-            .unwrap();
+                write!(self.text, "\n{}", table(&rows)).unwrap();
             }
+            self.sections.push((name.to_owned(), rows));
         }
+    }
+
+    /// Leaves out the columns that are empty.
+    fn table(rows: &[Row]) -> String {
+        let columns: Vec<usize> = (0..HEADINGS.len())
+            .filter(|column| rows.iter().any(|row| !row[*column].is_empty()))
+            .collect();
+        let head = [HEADINGS, ["---"; 4]].map(|cells| cells.map(str::to_owned));
+        let line = |row: &Row| {
+            let cells: Vec<&str> = columns.iter().map(|column| row[*column].as_str()).collect();
+            format!("| {} |\n", cells.join(" | "))
+        };
+        head.iter().chain(rows).map(line).collect()
     }
 
     fn page(schema: &Value) -> String {
@@ -126,6 +153,7 @@ mod tests {
             schema,
             linked: Vec::new(),
             text,
+            sections: Vec::new(),
         };
         page.section("Top level", schema);
         let mut done = 0;

@@ -103,7 +103,8 @@ settings! {
         /// requests are generated again after the run, which takes CPU time and memory.
         key_statistics: bool = true;
         /// Eviction policies or other server directives with several values to compare, as in `{ policy: [allkeys-lru, allkeys-lfu] }`.
-        /// The settings `clients`, `pipeline`, `rate`, `values`, `ttl`, `capacity` and `target` can be compared in the same way.
+        /// The settings `clients`, `pipeline`, `rate`, `values`, `ttl`, `capacity` and `target` can be compared in the same way, and so
+        /// can a setting of one key space, such as `pages.ttl`.
         /// For a cluster, `client` can be compared too, as in `{ client: [redis-py-8.2, ioredis-6] }`, for a cluster that cachebench
         /// starts also `masters` and `replicas`, and for an `application`, its settings `cache`, `servers`, `balance`, `on_write` and
         /// `single_flight`. Every combination of values is a variant, which runs on an empty server. Variants with the same load

@@ -16,6 +16,7 @@ mod answer_kinds;
 mod answers;
 mod bad_workloads;
 mod beside_others;
+mod cache_time;
 mod ci;
 mod clients;
 mod compared_loads;

@@ -214,6 +214,7 @@ pub struct Server {
     /// The number of clients that use MONITOR.
     pub monitors: usize,
     script_observer: Option<script_observer::ScriptObserver>,
+    clock_observer: Option<skipped_time::ClockObserver>,
     /// The counters that INFO shows.
     pub stats: Stats,
     /// The slow commands that SLOWLOG shows.
@@ -281,28 +282,22 @@ impl Server {
     /// Creates a server that does not listen yet. `port` is the port that it is going to use.
     #[must_use]
     pub fn new(options: Options, port: u16) -> Self {
-        let Options {
-            mut config,
-            clock,
-            config_file,
-            log,
-            restore: _,
-        } = options;
+        let mut config = options.config;
         let mut random = random_from(config.seed);
-        let now_us = clock.now_us();
+        let now_us = options.clock.now_us();
         let now_ms = milliseconds(now_us);
         let identity = Identity {
             run_id: hexadecimal(&mut random),
             port,
             started_ms: now_ms,
-            config_file,
+            config_file: options.config_file,
         };
         config.limits.hash_seed = random.random();
         let mut server = Self {
             keyspace: Keyspace::new(config.databases, random.random(), config.keyspace.clone()),
             config,
             handlers: &[],
-            clock,
+            clock: options.clock,
             now_us,
             now_ms,
             clients: Clients::default(),
@@ -318,6 +313,7 @@ impl Server {
             field_expiries: FieldExpiries::default(),
             monitors: 0,
             script_observer: None,
+            clock_observer: None,
             stats: Stats::default(),
             slowlog: SlowLog::default(),
             latency: LatencyMonitor::default(),
@@ -334,7 +330,7 @@ impl Server {
             migrations: Migrations::default(),
             cluster: None,
             random,
-            log,
+            log: options.log,
             http_warned_ms: None,
             rebind: None,
             stop: Arc::new(Notify::new()),

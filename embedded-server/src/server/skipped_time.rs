@@ -1,10 +1,20 @@
 //! Moves a virtual clock, and does the background work of the time that it skips.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use super::{CRON_BUDGET, CYCLES_MAX, Server};
+use crate::keyspace::Keyspace;
+
+pub(super) type ClockObserver = Box<dyn FnMut(Range<u64>, &Keyspace) + Send>;
 
 impl Server {
+    /// From now on, calls `observer` just before a virtual clock moves, with the microseconds that it is going to skip.
+    #[doc(hidden)]
+    pub fn observe_clock(&mut self, observer: impl FnMut(Range<u64>, &Keyspace) + Send + 'static) {
+        self.clock_observer = Some(Box::new(observer));
+    }
+
     /// Moves a virtual clock forward, and does the background work for the skipped time, such as removing expired keys.
     pub fn advance(&mut self, by: Duration) {
         // The last command may have exceeded `maxmemory`, and the next one evicts keys. The choice depends on the time. So the
@@ -27,6 +37,9 @@ impl Server {
         let before_us = self.clock.now_us();
         if unix_us <= before_us || !self.clock.is_virtual() {
             return;
+        }
+        if let Some(observer) = &mut self.clock_observer {
+            observer(before_us..unix_us, &self.keyspace);
         }
         let period_us = self.cron_period_us();
         let (mut tick, last) = (before_us / period_us, unix_us / period_us);

@@ -66,7 +66,7 @@ pub fn write_tables_with_progress(
             hlog::write(recording, out)
         })?);
     }
-    if repetitions().any(|repetition| !repetition.timeline.is_empty()) {
+    if repetitions().any(timeline::has_rows) {
         files.push(write_file(&folder.join(TIMELINE_FILE), |out| {
             timeline::write(recording, out)
         })?);

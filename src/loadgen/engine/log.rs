@@ -132,7 +132,7 @@ impl Engine {
             };
             if let Some(time) = &mut self.time {
                 time.pass_to(at_ns, out);
-                self.tally.seconds.send_in(time.second(), self.in_flight);
+                self.tally.seconds.send_at(time.told_ms(), self.in_flight);
             }
             self.log.latest_ms = at_ms;
             self.issue_logged(connection, holder, (due_ns, now_ns), out);

@@ -42,10 +42,26 @@ impl Dimension {
         Self::TARGET,
     ];
 
+    /// How the name of a setting of one key space begins, as in `keys.pages.ttl`.
+    pub const OF_KEYS: &'static str = "keys.";
+
+    /// Whether the values of the entry `name` need plans of their own.
+    pub fn needs_plans(name: &str) -> bool {
+        Self::OF_THE_PLAN.contains(&name) || name.starts_with(Self::OF_KEYS)
+    }
+
+    /// The name of an entry without its key space.
+    pub fn setting(name: &str) -> &str {
+        let own = name
+            .strip_prefix(Self::OF_KEYS)
+            .and_then(|path| path.rsplit('.').next());
+        own.unwrap_or(name)
+    }
+
     /// Whether the values are different tasks for a cache, and not different ways to do one task. None of them is the best then.
     pub fn is_load(&self) -> bool {
         let name = self.name.as_str();
-        name == "maxmemory" || name != Self::TARGET && Self::OF_THE_PLAN.contains(&name)
+        name == "maxmemory" || name != Self::TARGET && Self::needs_plans(name)
     }
 }
 
@@ -86,7 +102,7 @@ impl Matrix {
     /// Whether `compare` lists more than one value for the setting `name`.
     pub fn varies(&self, name: &str) -> bool {
         let mut dimensions = self.dimensions.iter();
-        dimensions.any(|one| one.name == name && one.labels.len() > 1)
+        dimensions.any(|one| Dimension::setting(&one.name) == name && one.labels.len() > 1)
     }
 }
 

@@ -235,10 +235,16 @@ catalogue! {
         "peak_errors" as "errors in the worst second" => PeakErrors, Count, Lower, Mean, Errors, Requests;
         /// The highest number of misses in one second of the phase, which is the peak load on a database behind the cache.
         "peak_misses" as "misses in the worst second" => PeakMisses, Count, Lower, Mean, Keys, Reads;
+        /// The time from which the hit ratio stays at N or above, such as `80%`, until the end of the phase.
+        "time_to_hit_ratio(N)" as "time to a hit ratio of N" => TimeToHitRatio(goal: f64), Seconds, Lower, Mean, Keys, Reads;
+        /// The time from which the misses stay at N or below, such as `100/s`.
+        "time_to_misses(N)" as "time to misses of N" => TimeToMisses(goal: f64), Seconds, Lower, Mean, Keys, Reads;
         /// The highest number of elements in any collection that the phase names, such as a queue. It is sampled ten times a second.
         "peak_length" as "peak length" => PeakLength, Count, Lower, Max, Keys, Length;
         /// The number of elements in the longest of these collections, after the phase and those in `parallel` with it.
         "final_length" as "final length" => FinalLength, Count, Lower, Mean, Keys, Length;
+        /// The time from which none of these collections has more than N elements.
+        "time_to_length(N)" as "time to a length of N" => TimeToLength(goal: f64), Seconds, Lower, Mean, Keys, Length;
         /// The number of fields and members that reads did not find in keys that exist. These reads are hits.
         "missing_fields" as "missing fields" => MissingFields, Count, Lower, Mean, Keys, Reads;
         /// The share of the commands in a replayed log that may use keys, but were not replayed.
@@ -433,7 +439,7 @@ impl PhaseMeasure {
     /// The measures that have a fixed name, such as `hit_ratio`. A percentile is written with its number, as in
     /// `latency.p99`.
     pub fn named() -> impl Iterator<Item = (&'static str, Self)> {
-        let named = Self::all().filter(|measure| measure.percentile().is_none());
+        let named = Self::all().filter(|measure| measure.argument().is_none());
         named.map(|measure| (measure.definition().name, measure))
     }
 
@@ -449,18 +455,47 @@ impl PhaseMeasure {
 
     /// The name in expressions, such as `latency.p99`.
     pub fn name(self) -> String {
-        self.with_percentile(self.definition().name)
+        self.with_argument(self.definition().name)
     }
 
     /// The name in tables and plots, such as `p99`.
     pub fn title(self) -> String {
-        self.with_percentile(self.definition().title())
+        self.with_argument(self.definition().title())
     }
 
-    fn with_percentile(self, text: &str) -> String {
-        match self.percentile() {
-            Some(percentile) => text.replace('N', &percentile.to_string()),
-            None => text.to_owned(),
+    fn with_argument(self, text: &str) -> String {
+        self.argument()
+            .map_or_else(|| text.to_owned(), |argument| text.replace('N', &argument))
+    }
+
+    /// What stands for `N` in the name.
+    fn argument(self) -> Option<String> {
+        Some(match self.goal() {
+            Some((Unit::Share, goal)) => format!("{}%", (goal * 1e8).round() / 1e6),
+            Some((Unit::Rate, goal)) => format!("{goal}/s"),
+            Some((_, goal)) => goal.to_string(),
+            None => self.percentile()?.to_string(),
+        })
+    }
+
+    /// For a measure of the time until a figure is reached, that figure with its unit.
+    pub fn goal(self) -> Option<(Unit, f64)> {
+        match self {
+            Self::TimeToHitRatio(goal) => Some((Unit::Share, goal)),
+            Self::TimeToMisses(goal) => Some((Unit::Rate, goal)),
+            Self::TimeToLength(goal) => Some((Unit::Count, goal)),
+            _ => None,
+        }
+    }
+
+    /// The same measure for another `goal`.
+    #[must_use]
+    pub fn with_goal(self, goal: f64) -> Self {
+        match self {
+            Self::TimeToHitRatio(_) => Self::TimeToHitRatio(goal),
+            Self::TimeToMisses(_) => Self::TimeToMisses(goal),
+            Self::TimeToLength(_) => Self::TimeToLength(goal),
+            other => other,
         }
     }
 
@@ -485,6 +520,7 @@ impl PhaseMeasure {
             self,
             Self::PeakMisses | Self::PeakErrors | Self::PeakQueries
         ) || matches!(self.topic(), Topic::Length | Topic::Stalls)
+            || self.goal().is_some()
     }
 
     /// Whether a single operation has the measure, as in `mix.get.latency.p99`.

@@ -28,6 +28,20 @@ impl Plan {
             .chain(self.expect.iter().flat_map(Expectation::metrics))
     }
 
+    /// The named measures of the time until a figure is reached, each with the index of its phase. No list of all measures can have them.
+    pub fn timed_goals(&self) -> Vec<(usize, super::metric::PhaseMeasure)> {
+        let mut goals = Vec::new();
+        for named in self.named_metrics() {
+            if let AnyMetric::Phase(phase, _, measure) = named
+                && measure.goal().is_some()
+                && !goals.contains(&(phase, measure))
+            {
+                goals.push((phase, measure));
+            }
+        }
+        goals
+    }
+
     /// Whether the answer or an expectation may depend on latency or throughput. If not, a run may take shortcuts that change only these.
     pub fn judges_speed(&self) -> bool {
         let is_speed = |metric: AnyMetric| metric.definition().kind == FigureKind::Speed;

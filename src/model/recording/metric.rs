@@ -7,6 +7,7 @@ mod times;
 
 pub use times::Times;
 
+use super::cache_timeline::time_to;
 use super::records::{FanOutRecord, Latency, PhaseRecord, Reads, Repetition, VariantRecord};
 use super::stalls::Stalls;
 use crate::ReadsExt as _;
@@ -161,6 +162,11 @@ impl<'a> Scope<'a> {
         Self { space, ..self }
     }
 
+    /// Whether the scope is all requests of one phase.
+    pub fn is_whole_phase(self) -> bool {
+        self.phase.is_some() && self.operation.is_none() && self.space.is_none()
+    }
+
     pub fn metric(self, measure: PhaseMeasure) -> Selector<'a> {
         Selector::Requests(self, measure)
     }
@@ -172,6 +178,14 @@ impl<'a> Scope<'a> {
     ) -> impl Iterator<Item = &'r PhaseRecord> {
         let phases = repetitions.into_iter().flat_map(|one| &one.phases);
         phases.filter(move |phase| self.phase.is_none_or(|name| name == phase.name))
+    }
+
+    /// The place of the scope's single phase in `repetition`.
+    fn index(self, repetition: &Repetition) -> Option<usize> {
+        repetition
+            .phases
+            .iter()
+            .position(|phase| Some(phase.name.as_str()) == self.phase)
     }
 
     /// Returns the merged latencies, from which several metrics can be read at the cost of one.
@@ -271,7 +285,6 @@ fn of_requests(scope: Scope<'_>, measure: PhaseMeasure, repetition: &Repetition)
     // What cannot be added up has no value for several phases together.
     let single = || phases.first().filter(|_| scope.phase.is_some());
     let census = || single()?.drawn.as_ref()?.census;
-    let application = || single()?.application.as_ref();
     let recovery = || repetition.recovery_in(single()?);
     let hits = || total(&|phase| Some(scope.reads(phase).hits));
     let misses = || total(&|phase| Some(scope.reads(phase).misses));
@@ -310,26 +323,41 @@ fn of_requests(scope: Scope<'_>, measure: PhaseMeasure, repetition: &Repetition)
         PhaseMeasure::Recovery => Some(recovery()?.first_success_s.unwrap_or(f64::INFINITY)),
         PhaseMeasure::RecoveryOldRate => Some(recovery()?.old_rate_s.unwrap_or(f64::INFINITY)),
         PhaseMeasure::Duplicates => sum(&|phase| Some(phase.applied?.duplicates)),
-        PhaseMeasure::CacheErrors => Some(application()?.cache_errors as f64),
-        PhaseMeasure::Queries => Some(application()?.queries as f64),
-        PhaseMeasure::DuplicateQueries => Some(application()?.duplicate_queries as f64),
-        PhaseMeasure::StaleReads => Some(application()?.stale_reads? as f64),
-        PhaseMeasure::StaleAgeMax => Some(application()?.stale_age.max_s),
-        PhaseMeasure::CacheMemory => {
-            let memory = application()?.memory;
-            Some(memory.local_bytes as f64 + memory.shared_bytes as f64)
-        }
+        PhaseMeasure::CacheErrors
+        | PhaseMeasure::Queries
+        | PhaseMeasure::DuplicateQueries
+        | PhaseMeasure::StaleReads
+        | PhaseMeasure::StaleAgeMax
+        | PhaseMeasure::CacheMemory => of_application(measure, single()?),
         PhaseMeasure::Delivered => sum(&|phase| Some(phase.fan_out.as_ref()?.delivered)),
         PhaseMeasure::Lost => sum(&|phase| Some(all_deliveries(phase)?.lost)),
         PhaseMeasure::Undetermined => sum(&|phase| Some(all_deliveries(phase)?.undetermined)),
         PhaseMeasure::OutOfOrder => sum(&|phase| Some(phase.fan_out.as_ref()?.out_of_order)),
         _ if measure.topic() == Topic::Checks => of_checks(scope, measure, &phases),
+        _ if measure.goal().is_some() => {
+            time_to::value(measure, repetition, scope.index(repetition)?)
+        }
         _ if measure.is_momentary() => of_moment(measure, single()?),
         _ if measure.definition().combine == Combine::Pooled => {
             scope.times(measure, [repetition])?.value(measure)
         }
         _ => of_totals(measure, &phases),
     }
+}
+
+fn of_application(measure: PhaseMeasure, phase: &PhaseRecord) -> Option<f64> {
+    let application = phase.application.as_ref()?;
+    Some(match measure {
+        PhaseMeasure::CacheErrors => application.cache_errors as f64,
+        PhaseMeasure::Queries => application.queries as f64,
+        PhaseMeasure::DuplicateQueries => application.duplicate_queries as f64,
+        PhaseMeasure::StaleReads => application.stale_reads? as f64,
+        PhaseMeasure::StaleAgeMax => application.stale_age.max_s,
+        PhaseMeasure::CacheMemory => {
+            application.memory.local_bytes as f64 + application.memory.shared_bytes as f64
+        }
+        _ => return None,
+    })
 }
 
 /// Returns a measure of bytes, transactions or connections, and `None` for any other.
@@ -365,8 +393,8 @@ fn of_moment(measure: PhaseMeasure, phase: &PhaseRecord) -> Option<f64> {
         PhaseMeasure::PeakMisses => phase.peak_misses.as_ref()?.count,
         PhaseMeasure::PeakErrors => phase.peak_errors.as_ref()?.count,
         PhaseMeasure::PeakQueries => phase.peak_queries.as_ref()?.count,
-        PhaseMeasure::PeakLength => phase.lengths?.peak,
-        PhaseMeasure::FinalLength => phase.lengths?.last,
+        PhaseMeasure::PeakLength => phase.lengths.as_ref()?.peak,
+        PhaseMeasure::FinalLength => phase.lengths.as_ref()?.last,
         _ => return of_stalls(measure, phase.stalls.as_ref()?),
     };
     Some(count as f64)

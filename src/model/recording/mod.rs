@@ -4,6 +4,7 @@
 //! at any time. [`records`] defines the content, and [`latency`] and [`packed_columns`] encode histograms and data per key.
 
 pub mod application;
+pub mod cache_timeline;
 pub mod counts;
 pub mod delay;
 #[cfg(any(test, feature = "fixtures"))]

@@ -11,6 +11,9 @@ const STORED_SECONDS_MAX: usize = 3600;
 pub struct Peak {
     /// Number of events in that second.
     pub count: u64,
+    /// When that second began, in whole seconds since the start of the phase; absent without events, or if it is unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub second: Option<u64>,
     /// Number of events in each second since the start of the phase, up to the last event; absent
     /// in a simulation, and if that is more than an hour.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -22,7 +25,7 @@ impl Peak {
     pub fn of(counts: impl Iterator<Item = (u64, u64)>) -> Self {
         let mut peak = Self::default();
         for (second, count) in counts {
-            peak.count = peak.count.max(count);
+            peak.raise(second, count);
             if second < STORED_SECONDS_MAX as u64 {
                 peak.by_second.resize(second as usize, 0);
                 peak.by_second.push(count);
@@ -31,6 +34,14 @@ impl Peak {
             }
         }
         peak
+    }
+
+    /// Makes `second` the peak if it has more events than every second before.
+    pub fn raise(&mut self, second: u64, count: u64) {
+        if count > self.count {
+            self.count = count;
+            self.second = Some(second);
+        }
     }
 
     /// The peak of two processes together. Their worst seconds need not be the same one, so it is
@@ -52,12 +63,15 @@ impl Peak {
 }
 
 /// The number of elements in the longest collection that the commands of a phase name.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Lengths {
     /// The highest number that was sampled.
     pub peak: u64,
     /// The number after the phase and those that ran in parallel with it.
     pub last: u64,
+    /// Times in seconds since the start of the repetition, each with the highest number until the next.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub samples: Vec<(f64, u64)>,
 }
 
 #[cfg(test)]

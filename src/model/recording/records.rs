@@ -7,6 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::application::ApplicationRecord;
+use super::cache_timeline::CacheTimeline;
 use super::counts::{Bytes, Lag, Portion, Quota, Refills, Transactions};
 use super::outages::Outage;
 use super::peaks::{Lengths, Peak};
@@ -505,6 +506,12 @@ pub struct PhaseRecord {
     /// The sizes of the values that reads found (`hits`) and did not find (`misses`), in bytes; absent if they are unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value_bytes: Option<Reads>,
+    /// Reads, memory and keys in the cache's time, on a virtual clock and in a simulation.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cache_timeline: Option<CacheTimeline>,
+    /// Whether the cache's time is known to be the real one, so that `timeline` of the repetition shows it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_real_clock: bool,
     /// The second with the most misses; absent without reads, or if it is unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub peak_misses: Option<Peak>,

@@ -20,7 +20,7 @@ use super::records::{Latency, PhaseRecord, Recording};
 pub const SLOW_MIN_NS: u64 = 20_000_000;
 const SLOW_FACTOR: f64 = 10.0;
 /// The usual latency. The median would be that of the stall in a short phase which is stalled most of the time.
-const USUAL_QUANTILE: f64 = 0.1;
+pub const USUAL_QUANTILE: f64 = 0.1;
 /// The limit for slow requests is [`SLOW_MIN_NS`] times one of this many powers of two. The usual latency is known only at the end of a
 /// phase, so the load generator counts for each of these limits.
 pub const OCTAVES: usize = 8;

@@ -49,17 +49,22 @@ pub fn limit(value: f64) -> String {
     }
 }
 
-/// Formats seconds: `85.3 µs`, `1.2 ms`, `3.4 s`, `2 min 5 s`. An infinite time, such as that of a lost delivery, is `never`.
+/// Formats seconds: `85.3 µs`, `1.2 ms`, `3.4 s`, `2 min 5 s`, `2 h 12 min`. An infinite time, such as that of a lost delivery, is `never`.
 #[must_use]
 pub fn seconds(value: f64) -> String {
     if value == f64::INFINITY {
         return "never".to_owned();
     }
     if value >= 60.0 {
-        let whole = value.round() as u64;
+        let (parts, unit, part) = if value >= 7200.0 {
+            (value / 60.0, "h", "min")
+        } else {
+            (value, "min", "s")
+        };
+        let whole = parts.round() as u64;
         return match whole % 60 {
-            0 => format!("{} min", whole / 60),
-            rest => format!("{} min {rest} s", whole / 60),
+            0 => format!("{} {unit}", whole / 60),
+            rest => format!("{} {unit} {rest} {part}", whole / 60),
         };
     }
     let (scaled, unit) = match value.abs() {
@@ -209,6 +214,10 @@ mod tests {
         assert_eq!(
             [seconds(0.0), seconds(15e-9), seconds(120.0)],
             ["0 s", "15 ns", "2 min"]
+        );
+        assert_eq!(
+            [7199.0, 7200.0, 7936.0].map(seconds),
+            ["119 min 59 s", "2 h", "2 h 12 min"]
         );
     }
 

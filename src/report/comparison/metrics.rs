@@ -81,7 +81,17 @@ pub(super) fn specs<'a>(
         // A phase that runs in parallel with one with events would only repeat its recovery.
         let measures = compared().filter(|one| has_events || one.topic() != Topic::Recovery);
         let of_application = OF_APPLICATIONS.into_iter().filter(|_| has_application);
-        let measures = of_application.chain(measures).chain(IF_MEASURED);
+        let timed = first.plan.timed_goals().into_iter().filter(|(phase, _)| {
+            first
+                .plan
+                .phases
+                .get(*phase)
+                .is_some_and(|phase| phase.name == name)
+        });
+        let measures = of_application
+            .chain(measures)
+            .chain(IF_MEASURED)
+            .chain(timed.map(|(_, measure)| measure));
         specs.extend(measures.map(|measure| MetricSpec {
             name: format!("{name}: {}", measure.title()),
             metric: AnyMetric::Phase(0, Part::Whole, measure),

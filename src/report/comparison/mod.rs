@@ -532,6 +532,26 @@ mod tests {
     }
 
     #[test]
+    fn the_verdict_names_the_policy_and_the_seed_that_differed() {
+        let only = |variant: usize| {
+            let mut recording = lru_flood();
+            recording.variants = vec![recording.variants.remove(variant)];
+            recording
+        };
+        let mut other = only(1);
+        other.plan.seed = 7;
+        let labels = [0, 1].map(|variant| only(variant).variants.remove(0).label);
+        let expected = format!(
+            "Run B differs in maxmemory-policy ({} instead of {}) and seed (7 instead of {}).",
+            labels[1],
+            labels[0],
+            only(0).plan.seed
+        );
+        let told = verdict::verdict(&[("a".to_owned(), only(0)), ("b".to_owned(), other)]);
+        assert!(told.ends_with(&expected), "{told}");
+    }
+
+    #[test]
     fn a_small_change_of_a_speed_measured_once_is_noise() {
         let (_, figures) = compared(zipf_read(), zipf_read());
         let verdict = |name: &str, factor: f64| {

@@ -12,7 +12,9 @@ use cachebench_model::recording::metric::phase_names;
 use cachebench_model::recording::records::{Outcome, Recording, VariantRecord};
 use cachebench_model::recording::starved::suffers;
 use cachebench_model::stats::format;
-use cachebench_verdicts::gate::comparable::matching_variants;
+use cachebench_verdicts::gate::comparable::{
+    Difference, differences, eviction_differences, matching_variants,
+};
 
 /// Equal servers that are measured one after the other differ by about 15% in speed, however often each run repeats.
 pub(super) const SPEED_FACTOR: f64 = 1.3;
@@ -42,6 +44,38 @@ struct Findings {
     has_compared: bool,
     /// Whether a difference was put down to the calibration.
     is_tolerated: bool,
+}
+
+/// Names what was different in the run with this `index`, with the values that are short enough for a sentence.
+fn what_differed(first: &Recording, other: &Recording, index: usize) -> Option<String> {
+    const VALUE_MAX: usize = 40;
+    const LISTED_MAX: usize = 3;
+    let told = |difference: &Difference| {
+        let Difference {
+            what, first, other, ..
+        } = difference;
+        if [first, other]
+            .iter()
+            .all(|value| (1..=VALUE_MAX).contains(&value.len()))
+        {
+            format!("{what} ({other} instead of {first})")
+        } else {
+            what.clone()
+        }
+    };
+    let found = [
+        eviction_differences(first, other),
+        differences(first, other),
+    ]
+    .concat();
+    let all: Vec<String> = found.iter().map(told).collect();
+    (!all.is_empty()).then(|| {
+        format!(
+            "Run {} differs in {}.",
+            letter(index),
+            format::list(&all, LISTED_MAX)
+        )
+    })
 }
 
 /// Returns the verdicts on all recordings after the first.
@@ -108,6 +142,11 @@ pub(super) fn verdict(recordings: &[(String, Recording)]) -> String {
     ];
     let caveats = caveats.into_iter().filter(|(applies, _)| *applies);
     sentences.extend(caveats.map(|(_, text)| text.to_owned()));
+    sentences.extend(
+        (1..)
+            .zip(others)
+            .filter_map(|(index, (_, other))| what_differed(first, other, index)),
+    );
     sentences.join(" ")
 }
 

@@ -108,10 +108,10 @@ pub(crate) fn either(long: impl Into<Text>, short: impl Into<Text>) -> Text {
     detail(long) + brief(short)
 }
 
-/// A timestamp in RFC 3339. Pages show it without fractions of a second.
-pub(crate) fn time(timestamp: &str) -> Text {
+/// Formats a timestamp in RFC 3339 without fractions of a second.
+pub(crate) fn time(timestamp: &str) -> String {
     let whole = timestamp.split(['.', 'Z']).next().unwrap_or_default();
-    either(format!("{} UTC", whole.replace('T', " ")), timestamp)
+    format!("{} UTC", whole.replace('T', " "))
 }
 
 impl From<String> for Text {

@@ -281,7 +281,7 @@ fn baseline_of(parts: &Parts<'_>) -> Option<String> {
         Some(format!(
             "{}, recorded {}",
             of_recording(stored),
-            stored.started_at
+            super::document::time(&stored.started_at)
         ))
     })
 }

@@ -92,7 +92,7 @@ pub(super) fn with_figures(recording: &Recording, figures: &[VariantFigures]) ->
     if !has_goal {
         draft.say(objective::met_only_with(&run));
         let reversed = worst_second::reversal(&run, &mut draft);
-        draft.say(reversed);
+        draft.say(reversed.or_else(|| worst_second::moment(&run, &draft)));
     }
     add_other_phases(&run, &mut draft);
     if !warm_log::tell(&run, has_goal, &mut draft) {

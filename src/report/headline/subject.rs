@@ -19,6 +19,8 @@ const LEVEL: f64 = 0.99;
 const TIME_FACTOR: f64 = 2.0;
 const RATE_FACTOR: f64 = 1.5;
 const AMOUNT_FACTOR: f64 = 1.05;
+/// The time to a goal does not depend on speed, but is known only to an interval of the timeline.
+const GOAL_FACTOR: f64 = 1.2;
 
 #[derive(Debug, Clone)]
 pub(crate) struct Subject<'a> {
@@ -257,6 +259,9 @@ impl<'a> Subject<'a> {
             Unit::Share => {
                 let variance = (low * (1.0 - low) + high * (1.0 - high)) / trials.max(1.0);
                 high - low > 1.5 * variance.sqrt()
+            }
+            Unit::Seconds if matches!(self.selector, Selector::Requests(_, measure) if measure.goal().is_some()) => {
+                high > GOAL_FACTOR * low
             }
             Unit::Seconds => high > TIME_FACTOR * low,
             Unit::Rate => high > RATE_FACTOR * low,

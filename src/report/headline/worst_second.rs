@@ -1,4 +1,4 @@
-//! Says so if the variant with the fewest misses has the higher peak, since the peak is what
+//! Says when the worst second was, and whether the variant with the fewest misses has the higher peak, since the peak is what
 //! overloads a database.
 
 use super::draft::Draft;
@@ -7,10 +7,38 @@ use super::run::Run;
 use super::subject::Subject;
 use cachebench_model::plan::compared::Dimension;
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure};
+use cachebench_model::stats::format;
 
 /// The largest of many random counts scatters by less than the root of the count, so chance rarely
 /// puts two peaks this many standard deviations apart.
 const DEVIATIONS: f64 = 3.0;
+
+/// Says when the highest peak of misses came, if the answer is about that.
+pub(super) fn moment(run: &Run<'_>, draft: &Draft) -> Option<String> {
+    let AnyMetric::Phase(phase, Part::Whole, PhaseMeasure::PeakMisses) =
+        draft.series.first()?.metric?
+    else {
+        return None;
+    };
+    let peaks = run.variants.iter().flat_map(|variant| {
+        let repetitions = variant.record.repetitions.iter();
+        repetitions.filter_map(|repetition| {
+            Some((
+                variant.label,
+                repetition.phases.get(phase)?.peak_misses.as_ref()?,
+            ))
+        })
+    });
+    let (label, peak) = peaks.max_by_key(|(_, peak)| peak.count)?;
+    let when = match peak.second? {
+        0 => "at the start of the phase".to_owned(),
+        second => format!("{} into the phase", format::seconds(second as f64)),
+    };
+    Some(format!(
+        "The highest peak came {when}{}.",
+        run.with(&[label])
+    ))
+}
 
 pub(super) fn reversal(run: &Run<'_>, draft: &mut Draft) -> Option<String> {
     let deciding = draft.series.first()?.metric?;

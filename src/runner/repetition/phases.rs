@@ -1,6 +1,6 @@
 //! Runs the phases of a repetition, and records their results.
 
-use cachebench_targets::LocalSocketExt as _;
+use cachebench_targets::{LocalSocketExt as _, RunningTargetExt as _};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -21,18 +21,18 @@ use crate::unclear_reads::ServerReads;
 use crate::{
     Event, PhaseLength, Progress, Run, RunEnd, RunError, detect_cluster, to_recording, warnings,
 };
-use cachebench_loadgen::server_address::Peer;
 use cachebench_loadgen::{LoadError, PhaseProgress, PhaseResult, Share, TraceReplay, run_share};
 use cachebench_model::OperationExt as _;
 use cachebench_model::plan::{Action, Capacity, Phase, PhaseEnd};
 use cachebench_model::recording::counts::Portion;
 use cachebench_model::recording::warning::{Kind, Warning};
 use cachebench_targets::calibrate_maxmemory::calibrated_start;
-use cachebench_targets::{ClusterControl, RunningTarget, SharedCore};
+use cachebench_targets::{RunningTarget, SharedCore};
 use cachebench_traffic::phase::own_data::OwnData;
 
 use super::RepetitionState;
 use super::jobs::{jobs, replaying};
+use super::state::node_name;
 use super::{guarded, initial_keys};
 use cachebench_loadgen::StopFlagExt as _;
 use cachebench_loadgen::TraceReplayExt as _;
@@ -152,6 +152,7 @@ impl Run<'_> {
                 self.plan,
                 index..index + phases.len(),
                 state.server.access(),
+                state.origin,
             );
         }
         let result = self.load(state, index, phases);
@@ -196,19 +197,14 @@ impl Run<'_> {
         let nodes = NodeFigures::begin(self.plan, index, phases, &state.server, self.is_first());
         let core = self.share_core(&state.server);
         state.spare_cores = core.as_ref().map(SharedCore::others).unwrap_or_default();
+        state.server.begin_states();
         let mut driven = self
             .drive(state, index, phases)
             .map_err(|fault| self.fault(state, &format!("phase `{}`", first.name), &fault))?;
         let began = driven.first().map(|one| Duration::from_nanos(one.began_ns));
         let late = self.late_start(state, &first.name, began.unwrap_or_default());
         self.warn(late);
-        // The server's CPU time cannot be divided between parallel phases.
-        let cpu_quota = before.cpu_quota();
-        let mut seen = match driven.len() {
-            1 => before.until_now(&mut state.server),
-            _ => Seen::default(),
-        };
-        seen.cpu_quota = cpu_quota;
+        let mut seen = before.after_phases(&mut state.server, &driven);
         seen.shared_delay_s = core.map(|core| core.server_delayed_s());
         if let Some(first) = driven.first_mut() {
             state.known = std::mem::take(&mut first.known);
@@ -264,6 +260,7 @@ impl Run<'_> {
         stalls::add_to(&mut record, &driven, &state.nodes());
         record.left_out = state.left_out.pop_front().flatten().map(Portion::of);
         record.unix_socket = state.server.uses_socket();
+        record.has_real_clock = state.server.virtual_age().is_none();
         record.batched =
             self.takes_turns() && load.recorded.as_ref().is_some_and(|trace| trace.is_log());
         let reactions = self
@@ -322,8 +319,7 @@ impl Run<'_> {
         if let [phase] = phases
             && let (Some(load), true) = (phase.load(), state.application.is_some())
         {
-            let driven = self.drive_application(state, index, load)?;
-            return Ok(vec![driven]);
+            return Ok(vec![self.drive_application(state, index, load)?]);
         }
         let (known, mut slot_load) = (std::mem::take(&mut state.known), state.slot_load.take());
         let mut jobs = jobs(self.plan, state, index, phases);
@@ -357,7 +353,8 @@ impl Run<'_> {
                 slot_load.look();
             }
             self.checks.look(now, self.interrupt);
-            observer.on(Event::Progress(&recent.progress(now)));
+            let servers = || state.servers_now(slot_load.as_ref());
+            observer.on_progress(&recent.progress(now), &servers);
         };
         let events = hand
             .as_ref()
@@ -474,12 +471,6 @@ pub(super) fn record_slot_load(state: &mut RepetitionState) {
         .slot_load
         .take()
         .map(|slot_load| slot_load.record(|node| node_name(hand.as_ref(), node)));
-}
-
-/// Returns the name that workloads use for a node, such as `master 1`, or its address if it was added later.
-pub(super) fn node_name(cluster: Option<&ClusterControl>, node: &Peer) -> String {
-    let known = cluster.and_then(|cluster| cluster.name(node));
-    known.unwrap_or_else(|| node.to_string())
 }
 
 /// Lets `jobs` replay the traces `replays`. Returns warnings about traces without times.

@@ -1,9 +1,11 @@
 //! The server, the counters and the results so far of the repetition that is running.
 
 use std::collections::VecDeque;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
+use crate::ServersNow;
 use crate::events::MissedEvent;
 use crate::slot_load::SlotLoad;
 use cachebench_application::Application;
@@ -12,7 +14,7 @@ use cachebench_loadgen::replay::{Batching, Databases, TraceReplay};
 use cachebench_loadgen::server_address::Peer;
 use cachebench_loadgen::{KeyHistory, Share, SubscriberShare};
 use cachebench_model::recording::records::Repetition;
-use cachebench_targets::RunningTarget;
+use cachebench_targets::{ClusterControl, RunningTarget};
 use cachebench_traffic::Births;
 
 /// The state of the repetition that is running.
@@ -59,9 +61,29 @@ pub(crate) struct RepetitionState {
     /// Whether the recording does not get this repetition, because results of other parts are missing.
     pub(super) is_left_out: bool,
     pub(crate) repetition: Repetition,
+    /// `used_memory` in the latest sample of INFO; 0 without one.
+    pub(crate) used_bytes: Arc<AtomicU64>,
+}
+
+/// Returns the name that workloads use for a node, such as `master 1`, or its address if it was added later.
+pub(super) fn node_name(cluster: Option<&ClusterControl>, node: &Peer) -> String {
+    let known = cluster.and_then(|cluster| cluster.name(node));
+    known.unwrap_or_else(|| node.to_string())
 }
 
 impl RepetitionState {
+    /// `slot_load` is that of the running phase, which has taken it out of the state.
+    pub(crate) fn servers_now(&self, slot_load: Option<&SlotLoad>) -> ServersNow {
+        let cluster = self.server.cluster_control();
+        let nodes = slot_load.into_iter().flat_map(SlotLoad::requests_by_node);
+        ServersNow {
+            used_bytes: Some(self.used_bytes.load(Ordering::Relaxed)).filter(|bytes| *bytes > 0),
+            requests_by_node: nodes
+                .map(|(node, requests)| (node_name(cluster.as_ref(), &node), requests))
+                .collect(),
+        }
+    }
+
     /// Tells a replay what it must know about this repetition.
     pub(super) fn prepare(&self, replay: &TraceReplay, is_batched: bool) {
         replay.share(&self.databases);

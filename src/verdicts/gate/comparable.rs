@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::{in_words, same_templates};
 use cachebench_model::plan::compared::SEPARATOR;
-use cachebench_model::plan::{Action, Client, Phase, Plan, Target};
+use cachebench_model::plan::{Action, Capacity, Client, Phase, Plan, Target};
 use cachebench_model::recording::records::{Machine, Recording};
 use cachebench_stored::plan::as_stored;
 use cachebench_workload::permission::prefix_of;
@@ -84,6 +84,37 @@ pub fn differences(first: &Recording, other: &Recording) -> Vec<Difference> {
     let mut found = of_each_variant(first, other, of_setups);
     found.sort_by_key(|one| !one.aspect.makes_incomparable());
     found
+}
+
+/// Returns the differences in the two directives that [`differences`] leaves out. A `maxmemory` that cachebench has set is left out here
+/// too, because it follows from the workload's `capacity`.
+pub fn eviction_differences(first: &Recording, other: &Recording) -> Vec<Difference> {
+    let is_configured = [first, other]
+        .iter()
+        .all(|recording| recording.plan.capacity == Capacity::AsConfigured);
+    let names = [
+        Some("maxmemory-policy"),
+        is_configured.then_some("maxmemory"),
+    ];
+    let value = |recording: &Recording, variant: usize, name: &str| {
+        let mut own = recording.variants[variant].directives.iter();
+        let own = own.rfind(|directive| directive.name == name);
+        own.map_or_else(
+            || setting(&recording.setup_of(variant), name),
+            |directive| directive.value.clone(),
+        )
+    };
+    let found = matching_variants(first, other)
+        .into_iter()
+        .flat_map(|(a, b)| {
+            names.into_iter().flatten().map(move |name| Difference {
+                aspect: Aspect::Configuration,
+                what: name.to_owned(),
+                first: value(first, a, name),
+                other: value(other, b, name),
+            })
+        });
+    without_repetitions(found.filter(|difference| difference.first != difference.other))
 }
 
 /// Collects what `differences` finds between the matching variants of two recordings, which can have their own loads and targets.

@@ -43,6 +43,16 @@ pub fn verdict(plan: &Plan, expectation: &Expectation, variant: &VariantRecord) 
     }
 }
 
+/// Whether `expectation` is about the time until a goal that `variant` never reached. A verdict cannot store an infinite time.
+pub fn has_missed_goal(plan: &Plan, expectation: &Expectation, variant: &VariantRecord) -> bool {
+    let has_goal = |metric: &AnyMetric| matches!(metric, AnyMetric::Phase(_, _, measure) if measure.goal().is_some());
+    let mut times = expectation
+        .metrics()
+        .filter(has_goal)
+        .filter_map(|metric| Selector::of(plan, metric)?.value(variant));
+    times.any(f64::is_infinite)
+}
+
 /// Returns the range of a hit ratio if the replayed log is too short to tell whether it meets `expectation`.
 pub fn open_range(
     plan: &Plan,

@@ -34,9 +34,17 @@ pub fn of(plan: &Plan) -> Vec<Figure> {
                     && *measure != PhaseMeasure::ByteMissRatio
                     && (space.is_none() || measure.is_of_space())
             });
-            figures.extend(measures.map(|(name, measure)| {
+            let timed = plan
+                .timed_goals()
+                .into_iter()
+                .filter(|(own, _)| *own == index && space.is_none());
+            let measures = measures
+                .map(|(_, measure)| measure)
+                .chain(timed.map(|(_, measure)| measure));
+            figures.extend(measures.map(|measure| {
+                let name = measure.name();
                 let of_space = space.map(|space| format!("{space}.{name}"));
-                let names = of_space.into_iter().chain([name.to_owned()]);
+                let names = of_space.into_iter().chain([name]);
                 let names = names.flat_map(|name| [format!("{}.{name}", phase.name), name]);
                 let names: Vec<String> = names.collect();
                 Figure {

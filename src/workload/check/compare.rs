@@ -147,7 +147,7 @@ fn directives_of(
 ) -> Option<Vec<Directive>> {
     let ((name, span), (values, values_span)) = (name.get()?, values.get()?);
     let name = name.to_ascii_lowercase();
-    if Dimension::OF_THE_PLAN.contains(&name.as_str()) {
+    if Dimension::needs_plans(&name) {
         let labels = values.iter().filter_map(Spanned::get);
         let of_label = |(DirectiveValue(label), _): (&DirectiveValue, _)| Directive {
             name: name.clone(),
@@ -193,7 +193,7 @@ fn with(
     application: Option<&Application>,
 ) -> Variant {
     // The workload already has the value of such a setting, and `compare` only its label.
-    let is_written = Dimension::OF_THE_PLAN.contains(&directive.name.as_str());
+    let is_written = Dimension::needs_plans(&directive.name);
     let part = match is_written {
         true => directive.value.clone(),
         false => label_of_directive(directive, index),

@@ -19,8 +19,8 @@ pub(crate) struct Combination {
 }
 
 pub(super) struct Entry {
-    /// One of [`Dimension::OF_THE_PLAN`].
-    pub(super) name: &'static str,
+    /// One of [`Dimension::OF_THE_PLAN`], or the path of a setting of one key space.
+    pub(super) name: String,
     pub(super) items: Vec<Item>,
 }
 
@@ -32,17 +32,40 @@ pub(super) struct Item {
     pub(super) is_named: bool,
 }
 
-/// The setting that a key of `compare` stands for; `None` for a directive.
-pub(super) fn setting_named(key: &str) -> Option<&'static str> {
-    match key.to_ascii_lowercase().as_str() {
-        "value_size" | "value-size" => Some(Dimension::VALUES),
-        key => Dimension::OF_THE_PLAN.into_iter().find(|name| *name == key),
+/// The setting that a key of `compare` stands for; `None` for a directive. `spaces` are the names of the key spaces.
+pub(super) fn setting_named(key: &str, spaces: &[String]) -> Option<String> {
+    if key.starts_with(Dimension::OF_KEYS) {
+        return Some(key.to_owned());
     }
+    if key
+        .split_once('.')
+        .is_some_and(|(first, _)| spaces.iter().any(|space| space == first))
+    {
+        return Some(format!("{}{key}", Dimension::OF_KEYS));
+    }
+    let name = match key.to_ascii_lowercase().as_str() {
+        "value_size" | "value-size" => Dimension::VALUES,
+        key => Dimension::OF_THE_PLAN
+            .into_iter()
+            .find(|name| *name == key)?,
+    };
+    Some(name.to_owned())
+}
+
+/// The names of the key spaces in a workload, or of its settings of `keys` if it has no spaces.
+pub(super) fn spaces(tree: &Node) -> Vec<String> {
+    let Some(Content::Map(entries)) = field(tree, "keys").map(|keys| &keys.content) else {
+        return Vec::new();
+    };
+    entries
+        .iter()
+        .filter_map(|(name, _)| Some(name.text()?.to_owned()))
+        .collect()
 }
 
 impl Entry {
     /// `None` if `values` has a problem, or no value at all, as after `--set compare.clients=`.
-    pub(super) fn read(name: &'static str, values: &Node, problems: &ProblemList) -> Option<Self> {
+    pub(super) fn read(name: &str, values: &Node, problems: &ProblemList) -> Option<Self> {
         let unnamed = |node: Node| Item {
             label: label(name, &node),
             node,
@@ -86,15 +109,18 @@ impl Entry {
                 item.label = format!("{} #{}", item.label, index + 1);
             }
         }
-        Some(Self { name, items })
+        Some(Self {
+            name: name.to_owned(),
+            items,
+        })
     }
 
     pub(super) fn dimension(&self) -> Dimension {
-        let numbers = self.items.iter().map(|item| number(self.name, &item.node));
+        let numbers = self.items.iter().map(|item| number(&self.name, &item.node));
         let numbers: Vec<(f64, &str)> = numbers.collect::<Option<_>>().unwrap_or_default();
         let has_one_unit = numbers.windows(2).all(|pair| pair[0].1 == pair[1].1);
         Dimension {
-            name: self.name.to_owned(),
+            name: self.name.clone(),
             labels: self.items.iter().map(|item| item.label.clone()).collect(),
             numbers: numbers
                 .iter()
@@ -115,7 +141,7 @@ impl Entry {
             return;
         };
         let tree = &mut combination.tree;
-        let written = match self.name {
+        let written = match self.name.as_str() {
             Dimension::TARGET => write_target(node, combination),
             Dimension::CAPACITY => write_capacity(node, tree),
             Dimension::VALUES => {
@@ -124,6 +150,7 @@ impl Entry {
             }
             Dimension::RATE => write_rate(node, tree),
             Dimension::TTL => write_ttl(node, tree),
+            path if path.starts_with(Dimension::OF_KEYS) => write_in_space(path, node, tree),
             name => overrides::set_in_every_phase(tree, name, node),
         };
         if let Err(message) = written {
@@ -174,8 +201,10 @@ fn text_in<'a>(node: &'a Node, keys: &[&'static str]) -> Option<(&'a str, &'stat
 /// A value in its base unit, and a name for this unit if the setting has several.
 fn number(name: &str, node: &Node) -> Option<(f64, &'static str)> {
     let (text, key) = text_in(node, &["poisson", "fixed", "keys", "bytes"])?;
-    let number = match name {
-        Dimension::CLIENTS | Dimension::PIPELINE => quantity::count(text).ok()? as f64,
+    let number = match Dimension::setting(name) {
+        Dimension::CLIENTS | Dimension::PIPELINE | "count" | "elements" => {
+            quantity::count(text).ok()? as f64
+        }
         Dimension::RATE => quantity::rate(text).ok()?,
         Dimension::VALUES => quantity::bytes(text).ok()? as f64,
         Dimension::TTL => quantity::duration(text).ok()?.as_secs_f64(),
@@ -191,6 +220,7 @@ fn number(name: &str, node: &Node) -> Option<(f64, &'static str)> {
 }
 
 fn label(name: &str, node: &Node) -> String {
+    let name = name.trim_start_matches(Dimension::OF_KEYS);
     let label = match (name, text_in(node, &["fixed", "keys", "bytes"])) {
         (Dimension::TARGET, _) => label_of_target(node).unwrap_or_else(|| name.to_owned()),
         (_, Some((text, _))) if number(name, node).is_some_and(|(_, unit)| unit == "keys") => {
@@ -268,6 +298,16 @@ fn write_target(node: &Node, combination: &mut Combination) -> Result<(), String
         None => put(&mut combination.tree, Dimension::TARGET, target.clone()),
     }
     Ok(())
+}
+
+fn write_in_space(path: &str, node: &Node, tree: &mut Node) -> Result<(), String> {
+    let known = spaces(tree);
+    match path.trim_start_matches(Dimension::OF_KEYS).split_once('.') {
+        Some((space, _)) if !known.iter().any(|name| name == space) => {
+            Err(words::unknown("key space", space, &known))
+        }
+        _ => overrides::set(tree, path, node.clone(), node.span),
+    }
 }
 
 /// A number of keys keeps the `tolerance` of the workload.

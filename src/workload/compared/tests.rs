@@ -178,3 +178,38 @@ fn a_compared_ttl_is_that_of_the_application() {
     };
     assert_eq!([ttl_s(0), ttl_s(1)], [1, 60]);
 }
+
+#[test]
+fn a_setting_of_one_key_space_leaves_the_others_alone() {
+    let text = |entry: &str| {
+        format!(
+            "keys: {{ pages: {{ count: 9, rate: 9/s }}, carts: {{ count: 9, rate: 9/s, ttl: 1h }} }}\nphases: [ traffic: {{ for: 1s }} ]\ncompare: {{ {entry}: [1m, 5m] }}"
+        )
+    };
+    for entry in ["pages.ttl", "keys.pages.ttl"] {
+        let plan = crate::parse(&text(entry)).unwrap();
+        let ttls = |variant| {
+            let spaces = &plan
+                .of_variant(variant)
+                .key_traffic
+                .as_ref()
+                .unwrap()
+                .spaces;
+            spaces.iter().map(|space| space.ttl).collect::<Vec<_>>()
+        };
+        let after = |minutes: u64| {
+            cachebench_model::plan::Ttl::After(std::time::Duration::from_secs(60 * minutes))
+        };
+        assert_eq!(
+            [ttls(0), ttls(1)],
+            [[after(1), after(60)], [after(5), after(60)]]
+        );
+        assert_eq!(plan.variants[1].label, "pages.ttl 5m");
+    }
+    assert!(
+        crate::parse(&text("keys.page.ttl"))
+            .unwrap_err()
+            .to_string()
+            .contains("`pages`")
+    );
+}

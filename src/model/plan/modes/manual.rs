@@ -62,11 +62,14 @@ mod tests {
         let mut groups: Vec<(String, Vec<&str>)> = Vec::new();
         for setting in settings() {
             let text = match setting.decisions[mode as usize] {
-                Decision::Yes | Decision::Above => continue,
+                // A refusal gives its reason and a next step itself.
+                Decision::Yes | Decision::Above | Decision::No(_) => continue,
                 Decision::As(how) => format!("yes: {how}"),
                 Decision::Same(why) => format!("no effect: {why}"),
-                Decision::Warns(text) => text.to_owned(),
-                Decision::No(why) => format!("cannot {}, {why}", mode.verb()),
+                Decision::Warns(text) => text
+                    .split_once("; ")
+                    .map_or(text, |(effect, _advice)| effect)
+                    .to_owned(),
             };
             match groups.iter_mut().find(|(known, _)| *known == text) {
                 Some((_, names)) => names.push(setting.name),

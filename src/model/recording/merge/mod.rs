@@ -99,7 +99,7 @@ fn add_phase(mine: &mut PhaseRecord, theirs: &PhaseRecord) -> Result<(), Damaged
         client_delayed_s, client_stall_ns, reconnects, cluster, warm_start,
         // See `add_methods`.
         shared_core: _, unix_socket: _, staggered: _, concurrent: _, batched: _, requests_by_worker: _, coalesced: _,
-        peak_misses: _, peak_errors: _, peak_queries: _, lengths: _, replies: _, blocked: _, outages: _, cpu_quota: _,
+        peak_misses: _, peak_errors: _, peak_queries: _, lengths: _, replies: _, blocked: _, outages: _, cpu_quota: _, cache_timeline: _, has_real_clock: _,
         unspecific_error: _, stalls: _, latency_by_node: _, // See `add_details` and `add_stalls`.
         // These follow from the sums.
         throughput: _, offered_rate: _,
@@ -184,8 +184,15 @@ fn add_details(mine: &mut PhaseRecord, theirs: &PhaseRecord) {
     mine.peak_errors = Peak::of_sum([&mine.peak_errors, &theirs.peak_errors]);
     // Like the other results of an application, see `leave_out`.
     mine.peak_queries = None;
+    // Each process has had a virtual clock of its own.
+    mine.cache_timeline = None;
+    mine.has_real_clock &= theirs.has_real_clock;
     // All processes see the same collections, so their lengths do not add up.
-    let lengths = mine.lengths.into_iter().chain(theirs.lengths);
+    let lengths = mine
+        .lengths
+        .take()
+        .into_iter()
+        .chain(theirs.lengths.clone());
     mine.lengths = lengths.max_by_key(|lengths| lengths.peak);
 }
 

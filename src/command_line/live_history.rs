@@ -1,0 +1,163 @@
+//! Keeps the recent figures of a running phase for the live view, and notes the times in which requests wait.
+
+use std::collections::VecDeque;
+
+use cachebench_loadgen::PhaseProgress;
+use cachebench_model::recording::stalls::{SlowLimit, USUAL_QUANTILE};
+use cachebench_model::stats::format;
+use cachebench_runner::{Progress, ServersNow};
+
+/// The time between two moments, each of which is one column of a chart.
+const STEP_S: f64 = 0.5;
+/// No chart is wider.
+const MOMENTS_MAX: usize = 100;
+const WAITS_MAX: usize = 3;
+
+#[derive(Debug, Clone, Default)]
+pub(super) struct Moment {
+    pub(super) rate: f64,
+    pub(super) p99_s: Option<f64>,
+    pub(super) hit_ratio: Option<f64>,
+    pub(super) used_bytes: Option<f64>,
+    /// The requests per second that each node was sent.
+    pub(super) node_rates: Vec<f64>,
+}
+
+/// A time in which requests waited far longer than usual. Only the report can tell its cause, which may be cachebench itself.
+#[derive(Debug, Clone, Copy, PartialEq)]
+struct Wait {
+    from_s: f64,
+    until_s: f64,
+    longest_s: f64,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct History {
+    /// The oldest first.
+    pub(super) moments: VecDeque<Moment>,
+    /// The names of the nodes, with their requests at the last moment.
+    pub(super) nodes: Vec<(String, u64)>,
+    pub(super) elapsed_s: f64,
+    before: PhaseProgress,
+    waits: VecDeque<Wait>,
+    /// Since when requests are in flight without any reply.
+    silent_since_s: Option<f64>,
+}
+
+impl History {
+    /// Adds a moment if one is due, and returns whether it was.
+    pub(super) fn add(&mut self, progress: &Progress, servers: &dyn Fn() -> ServersNow) -> bool {
+        // Each trial of a search starts its time again.
+        if progress.elapsed_s < self.elapsed_s {
+            *self = Self::default();
+        }
+        let passed_s = progress.elapsed_s - self.elapsed_s;
+        if passed_s < STEP_S {
+            return false;
+        }
+        let ServersNow {
+            used_bytes,
+            requests_by_node,
+        } = servers();
+        let rate = |((_, now), (_, before)): (&(String, u64), &(String, u64))| {
+            now.saturating_sub(*before) as f64 / passed_s
+        };
+        self.moments.push_back(Moment {
+            rate: progress.rate,
+            p99_s: progress.p99_s,
+            hit_ratio: progress.hit_ratio,
+            used_bytes: used_bytes.map(|bytes| bytes as f64),
+            node_rates: requests_by_node.iter().zip(&self.nodes).map(rate).collect(),
+        });
+        self.moments
+            .drain(..self.moments.len().saturating_sub(MOMENTS_MAX));
+        self.note_waits(progress);
+        self.nodes = requests_by_node;
+        self.elapsed_s = progress.elapsed_s;
+        self.before = progress.so_far.clone();
+        true
+    }
+
+    fn note_waits(&mut self, progress: &Progress) {
+        let now = &progress.so_far;
+        let is_silent = now.in_flight > 0
+            && self.before.in_flight > 0
+            && now.counts.operations == self.before.counts.operations;
+        self.silent_since_s = self
+            .silent_since_s
+            .or(Some(self.elapsed_s))
+            .filter(|_| is_silent);
+        let seconds = |ns: Option<u64>| ns.unwrap_or(0) as f64 / 1e9;
+        let longest_s = seconds(now.latencies.since(&self.before.latencies).quantile_ns(1.0));
+        if longest_s
+            < SlowLimit::above(seconds(now.latencies.quantile_ns(USUAL_QUANTILE))).seconds()
+        {
+            return;
+        }
+        let until_s = progress.elapsed_s;
+        let from_s = (until_s - longest_s).max(0.0);
+        match self
+            .waits
+            .back_mut()
+            .filter(|last| last.until_s >= from_s.min(self.elapsed_s))
+        {
+            Some(last) => {
+                *last = Wait {
+                    until_s,
+                    longest_s: longest_s.max(last.longest_s),
+                    ..*last
+                }
+            }
+            None => self.waits.push_back(Wait {
+                from_s,
+                until_s,
+                longest_s,
+            }),
+        }
+        self.waits
+            .drain(..self.waits.len().saturating_sub(WAITS_MAX));
+    }
+
+    /// One line for each recent wait, the latest last.
+    pub(super) fn waits(&self) -> Vec<String> {
+        let ended = self.waits.iter().map(|wait| {
+            format!(
+                "stall at {}: requests waited up to {}",
+                format::seconds(wait.from_s.floor()),
+                format::seconds(wait.longest_s)
+            )
+        });
+        let silent = self.silent_since_s.map(|since_s| {
+            format!(
+                "no reply for {}",
+                format::seconds((self.elapsed_s - since_s).ceil())
+            )
+        });
+        ended.chain(silent).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_frozen_server_shows_while_it_lasts_and_afterwards() {
+        let mut history = History::default();
+        let mut progress = Progress::default();
+        progress.so_far.in_flight = 1;
+        let mut after_a_second = |latencies_ms: &[u64]| {
+            progress.elapsed_s += 1.0;
+            progress.so_far.counts.operations += latencies_ms.len() as u64;
+            latencies_ms
+                .iter()
+                .for_each(|ms| progress.so_far.latencies.record(ms * 1_000_000));
+            assert!(history.add(&progress, &ServersNow::default));
+            history.waits().join("; ")
+        };
+        assert_eq!(after_a_second(&[1; 20]), "");
+        assert_eq!(after_a_second(&[]), "no reply for 1 s");
+        assert_eq!(after_a_second(&[]), "no reply for 2 s");
+        assert!(after_a_second(&[2500, 1]).starts_with("stall at 1 s: requests waited up to 2."));
+    }
+}

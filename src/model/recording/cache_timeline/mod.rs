@@ -1,0 +1,130 @@
+//! The timeline of a phase in the cache's own time, which on a virtual clock and in a simulation is not the real one.
+
+pub mod recorder;
+pub mod time_to;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::records::Repetition;
+
+/// What a cache did during a phase, in seconds of its virtual clock.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct CacheTimeline {
+    /// When the phase started, in seconds since the start of the cache.
+    pub started_s: f64,
+    /// In time order and without gaps. They are shorter at the start of the phase.
+    pub intervals: Vec<CacheInterval>,
+}
+
+/// The requests of a phase in one interval of the cache's time.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct CacheInterval {
+    /// When the interval started, in seconds since the start of the phase.
+    pub at_s: f64,
+    /// The length of the interval in seconds.
+    pub length_s: f64,
+    /// Number of requests, counted like `operations` of the phase.
+    pub operations: u64,
+    /// Number of reads that found their key.
+    pub hits: u64,
+    /// Number of reads that did not find their key.
+    pub misses: u64,
+    /// The misses in the worst second of the interval, or in the second to which a shorter interval belongs.
+    pub peak_misses: u64,
+    /// The cache at the end of the interval; absent if it is unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub state: Option<CacheState>,
+}
+
+/// A cache at one moment. Its counters start at 0 with the repetition.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct CacheState {
+    /// `used_memory` in bytes; 0 for a simulated cache whose size is a number of keys.
+    pub used_memory_bytes: u64,
+    /// Number of keys in all databases.
+    pub keys: u64,
+    /// Number of keys removed by `maxmemory`.
+    pub evicted_keys: u64,
+    /// Number of keys removed by their TTL.
+    pub expired_keys: u64,
+}
+
+impl CacheInterval {
+    pub fn end_s(&self) -> f64 {
+        self.at_s + self.length_s
+    }
+
+    pub fn reads(&self) -> u64 {
+        self.hits.saturating_add(self.misses)
+    }
+
+    /// Adds the counts of a `later` interval, and takes its state.
+    pub fn absorb(&mut self, later: &Self) {
+        self.operations = self.operations.saturating_add(later.operations);
+        self.hits = self.hits.saturating_add(later.hits);
+        self.misses = self.misses.saturating_add(later.misses);
+        self.peak_misses = self.peak_misses.max(later.peak_misses);
+        self.state = later.state.or(self.state);
+    }
+}
+
+impl CacheTimeline {
+    pub fn elapsed_s(&self) -> f64 {
+        self.intervals.last().map_or(0.0, CacheInterval::end_s)
+    }
+
+    /// Returns when the phase sent the request after its first `operations`, in seconds since the start of the cache.
+    pub fn time_after(&self, operations: u64) -> f64 {
+        let mut left = operations;
+        for interval in &self.intervals {
+            if left < interval.operations {
+                return self.started_s
+                    + interval.at_s
+                    + interval.length_s * left as f64 / interval.operations as f64;
+            }
+            left -= interval.operations;
+        }
+        self.started_s + self.elapsed_s()
+    }
+}
+
+impl Repetition {
+    /// The intervals of a phase in the cache's time, on either clock. It is empty if that time is unknown.
+    pub fn cache_intervals(&self, phase: usize) -> Vec<CacheInterval> {
+        let Some(record) = self.phases.get(phase) else {
+            return Vec::new();
+        };
+        if let Some(timeline) = &record.cache_timeline {
+            return timeline.intervals.clone();
+        }
+        let by_second = record
+            .peak_misses
+            .as_ref()
+            .map_or(&[][..], |peak| &peak.by_second);
+        let own = self
+            .timeline
+            .iter()
+            .filter(|interval| record.has_real_clock && interval.phase == phase);
+        own.map(|interval| {
+            let at_s = interval.at_s - record.started_s;
+            let seconds = by_second
+                .iter()
+                .skip(at_s as usize)
+                .take(interval.length_s.ceil() as usize);
+            CacheInterval {
+                at_s,
+                length_s: interval.length_s,
+                operations: interval.operations,
+                hits: interval.hits,
+                misses: interval.misses,
+                peak_misses: seconds
+                    .max()
+                    .copied()
+                    .unwrap_or((interval.misses as f64 / interval.length_s.max(1.0)) as u64),
+                state: None,
+            }
+        })
+        .collect()
+    }
+}
