@@ -50,7 +50,9 @@ pub struct Saved {
     pub network_bytes_per_s: Option<f64>,
     /// The number of connected replicas, minus the number of replicas whose INFO output was given.
     pub missing_replicas: i64,
-    /// Absent unless there are two outputs of each node. The rates are then means since the start of the server.
+    /// Whether a node has only one output, so that its rates are means since its start.
+    pub is_since_start: bool,
+    /// Absent unless there are two complete outputs of each node.
     pub activity: Option<Activity>,
     pub masters: Vec<Master>,
 }
@@ -274,6 +276,7 @@ impl Saved {
                 Some([from, to]) if 0 < from && from < to => (to - from) as f64 / 1e6,
                 _ => (uptime_s(last) - before.map_or(0, uptime_s)) as f64,
             };
+        self.is_since_start |= before.is_none();
         let Reads { hits, misses } = since(None).unwrap_or_default();
         self.lifetime_reads = [
             self.lifetime_reads[0] + hits as f64,

@@ -252,6 +252,15 @@ fn assert_near_truth(setup: Setup, outlook: &Outlook, rooms: &[usize]) {
 }
 
 #[test]
+fn a_watch_of_a_server_that_refuses_writes_observes_no_size() {
+    let mut capture = Server::warm(USUAL).capture(300);
+    assert!(outlook(&capture, &[]).watch.is_some());
+    capture.watch.as_mut().unwrap().segments[0].polls[9].refused_writes = 40;
+    let refused = outlook(&capture, &[]);
+    assert!(refused.watch.is_none() && refused.caveat.unwrap().contains("refuse writes"));
+}
+
+#[test]
 fn no_prediction_for_a_drawn_server_contradicts_it() {
     let mut random = Random::seed_from_u64(1);
     for case in 0..24 {

@@ -66,9 +66,9 @@ pub fn collect(given: &Given, info: Option<&Saved>) -> Result<Figures, BadInput>
     }
     Ok(Figures {
         requests_per_s,
-        is_average: given.requests_per_s.is_none()
-            && given.database_per_s.is_none()
-            && counted.is_some_and(|info| info.activity.is_none()),
+        is_average: given.database_per_s.is_none()
+            && given.requests_per_s.and(given.hit_ratio).is_none()
+            && counted.is_none_or(|info| info.is_since_start),
         hit_ratio,
         database_per_s,
         used_bytes,
@@ -80,6 +80,27 @@ pub fn collect(given: &Given, info: Option<&Saved>) -> Result<Figures, BadInput>
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_hit_ratio_since_the_start_is_an_average_even_beside_a_given_rate() {
+        let info = Saved {
+            has_rates: true,
+            is_since_start: true,
+            reads_per_s: 1000.0,
+            misses_per_s: 10.0,
+            maxmemory_bytes: Some(4000),
+            ..Saved::default()
+        };
+        let is_average = |hit_ratio| {
+            let given = Given {
+                requests_per_s: Some(5000.0),
+                hit_ratio,
+                ..Given::default()
+            };
+            collect(&given, Some(&info)).unwrap().is_average
+        };
+        assert_eq!([None, Some(0.92)].map(is_average), [true, false]);
+    }
 
     #[test]
     fn the_database_rate_comes_before_the_misses_and_used_memory_before_its_limit() {

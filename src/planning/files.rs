@@ -406,7 +406,7 @@ fn info_notes(info: &Saved) -> Vec<String> {
             "INFO shows replicas whose reads are missing here. If clients read from them, add their INFO output too.",
         ),
         (
-            info.activity.is_none(),
+            info.is_since_start,
             "A single INFO output gives only averages since the server started. Save a second one from each master a minute \
              later, at a busy time, and give both.",
         ),

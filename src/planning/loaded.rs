@@ -31,6 +31,8 @@ const COLLECTIONS: &str = "The workload writes to hashes, lists or other collect
 const ASSUMED_RATE: &str = "The source does not say how many requests there are per second, so today's rate is assumed. The load on the nodes \
  and the database depends on it. Give the real rate, as in `--rate 35k/s`.";
 
+const NEVER_WRITTEN: &str = "The workload never writes its keys, so the plan assumes that the application stores each key that it reads.";
+
 /// What the user says about the sources.
 pub struct Stated {
     pub server: Option<ServerVersion>,
@@ -45,6 +47,8 @@ pub struct Loaded {
     log: Option<Log>,
     /// A steady workload, which takes the place of the log.
     described: Option<Described>,
+    /// Whether the source is a workload that stores no key.
+    is_never_written: bool,
     sampled: Sampled,
     sizes: Option<Capture>,
     pub given: Given,
@@ -75,6 +79,7 @@ impl Loaded {
         let mut loaded = Self {
             log: None,
             described: None,
+            is_never_written: false,
             sampled_sizes: sized.map(contents::sampled_sizes),
             sampled,
             sizes: stated.sizes,
@@ -101,6 +106,7 @@ impl Loaded {
             .filter(|_| is_workload && self.sampled.capture.is_none())
             .filter(is_generated)?;
         let notes = &mut self.sampled.notes;
+        self.is_never_written = !plan.loads().any(Load::writes);
         let (described, names) = described::convert(plan, self.server, &self.rules, self.given.requests_per_s)
             .inspect_err(|obstacle| {
                 notes.push(format!(
@@ -259,10 +265,20 @@ impl Loaded {
             let cause = if is_idle { "no client has read from the server during the capture; capture it again under its usual traffic. As it is, " } else { "" };
             BadInput(format!("{cause}{}", error.text(sources.server_kind())))
         })?;
+        // The screen has room for few notes, and how the sources were read matters most for a workload.
+        let place = if self.has_sample() {
+            predictor.notes.sources.len()
+        } else {
+            0
+        };
         predictor
             .notes
             .sources
-            .extend(self.sampled.notes.iter().cloned());
+            .splice(place..place, self.sampled.notes.iter().cloned());
+        predictor
+            .notes
+            .caveats
+            .extend(self.is_never_written.then(|| NEVER_WRITTEN.to_owned()));
         Ok(then(&sources, predictor))
     }
 }

@@ -61,14 +61,18 @@ pub(crate) fn can_simulate(replay: Replay, policy: &Policy) -> bool {
 type Indexed = (usize, Class);
 
 impl ScaledTraffic {
-    /// The cache has the size at which LRU evicts keys after `age_s` idle seconds.
-    pub(super) fn draw(patterns: &[Pattern], age_s: f64) -> Self {
+    /// The cache has the size at which LRU evicts keys after `age_s` idle seconds. Also returns the keys in that cache, times the
+    /// number of ages in which misses are counted.
+    pub(super) fn draw(patterns: &[Pattern], age_s: f64) -> (Self, f64) {
         let mut random = Random::seed_from_u64(SEED);
         let (classes, length_s) = scaled(patterns, age_s, &mut random);
         let (mut cache_bytes, mut all_per_s, mut ends) = (0.0, 0.0, Vec::new());
+        let mut cached_keys = 0.0;
         for (index, class) in &classes {
             let Pattern { usage, shape, .. } = &patterns[*index];
-            cache_bytes += class.keys_and_misses(*usage, age_s)[0] * shape.memory_bytes;
+            let [keys, _] = class.keys_and_misses(*usage, age_s);
+            cached_keys += keys;
+            cache_bytes += keys * shape.memory_bytes;
             all_per_s += class.keys * events_per_s(*class, &patterns[*index]);
             ends.push(all_per_s);
         }
@@ -94,12 +98,13 @@ impl ScaledTraffic {
             } else {
                 (usage.reads, usage.stores)
             };
+            let expires = usage.ttl_s.is_finite();
             let is_counted = f64::from(turn) * AGES >= f64::from(count) * WARM_UP_AGES && !deletes;
             Touch {
                 at_ms: (1000.0 * f64::from(turn) / all_per_s) as u64,
                 key: *key,
                 bytes: sizes[index][*key as usize % sizes[index].len()],
-                ttl_ms: if usage.ttl_s.is_finite() {
+                ttl_ms: if expires {
                     (1000.0 * usage.ttl_s).ceil() as u64
                 } else {
                     0
@@ -107,19 +112,18 @@ impl ScaledTraffic {
                 counts_for: (is_counted && random.random::<f64>() < reads).then_some(index as u16),
                 deletes,
                 stores: random.random::<f64>() < stores,
-                renews: random.random::<f64>()
-                    < if usage.ttl_s.is_finite() {
-                        usage.renews
-                    } else {
-                        usage.updates
-                    },
+                renews: random.random::<f64>() < if expires { usage.renews } else { usage.updates },
             }
         };
-        Self {
-            touches: (0..count).map(touch).collect(),
+        let touches = (0..count).map(touch).collect();
+        let counted_s =
+            f64::from(count) / all_per_s.max(f64::MIN_POSITIVE) * (1.0 - WARM_UP_AGES / AGES);
+        let traffic = Self {
+            touches,
             patterns: patterns.len(),
             cache_bytes: cache_bytes as u64,
-        }
+        };
+        (traffic, cached_keys * counted_s / age_s)
     }
 }
 

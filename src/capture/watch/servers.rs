@@ -254,6 +254,10 @@ impl Servers {
         }
     }
 
+    fn refused_writes(&self) -> u64 {
+        self.masters().filter_map(crate::info::refused_writes).sum()
+    }
+
     /// Servers count OBJECT and PTTL as lookups, so only the lookups between two polls are counted, and scaled to the whole time.
     pub(super) fn poll(
         &mut self,
@@ -262,6 +266,7 @@ impl Servers {
         tracker: &Tracker,
     ) -> Result<Found, CaptureError> {
         let evicted_before = self.sum("evicted_keys").filter(|_| self.has_polled);
+        let refused_before = self.refused_writes();
         let (mut keys, mut lookups) = (Keys::new(), self.has_polled.then(Lookups::default));
         for server in &mut self.all {
             let before = std::mem::replace(&mut server.info, server.node.control.info()?);
@@ -305,6 +310,7 @@ impl Servers {
                     .sum::<u64>()
                     .saturating_sub(self.histogram_bytes()[0]),
                 evictions: evicted.unwrap_or(0),
+                refused_writes: self.refused_writes().saturating_sub(refused_before),
                 ..Poll::default()
             },
             evictions: evicted.map(|count| Evictions { count, of_keys }),

@@ -162,6 +162,9 @@ pub(super) fn observed(capture: &Capture) -> Option<String> {
         None => "no lookups counted".to_owned(),
     };
     Some(match census.largest_maxmemory(capture) {
+        _ if census.refuses_writes() => {
+            format!("{hits}, no size can be observed, because the server refuses writes")
+        }
         None => format!("{hits}, no size observed yet"),
         Some(f64::INFINITY) => format!("{hits}, all larger sizes observed"),
         Some(bytes) => format!("{hits}, sizes up to {} observed", format::bytes(bytes)),

@@ -84,6 +84,7 @@ fn pattern(
     let stream = group[0];
     let name = pattern_name(plan, stream);
     let mut options = rules.of(&name);
+    options.is_kept |= group.iter().copied().any(Stream::is_scanned);
     if options.growth == KeyGrowth::Unknown {
         let are_new = group
             .iter()

@@ -51,6 +51,17 @@ impl Stream {
         self.later.iter().chain(&self.first).any(Requests::stores)
     }
 
+    /// Such keys hit only if all of them fit, and then as often as uniformly drawn ones.
+    pub(super) fn is_scanned(&self) -> bool {
+        matches!(
+            self.members,
+            Members::Lasting {
+                order: KeyDistribution::Sequential,
+                ..
+            }
+        ) && self.later.iter().any(Requests::reads)
+    }
+
     fn overlap(&self, keys: &Range<u64>) -> u64 {
         self.keys
             .end
@@ -128,15 +139,6 @@ pub(super) fn steady(
 }
 
 fn check(measured: &[Stream], earlier: &[Stream]) -> Result<(), Obstacle> {
-    let is_scanned = |stream: &Stream| {
-        matches!(
-            stream.members,
-            Members::Lasting {
-                order: KeyDistribution::Sequential,
-                ..
-            }
-        ) && stream.later.iter().any(Requests::reads)
-    };
     let is_renewed = |early: &Stream| {
         let alike = measured
             .iter()
@@ -151,8 +153,11 @@ fn check(measured: &[Stream], earlier: &[Stream]) -> Result<(), Obstacle> {
     };
     if !measured.iter().any(Stream::stores) {
         Err("its measured requests store no keys")
-    } else if measured.iter().any(is_scanned) {
-        Err("it reads its keys in a sequence")
+    } else if measured
+        .iter()
+        .any(|stream| stream.is_scanned() && stream.ttl != Ttl::None)
+    {
+        Err("it reads keys with a TTL in a sequence")
     } else if measured.iter().enumerate().any(overlaps) {
         Err("the same keys are drawn in different ways")
     } else if !earlier

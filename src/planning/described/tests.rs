@@ -43,6 +43,20 @@ fn planned(
     traffic_factor: f64,
     database_limit_per_s: Option<f64>,
 ) -> Planned {
+    planned_for(
+        workload(spaces, "traffic: { for: 10m }"),
+        given,
+        traffic_factor,
+        database_limit_per_s,
+    )
+}
+
+fn planned_for(
+    plan: Plan,
+    given: Given,
+    traffic_factor: f64,
+    database_limit_per_s: Option<f64>,
+) -> Planned {
     let request = PlanRequest {
         traffic_factor,
         database_limit_per_s,
@@ -51,7 +65,7 @@ fn planned(
         node_types: Vec::new(),
         replicas_per_master: 0,
     };
-    let loaded = loaded(workload(spaces, "traffic: { for: 10m }"), given);
+    let loaded = loaded(plan, given);
     assert!(loaded.is_described());
     let planned = loaded.fit(traffic_factor, |sources, predictor| {
         plan_with(sources, &predictor, &request, &Wishes::default())
@@ -109,6 +123,58 @@ fn figures_that_contradict_the_workload_leave_the_plan_undecided() {
     };
     assert_eq!(verdict(1.0), Some(Verdict::Enough));
     assert_eq!(verdict(0.92), Some(Verdict::Undecided));
+}
+
+#[test]
+fn misses_that_only_a_small_cache_would_explain_leave_the_plan_undecided() {
+    let sessions = "sessions: { new: 50/s, lifetime: 10m, rate: 1000/s, ttl: 24h, sliding: true }";
+    let hits = Given {
+        hit_ratio: Some(0.97),
+        ..Given::default()
+    };
+    let queries = Given {
+        database_per_s: Some(400.0),
+        ..Given::default()
+    };
+    for given in [hits, queries] {
+        let details = planned(sessions, given, 5.0, Some(100.0)).details;
+        assert_eq!(details.verdict, Some(Verdict::Undecided));
+        assert!(details.caveat.unwrap().contains("`--maxmemory`"));
+    }
+}
+
+#[test]
+fn random_eviction_loses_living_sessions_where_lru_loses_none() {
+    let sessions = "sessions: { new: 1/s, lifetime: 30m, rate: 10/s, values: 100kb, ttl: 24h, operations: lookup }";
+    let loaded = loaded(workload(sessions, "traffic: { for: 1m }"), Given::default());
+    let policies = ["allkeys-lru", "allkeys-random"].map(str::to_owned);
+    let outlook = loaded
+        .fit(1.0, |_, predictor| predictor.outlook(&policies, &|_| ()))
+        .unwrap();
+    let hit_ratio = |policy: usize| {
+        outlook.curves[policy]
+            .curve
+            .hit_ratio(837.0 * MIB)
+            .unwrap()
+            .value
+    };
+    assert!(hit_ratio(0) > 0.999);
+    // Redis 7.0 has 77.7% with values and memory scaled down.
+    assert_near(hit_ratio(1), 0.777, 0.06);
+}
+
+#[test]
+fn keys_that_are_read_in_a_sequence_must_all_fit() {
+    let yaml = "keys: 200k\nvalues: 900b\nphases: [ save, mix: { operations: { get: 9, set: 1 }, rate: 2k/s, for: 1m } ]";
+    let answer = planned_for(
+        cachebench_workload::parse(yaml).unwrap(),
+        Given::default(),
+        2.0,
+        Some(3000.0),
+    )
+    .answer;
+    assert_near(answer.basis.requests_per_s, 2000.0, 0.01);
+    assert_near(answer.needed_cache_bytes.unwrap(), 200_000.0 * 1114.0, 0.05);
 }
 
 #[test]

@@ -34,6 +34,9 @@ pub(super) fn of(
             ", widened for fewer keys and requests",
         ),
     };
+    if !traffic.has_reads() {
+        return Some(vec![format!("{SALE}.errors == 0").into()]);
+    }
     let (hit_ratio, database) = (prediction.order.hit_ratio, prediction.order.database_per_s);
     let counted_s = timing.measured_s * share;
     let margin = margin + chance(traffic.requests_per_s() * counted_s, hit_ratio.value);

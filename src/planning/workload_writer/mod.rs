@@ -181,6 +181,10 @@ impl<'a> Traffic<'a> {
         ))
     }
 
+    fn has_reads(&self) -> bool {
+        self.model.reads_per_s() > 1e-9 * self.requests_per_s()
+    }
+
     fn requests_per_s(&self) -> f64 {
         let of_patterns = self.model.patterns.iter().map(requests_per_s);
         of_patterns.sum::<f64>() + self.model.other_misses_per_s

@@ -100,10 +100,16 @@ fn sale(traffic: &Traffic<'_>, prediction: Prediction<'_>) -> Map {
             "question",
             "Do the new nodes reach the predicted hit ratio in the sale?",
         )
-        .with(
-            "answer",
-            vec![format!("{SALE}.hit_ratio"), format!("{SALE}.latency.p99")],
-        )
+        .with("answer", vec![main_metric(traffic), format!("{SALE}.latency.p99")])
+}
+
+fn main_metric(traffic: &Traffic<'_>) -> String {
+    let metric = if traffic.has_reads() {
+        "hit_ratio"
+    } else {
+        "errors"
+    };
+    format!("{SALE}.{metric}")
 }
 
 fn small_sale(traffic: &Traffic<'_>, share: f64) -> Map {
@@ -120,7 +126,7 @@ fn small_sale(traffic: &Traffic<'_>, share: f64) -> Map {
             "question",
             "Does a scaled-down cache have the predicted hit ratio in the sale?",
         )
-        .with("answer", format!("{SALE}.hit_ratio"))
+        .with("answer", main_metric(traffic))
         .and(embedded(traffic, share))
 }
 

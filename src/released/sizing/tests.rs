@@ -157,7 +157,12 @@ fn a_short_trace_is_not_certain_of_a_full_hit_ratio() {
     let interval = |requests: u32| {
         let requests: Vec<u32> = (0..requests).map(|request| request * 7 % 40).collect();
         let answer = plan(&profile(&requests, 6.0, KeyGrowth::Same), &request(6.0)).unwrap();
-        assert!(answer.order.hit_ratio.value > 0.9999, "{:?}", answer.order);
+        // A key that the trace has not shown can get at most one of about as many requests.
+        assert!(
+            1.0 - answer.order.hit_ratio.value < 1.0 / requests.len() as f64,
+            "{:?}",
+            answer.order
+        );
         1.0 - answer.order.hit_ratio.low
     };
     assert!(interval(4000) > 0.005, "{}", interval(4000));
@@ -236,10 +241,10 @@ fn nodes_that_only_just_spare_the_database_are_not_recommended() {
             cheapest.database_per_s.value.round(),
             cheapest.satisfies_goal
         ),
-        (313.0, false)
+        (297.0, false)
     );
     assert!(
-        answer.order.database_per_s.value < 300.0,
+        answer.order.satisfies_goal && answer.order.cache_bytes > cheapest.cache_bytes,
         "{:?}",
         answer.order
     );

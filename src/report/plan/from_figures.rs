@@ -53,7 +53,7 @@ fn answer(plan: &FromFigures) -> String {
             ),
             Some(_) if plan.today.is_average => format!(
                 "Undecided for {traffic}: one output of INFO has only means since the server started, and the busiest time decides. \
-                 Give its rate with `--rate`, or add a second output from a minute later at that time."
+                 Give its figures with `--rate` and `--hit-ratio`, or add a second output from a minute later at that time."
             ),
             _ => format!(
                 "Undecided for {traffic}: no cluster of the available nodes has the {safe} that figures alone call safe. To find a smaller size, run {CAPTURE}."
@@ -67,8 +67,11 @@ fn answer(plan: &FromFigures) -> String {
         ),
         _ => String::new(),
     };
+    let goal = plan
+        .database_limit_per_s
+        .map_or(" at today's hit ratio", |_| "");
     format!(
-        "Enough for {traffic}: {}. That is generous, because figures do not show how many keys the visitors share; a third of it is often \
+        "Enough for {traffic}{goal}: {}. That is generous, because figures do not show how many keys the visitors share; a third of it is often \
          enough.{today}",
         words::order(order)
     )
@@ -103,15 +106,14 @@ fn tiles(plan: &FromFigures) -> Vec<Tile> {
     if let Some(order) = &plan.order {
         tiles.push(match today.request_bytes {
             Some(_) => network(order),
-            None => {
-                let mbit_per_s =
-                    format::estimated_count(order.busiest_master_per_s * 1024.0 * 8.0 / 1e6);
-                tile(
-                    "network",
-                    format!("{mbit_per_s} Mbit/s"),
-                    "for a master, per KB of a mean value",
-                )
-            }
+            None => tile(
+                "network",
+                format!(
+                    "{} Mbit/s",
+                    format::estimated_count(order.busiest_master_mbit_per_s)
+                ),
+                "for a master, if a value has 1 KB",
+            ),
         });
         tiles.extend(order.price_per_month.map(|price| {
             tile(

@@ -164,7 +164,10 @@ fn tiles(answer: &Answer, details: &Details) -> Vec<Tile> {
 }
 
 pub(super) fn rate(per_s: f64) -> String {
-    format!("{}/s", format::estimated_count(per_s))
+    format!(
+        "{}/s",
+        format::estimated_count(if per_s < 0.001 { 0.0 } else { per_s })
+    )
 }
 
 fn interval(order: &Order) -> String {
@@ -259,7 +262,7 @@ fn orders(answer: &Answer, details: &Details) -> Section {
             false => RowStyle::Other,
         })
         .column(name, |order| either(words::order(order), layout(order)))
-        .column("hit ratio", |order| {
+        .column_if(!details.lacks_reads, "hit ratio", |order| {
             let text = Text::from(words::hit_ratio(order.hit_ratio.value));
             Cell::from(text + brief(format!(" ({})", interval(order)))).note(Some(interval(order)))
         })

@@ -6,7 +6,7 @@ use cachebench_sizing::advice::ServerKind;
 use cachebench_sizing::answer::{
     Answer, Assumption, AssumptionKind, Goal, Order, SourceKind, VisitorCase,
 };
-use cachebench_sizing::details::{Details, Verdict};
+use cachebench_sizing::details::{Details, OpenQuestion, Verdict};
 use cachebench_sizing::words;
 
 /// The database load counts as normal if it is at most this number of times the load before the loss of a node.
@@ -27,6 +27,12 @@ pub(super) fn is_likely_enough(answer: &Answer) -> bool {
             .is_some_and(|needed| needed <= answer.order.cache_bytes as f64)
 }
 
+/// The open question with whose other answer no size is enough.
+fn decisive<'a>(answer: &Answer, details: &'a Details) -> Option<&'a OpenQuestion> {
+    let mut questions = details.open_questions.iter();
+    questions.find(|open| answer.order.satisfies_goal && !open.answers[1].order.satisfies_goal)
+}
+
 fn verdict(answer: &Answer, details: &Details) -> String {
     let traffic = format!(
         "{} traffic",
@@ -43,12 +49,16 @@ fn verdict(answer: &Answer, details: &Details) -> String {
         }
         Goal::NearBestHitRatio(_) => "comes close to the best hit ratio".to_owned(),
     };
+    let condition = decisive(answer, details)
+        .map(|open| format!(" if `{}` is right", open.answers[0].options))
+        .unwrap_or_default();
     match details.doubts.first() {
         Some(doubt) if answer.order.satisfies_goal => {
-            format!("Enough for {traffic}: {nodes}. That is generous, because {doubt}.")
+            format!("Enough for {traffic}{condition}: {nodes}. That is generous, because {doubt}.")
         }
-        None if answer.order.satisfies_goal => format!("Enough for {traffic}: {nodes}."),
+        None if answer.order.satisfies_goal => format!("Enough for {traffic}{condition}: {nodes}."),
         _ if details.verdict != Some(Verdict::Undecided)
+            && !is_likely_enough(answer)
             && !is_undecided(answer, &answer.order) =>
         {
             format!("Not enough for {traffic}: the best is {nodes}, and no available size {goal}.")
@@ -84,16 +94,12 @@ pub(super) fn detailed_sentence(answer: &Answer, details: &Details) -> String {
         open.answers[1].order.node_bytes != answer.order.node_bytes
             || open.answers[1].order.masters != answer.order.masters
     });
-    let decisive = details
-        .open_questions
-        .iter()
-        .find(|open| answer.order.satisfies_goal && !open.answers[1].order.satisfies_goal);
+    let decisive = decisive(answer, details);
     let uncertain = match decisive.or(open) {
         Some(open) if decisive.is_some() => Some(format!(
-            "One question decides whether that is enough: {} The plan assumes `{}`. With `{}`, even {} sends {} requests/s to \
+            "One question decides whether that is enough: {} With `{}`, even {} sends {} requests/s to \
              the database.",
             open.question,
-            open.answers[0].options,
             open.answers[1].options,
             words::order(&open.answers[1].order),
             format::estimated_count(open.answers[1].order.database_per_s.value),
@@ -175,7 +181,7 @@ fn todays_server(answer: &Answer, details: &Details) -> Option<String> {
             format!("You need no new nodes, because today's {server} is enough{change}: {result}.")
         }
         Verdict::Undecided if today.holds_keys => {
-            format!("Today's {server} may not be enough{change}: {result}.")
+            format!("Today's {server} may not be enough{change}: {result}, but that is uncertain.")
         }
         Verdict::Undecided => {
             format!("Today's {server} may be too small for the keys that must stay{change}.")
@@ -224,7 +230,13 @@ fn least_certain(answer: &Answer) -> Option<String> {
     let is_worst = |one: &&Assumption| {
         one.kind == AssumptionKind::VisitorShare && one.assumed == one.high.value
     };
-    let assumption = answer.assumptions.iter().find(|one| !is_worst(one))?;
+    let is_certain = |assumption: &Assumption| {
+        assumption.kind == AssumptionKind::Prediction && assumption.high.value.abs() < 0.0005
+    };
+    let assumption = answer
+        .assumptions
+        .iter()
+        .find(|one| !is_worst(one) && !is_certain(one))?;
     let then = match (&answer.if_visitors, assumption.kind) {
         (Some(case), AssumptionKind::VisitorShare) => if_visitors(case, answer),
         _ => if_wrong(assumption, &answer.order),

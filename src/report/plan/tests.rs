@@ -22,7 +22,7 @@ fn whole_page(answer: &Answer) -> String {
 fn the_sentence_says_what_to_order_and_why() {
     assert_eq!(
         sentence(&fixture::answer()),
-        "Enough for 6x traffic: 3 masters + 3 replicas of 26 GB with allkeys-lfu. Least certain: how many keys belong to one \
+        "Enough for 6x traffic: 3 masters + 3 replicas of cache.r26 (26 GB) with allkeys-lfu. Least certain: how many keys belong to one \
          visitor each. If 30% do, use nodes of 40 GB."
     );
 }
@@ -40,7 +40,7 @@ fn the_sentence_names_the_order_for_keys_of_visitors() {
     }
     assert_eq!(
         end(|answer| case(answer).masters = 4),
-        "If 30% do, use 4 masters + 3 replicas of 40 GB."
+        "If 30% do, use 4 masters + 3 replicas of cache.r40 (40 GB)."
     );
     assert_eq!(
         end(|answer| case(answer).node_bytes = 26 << 30),
@@ -87,7 +87,7 @@ fn the_sentence_admits_that_no_order_is_enough() {
     let mut answer = fixture::answer();
     (answer.order.satisfies_goal, answer.order.replicas) = (false, 0);
     answer.assumptions.clear();
-    let nodes = "3 masters of 26 GB with allkeys-lfu";
+    let nodes = "3 masters of cache.r26 (26 GB) with allkeys-lfu";
     assert_eq!(
         sentence(&answer),
         format!(

@@ -221,22 +221,23 @@ impl Fitted {
         curve: &MissCurve,
         notes: &mut Notes,
     ) -> Self {
-        let misses = given.hit_ratio.map(|hits| 1.0 - hits);
         let room = self.check.memory_bytes;
-        // Without a figure of the memory, any size with the given hit ratio can be today's.
-        let bytes = room.or_else(|| curve.bytes_for(|point| point.misses.value, misses?));
-        let model = curve.at(bytes.unwrap_or(f64::INFINITY));
-        let found = self.contradictions(given, &model, bytes.is_some());
+        let model = curve.at(room.unwrap_or(f64::INFINITY));
+        let found = self.contradictions(given, &model);
         if !found.is_empty() {
+            let size = room.map_or(
+                " If today's cache is too small for its keys, add `--maxmemory`.",
+                |_| "",
+            );
             notes.caveats.push(format!(
-                "The workload contradicts the given figures: {}. The plan follows the keys of the workload; correct it, or leave it out to plan from the figures alone.",
+                "The workload contradicts the given figures: {}. The plan follows the workload; correct it, or leave it out to plan from the figures alone.{size}",
                 found.join("; ")
             ));
             notes
                 .doubts
                 .push("the workload is not today's traffic".to_owned());
         }
-        self.check.memory_bytes = bytes.map(|_| model.bytes);
+        self.check.memory_bytes = room.map(|_| model.bytes);
         self.check.hit_ratio = given
             .hit_ratio
             .filter(|_| room.is_some())
@@ -247,15 +248,15 @@ impl Fitted {
         self
     }
 
-    /// Says how the `model` of today's cache differs from the `given` figures. Unless it `is_sized` by them, its memory is unlimited.
-    fn contradictions(&self, given: &Given, model: &MissPoint, is_sized: bool) -> Vec<String> {
+    /// Says how the `model` of today's cache differs from the `given` figures. Unless they have its size, its memory is unlimited.
+    fn contradictions(&self, given: &Given, model: &MissPoint) -> Vec<String> {
         let reads_per_s = self.today.reads_per_s * self.today.busier;
         let misses = given.hit_ratio.map(|hits| 1.0 - hits);
         let room = self.check.memory_bytes;
         let differs = |given: f64, own: f64, rounding: f64| {
             (given - own).abs() > rounding + FIGURE_ERROR_MAX * given.max(own)
         };
-        let memory = room.map_or("even with unlimited memory".to_owned(), |bytes| {
+        let memory = room.map_or("with unlimited memory".to_owned(), |bytes| {
             format!("with {} for keys", format::redis_memory(bytes))
         });
         let count = format::estimated_count;
@@ -276,10 +277,10 @@ impl Fitted {
             ));
         }
         let queries_per_s = model.database.value * reads_per_s;
-        if let Some(given) = given.database_per_s.filter(|given| {
-            (is_sized || *given < queries_per_s)
-                && differs(*given, queries_per_s, 0.005 * reads_per_s)
-        }) {
+        if let Some(given) = given
+            .database_per_s
+            .filter(|given| differs(*given, queries_per_s, 0.005 * reads_per_s))
+        {
             found.push(format!(
                 "it sends {} queries/s to the database {memory}, not {}",
                 count(queries_per_s),

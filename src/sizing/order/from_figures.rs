@@ -19,7 +19,7 @@ use crate::popularity::Popularity;
 pub struct Figures {
     /// At the busiest time, unless `is_average` is true.
     pub requests_per_s: f64,
-    /// Whether the rates are means since the start of the server.
+    /// Whether the rate or the hit ratio is a mean since the start of the server.
     pub is_average: bool,
     /// Share of the reads that find their key; absent if it was not given.
     pub hit_ratio: Option<f64>,
@@ -53,7 +53,7 @@ pub struct FromFigures {
     /// A bound, not a prediction. The true load is usually half of it or less.
     pub database_at_most_per_s: f64,
     /// The cheapest nodes with that memory; absent unless the verdict is `enough`. Their hit ratio and their load range from the
-    /// bound, which is also their `value`, to no misses. Their network traffic is 0 if it is unknown.
+    /// bound, which is also their `value`, to no misses. Without `request_bytes`, their network traffic is that of 1 KB for each request.
     pub order: Option<Order>,
     /// Whether the provider's `maxmemory` of these nodes is known from the price list.
     pub knows_usable_memory: bool,
@@ -140,7 +140,7 @@ fn sale(today: &Figures, generous: Generous, requests_per_s: f64) -> Sale {
         reads_per_s: requests_per_s,
         database_reads_per_s: requests_per_s,
         writes_per_s: 0.0,
-        loads: Load::all(&Popularity::assumed(today.request_bytes.unwrap_or(0.0))),
+        loads: Load::all(&Popularity::assumed(today.request_bytes.unwrap_or(1024.0))),
         hottest: None,
         mean_key_bytes: 0.0,
         fragmentation: FRAGMENTATION,

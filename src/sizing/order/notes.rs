@@ -45,7 +45,7 @@ pub(crate) fn notes(
             fuller(situation, outcome),
             kept(situation, outcome),
             unseen_growth(situation, outcome),
-            lost(details),
+            lost(details).or_else(|| evicted_early(situation, outcome)),
             unasked(situation, outcome),
             first_evictions(situation, details),
         ]
@@ -176,6 +176,28 @@ fn unasked(situation: &Situation<'_>, outcome: &Outcome) -> Option<String> {
     })?;
     outcome.scenario().absent_is_query.is_none().then(|| format!("Most misses of {names} are not refilled, so the plan assumes that they cause no database query. If they do, add \
      `--absent query`."))
+}
+
+/// The hit ratio does not show that ended sessions go long before their TTL, but whoever wrote that TTL may rely on it.
+fn evicted_early(situation: &Situation<'_>, outcome: &Outcome) -> Option<String> {
+    let idle_s = outcome
+        .sale
+        .curve
+        .at(outcome.order.cache_bytes as f64)
+        .seconds;
+    let names = names(situation.fitted, |_, pattern| {
+        let ttl_s = pattern.population.grid.longest_ttl_s();
+        situation.fitted.is_described
+            && pattern.options.growth == KeyGrowth::PerVisitor
+            && ttl_s.is_finite()
+            && ttl_s > 2.0 * idle_s
+    })?;
+    (outcome.sale.curve.last().bytes > outcome.order.cache_bytes as f64).then(|| format!(
+        "With this size, the keys {names} are evicted after about {} without a request, long before their TTL. To keep them, add \
+         `--keep`; all keys need {}.",
+        format::long_seconds(idle_s.round()),
+        format::redis_memory(outcome.sale.curve.last().bytes)
+    ))
 }
 
 fn lost(details: &Details) -> Option<String> {

@@ -21,8 +21,14 @@ pub(crate) struct Evictable {
     pub(crate) patterns: Vec<Pattern>,
 }
 
-/// For the place of each pattern, its additional misses as a share of all misses under LRU. The members go from one reading to the other.
+/// For the place of each pattern, its additional misses as a share of the [`yardstick`]. The members go from one reading to the other.
 pub(crate) type ExtraMisses = BTreeMap<usize, Members>;
+
+/// What additional misses are measured in: the `misses` of LRU, but at least a tenth of the `keys` for each eviction age. LRU has
+/// no misses while it evicts only keys that are out of use, such as ended sessions, but other policies do.
+pub(super) fn yardstick(misses: f64, keys: f64) -> f64 {
+    misses.max(0.1 * keys)
+}
 
 impl Evictable {
     /// Compares `policy` with LRU in the cache in which LRU evicts after `age_s` idle seconds.
@@ -38,9 +44,9 @@ impl Evictable {
             Policy::all_keys()
         };
         let compare = |patterns: &[Pattern]| {
-            let traffic = ScaledTraffic::draw(patterns, age_s);
+            let (traffic, keys) = ScaledTraffic::draw(patterns, age_s);
             let (usual, own) = (replay(&traffic, &lru.0)?, replay(&traffic, &policy.0)?);
-            let all = f64::from(usual.iter().sum::<u32>().max(1));
+            let all = yardstick(f64::from(usual.iter().sum::<u32>().max(1)), keys);
             Some(Vec::from_iter(own.into_iter().zip(usual).map(
                 |(own, usual)| (f64::from(own) - f64::from(usual)) / all,
             )))

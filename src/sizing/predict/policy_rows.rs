@@ -1,7 +1,7 @@
 //! Turns the rows of a forecast, which are those of LRU, into those of its own policy.
 
 use super::forecast::{Forecast, Row};
-use super::other_policy::{Evictable, ExtraMisses};
+use super::other_policy::{Evictable, ExtraMisses, yardstick};
 use super::predictor::Predictor;
 use crate::model::formulas::sampled_eviction_age;
 use crate::model::members::Members;
@@ -25,6 +25,7 @@ impl Predictor {
             totals(|row| &row.misses_per_s),
             totals(|row| &row.evicted_per_s),
         );
+        let keys = totals(|row| &row.keys);
         let evicts = |row: usize| evicted[row].mean() > EVICTED_SHARE_MIN * misses[row].mean();
         let roomy = (0..misses.len())
             .find(|row| !evicts(*row))
@@ -38,6 +39,8 @@ impl Predictor {
         for ((from, before), (until, after)) in trials.iter().zip(&trials[1..]) {
             for (row, all) in misses.iter().enumerate().take(*until).skip(*from) {
                 let part = (row - from) as f64 / (until - from) as f64;
+                let age_s = self.idle_s(forecast, row);
+                let all = Members::of(|member| yardstick(all[member], keys[row][member] / age_s));
                 for place in &places {
                     let mut share = before
                         .get(place)
@@ -57,6 +60,16 @@ impl Predictor {
                 }
             }
         }
+    }
+
+    /// The usual idle time at which the cache of a row evicts.
+    fn idle_s(&self, forecast: &Forecast, row: usize) -> f64 {
+        let older = if self.fitted.reading.is_exact {
+            1.0
+        } else {
+            sampled_eviction_age()
+        };
+        forecast.ages[row] * older
     }
 
     /// Scenarios with about the same traffic and the same TTLs share their trials.
@@ -80,12 +93,7 @@ impl Predictor {
                 "{} {row} {doublings} {:?}",
                 scenario.policy.0, scenario.ttls_s
             );
-            let age_s = forecast.ages[row]
-                * if self.fitted.reading.is_exact {
-                    1.0
-                } else {
-                    sampled_eviction_age()
-                };
+            let age_s = self.idle_s(forecast, row);
             let extra = known
                 .entry(name)
                 .or_insert_with(|| evictable.extra_misses(&scenario.policy, age_s, self.replay));

@@ -43,6 +43,9 @@ impl Watched {
         assumed: Option<[f64; 2]>,
         replay: Replay,
     ) -> Result<Self, &'static str> {
+        if census.refuses_writes() {
+            return Err("seen the server refuse writes, which hides what more memory would give");
+        }
         let (watch, reach) = capture
             .watch
             .as_ref()

@@ -83,7 +83,7 @@ fn captured(service: Service, missing: &[&str]) -> Option<(Hosted, Place)> {
 
 /// Runs the README's line in a shell, with `more` sources.
 fn plan(place: &Place, more: &str) -> Ending {
-    let line = readme_line("plan").replace("keys.json", &format!("keys.json {more}"));
+    let line = readme_line("plan keys.json").replace("keys.json", &format!("keys.json {more}"));
     let mut shell = Command::new("sh");
     shell
         .current_dir(place.folder())

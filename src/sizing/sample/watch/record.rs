@@ -51,6 +51,9 @@ pub struct Poll {
     pub dataset_bytes: u64,
     /// The evictions that all masters have counted; 0 if unknown.
     pub evictions: u64,
+    /// The commands that they have refused for lack of memory; 0 if unknown.
+    #[serde(default)]
+    pub refused_writes: u64,
     /// The keys that were not there before.
     pub stored: Vec<KeyState>,
     /// The keys that were accessed.
