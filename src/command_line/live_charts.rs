@@ -33,10 +33,17 @@ struct Chart {
     full: Option<f64>,
 }
 
-const CHARTS: [Chart; 4] = [
+/// The first four that have values are shown.
+const CHARTS: [Chart; 5] = [
     Chart {
         name: "requests/s",
         value: |moment| Some(moment.rate),
+        format: format::short,
+        full: None,
+    },
+    Chart {
+        name: "errors/s",
+        value: |moment| moment.error_rate.map(f64::round),
         format: format::short,
         full: None,
     },
@@ -70,6 +77,7 @@ pub(super) fn lines(history: &History, columns: usize, rows: usize) -> Vec<Strin
                 .iter()
                 .any(|moment| (chart.value)(moment).is_some())
         })
+        .take(4)
         .collect();
     let pairs = charts.len().div_ceil(2);
     if history.elapsed_s < SHOWN_AFTER_S || columns < COLUMNS_MIN || rows < pairs * HEIGHT_MIN {
@@ -249,6 +257,19 @@ mod tests {
                 ["master", "2", "0/s", "███"]
             ]
         );
+    }
+
+    #[test]
+    fn failing_requests_get_a_chart() {
+        let mut history = history(6);
+        let mut progress = Progress {
+            elapsed_s: 8.0,
+            rate: 2000.0,
+            ..Progress::default()
+        };
+        progress.so_far.counts.errors = 1200;
+        history.add(&progress, &ServersNow::default);
+        assert!(lines(&history, 60, 10)[0].contains("errors/s 600"));
     }
 
     #[test]

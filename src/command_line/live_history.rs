@@ -16,6 +16,8 @@ const WAITS_MAX: usize = 3;
 #[derive(Debug, Clone, Default)]
 pub(super) struct Moment {
     pub(super) rate: f64,
+    /// Absent before the first failed request.
+    pub(super) error_rate: Option<f64>,
     pub(super) p99_s: Option<f64>,
     pub(super) hit_ratio: Option<f64>,
     pub(super) used_bytes: Option<f64>,
@@ -62,8 +64,11 @@ impl History {
         let rate = |((_, now), (_, before)): (&(String, u64), &(String, u64))| {
             now.saturating_sub(*before) as f64 / passed_s
         };
+        let errors = progress.so_far.counts.errors;
         self.moments.push_back(Moment {
             rate: progress.rate,
+            error_rate: (errors > 0)
+                .then(|| errors.saturating_sub(self.before.counts.errors) as f64 / passed_s),
             p99_s: progress.p99_s,
             hit_ratio: progress.hit_ratio,
             used_bytes: used_bytes.map(|bytes| bytes as f64),

@@ -73,6 +73,7 @@ pub struct Totals {
     pub open_lookups: OpenLookups,
     pub misses: BySecond,
     pub errors: BySecond,
+    pub reads_by_second: BySecond,
     /// The requests by the virtual clock of the server, if it has one.
     pub in_cache_time: Option<Recorder>,
     /// The page queries that the database of an application has answered.
@@ -121,6 +122,7 @@ impl Totals {
             self.in_cache_time.get_or_insert_default().merge(theirs);
         }
         self.misses.merge(other.misses);
+        self.reads_by_second.merge(other.reads_by_second);
         self.errors.merge(other.errors);
         self.queries.merge(other.queries);
         if let Some(theirs) = other.sockets {
@@ -547,7 +549,11 @@ impl WorkerCounters {
         self.unsent
             .flush(|ns, times| self.timeline.record(ns, times));
         (
-            [self.totals.misses, self.totals.errors],
+            [
+                self.totals.misses,
+                self.totals.errors,
+                self.totals.reads_by_second,
+            ],
             self.totals.in_cache_time,
         ) = self.seconds.finish(&self.counts);
         self.totals.by_due_time = self.by_due_time.finish();

@@ -1,4 +1,4 @@
-//! Counts misses and errors for each second of a phase. The intervals of the timeline grow too long
+//! Counts misses, errors and reads for each second of a phase. The intervals of the timeline grow too long
 //! for that, and they follow the real clock even if keys expire by a virtual one. On a virtual clock, this also gives the timeline in the
 //! cache's time.
 
@@ -42,6 +42,11 @@ impl BySecond {
         self.0.iter().map(|(second, count)| (*second, *count))
     }
 
+    /// The events of a second; absent if it had none, or was dropped.
+    pub fn get(&self, second: u64) -> Option<u64> {
+        self.0.get(&second).copied()
+    }
+
     pub fn peak(&self) -> Peak {
         Peak::of(self.counts())
     }
@@ -57,7 +62,7 @@ pub(super) struct Seconds {
     ends_ns: u64,
     /// The totals at `current_ms`.
     before: Counts,
-    ended: [BySecond; 2],
+    ended: [BySecond; 3],
     /// The virtual steps that no reply has reached yet, each after the number of earlier replies.
     starts: VecDeque<(u64, u64)>,
     replies: u64,
@@ -118,7 +123,7 @@ impl Seconds {
             misses,
             errors,
         } = totals.since(&self.before);
-        for (ended, count) in self.ended.iter_mut().zip([misses, errors]) {
+        for (ended, count) in self.ended.iter_mut().zip([misses, errors, hits + misses]) {
             ended.add(self.current_ms / 1000, count);
         }
         if let Some(recorder) = &mut self.recorder {
@@ -136,8 +141,8 @@ impl Seconds {
         self.before = *totals;
     }
 
-    /// Returns the misses and the errors, and on a virtual clock the timeline.
-    pub(super) fn finish(mut self, totals: &Counts) -> ([BySecond; 2], Option<Recorder>) {
+    /// Returns the misses, the errors and the reads, and on a virtual clock the timeline.
+    pub(super) fn finish(mut self, totals: &Counts) -> ([BySecond; 3], Option<Recorder>) {
         self.begin(self.sent_ms, totals);
         // The timeline lasts until the last request.
         self.begin(self.sent_ms, totals);
@@ -162,7 +167,7 @@ mod tests {
         let mut seconds = Seconds::new(500);
         seconds.advance(SECOND_NS + 499, &totals(3, 0));
         seconds.advance(2 * SECOND_NS + 500, &totals(4, 1));
-        let [misses, errors] = seconds
+        let [misses, errors, _] = seconds
             .finish(&totals(11, 1))
             .0
             .map(|all| all.peak().by_second);
@@ -177,7 +182,7 @@ mod tests {
         }
         seconds.advance(9 * SECOND_NS, &totals(0, 0));
         (0..6).for_each(|misses| seconds.begin_reply(&totals(misses, 0)));
-        let ([misses, _], recorder) = seconds.finish(&totals(6, 0));
+        let ([misses, ..], recorder) = seconds.finish(&totals(6, 0));
         assert_eq!(misses.peak().by_second, [2, 1, 0, 3]);
         let intervals = recorder.unwrap().finish(0).intervals.into_iter();
         let missed: Vec<_> = intervals

@@ -22,8 +22,8 @@ pub(super) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
         return Ok(None);
     }
     let rows = vec![
-        hit_ratio(),
-        misses(),
+        hit_ratio(&[]),
+        misses(&[]),
         row("evictions/s", Range::Number, |repetition, time| {
             removals(repetition, time, |sample| sample.evicted_keys)
         }),
@@ -129,39 +129,47 @@ pub(super) fn points_for_reads(recording: &Recording) -> usize {
     usize::try_from(points.max(POINTS_MIN)).unwrap_or(usize::MAX)
 }
 
-pub(super) fn hit_ratio() -> Row {
-    of_intervals("hit ratio", Range::Share, |interval| {
+pub(super) fn hit_ratio(hidden: &[usize]) -> Row {
+    of_intervals("hit ratio", Range::Share, hidden, |interval| {
         (interval.hits as f64, interval.reads() as f64)
     })
 }
 
-pub(super) fn misses() -> Row {
-    of_intervals("misses/s", Range::Number, |interval| {
+pub(super) fn misses(hidden: &[usize]) -> Row {
+    of_intervals("misses/s", Range::Number, hidden, |interval| {
         (interval.misses as f64, interval.length_s)
     })
 }
 
-pub(super) fn peak_misses() -> Row {
-    of_intervals("misses in the worst second", Range::Peaks, |interval| {
-        (
-            interval.peak_misses as f64 * interval.length_s,
-            interval.length_s,
-        )
-    })
+pub(super) fn peak_misses(hidden: &[usize]) -> Row {
+    of_intervals(
+        "misses in the worst second",
+        Range::Peaks,
+        hidden,
+        |interval| {
+            (
+                interval.peak_misses as f64 * interval.length_s,
+                interval.length_s,
+            )
+        },
+    )
 }
 
-/// `quotient` gives the numerator and the denominator of an interval's value.
+/// `quotient` gives the numerator and the denominator of an interval's value. Parallel phases are added, except for the `hidden` ones.
 fn of_intervals(
     name: &'static str,
     range: Range,
+    hidden: &[usize],
     quotient: fn(&CacheInterval) -> (f64, f64),
 ) -> Row {
+    let hidden = hidden.to_vec();
     row(
         name,
         range,
         move |repetition: &Repetition, time: &LoadTime| {
             let mut periods = Vec::new();
-            for (index, phase) in repetition.phases.iter().enumerate() {
+            let phases = repetition.phases.iter().enumerate();
+            for (index, phase) in phases.filter(|(index, _)| !hidden.contains(index)) {
                 let place = |since_s: f64| time.at(repetition, phase.started_s + since_s);
                 let intervals = repetition
                     .cache_intervals(index)

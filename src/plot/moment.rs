@@ -10,6 +10,7 @@ use super::theme;
 use super::time_rows::{self, Mark, Range, Row, Spot, Subject, between};
 use super::timeline::row;
 use super::{application, cache_time};
+use cachebench_model::plan::Plan;
 use cachebench_model::plan::metric::{PhaseMeasure, Topic};
 use cachebench_model::recording::cache_timeline::CacheInterval;
 use cachebench_model::recording::metric::Selector;
@@ -64,11 +65,16 @@ impl Figure {
         }
     }
 
-    fn row(self) -> Row {
-        match self {
-            Self::HitRatio => cache_time::hit_ratio(),
-            Self::Misses => cache_time::misses(),
-            Self::PeakMisses => cache_time::peak_misses(),
+    /// The row leaves out the reads of the phases that run in parallel with `phase`.
+    fn row(self, plan: &Plan, phase: usize) -> Row {
+        let hidden: Vec<usize> = plan
+            .together_with(phase)
+            .filter(|other| *other != phase)
+            .collect();
+        let mut row = match self {
+            Self::HitRatio => cache_time::hit_ratio(&hidden),
+            Self::Misses => cache_time::misses(&hidden),
+            Self::PeakMisses => cache_time::peak_misses(&hidden),
             Self::Queries => row("database queries/s", Range::Number, |repetition, time| {
                 application::load(repetition, time, |interval| interval.queries)
             }),
@@ -86,7 +92,11 @@ impl Figure {
                     between(&points)
                 },
             ),
+        };
+        if self.is_in_cache_time() && !hidden.is_empty() {
+            row.name += &format!(" in {}", plan.phases[phase].name);
         }
+        row
     }
 }
 
@@ -126,7 +136,7 @@ pub fn draw(recording: &Recording, metrics: &[Cited<'_>], with_dips: bool) -> Op
     let in_cache_time = cache_time::variants(recording).filter(|_| first.is_in_cache_time());
     let mut subject = Subject {
         title: "The answer over time",
-        how_to_read: "a ring marks the moment that the answer is about. The shading separates the phases.",
+        how_to_read: how_to_read(recording, first),
         ..Subject::default()
     };
     let mut figures = Vec::new();
@@ -139,7 +149,7 @@ pub fn draw(recording: &Recording, metrics: &[Cited<'_>], with_dips: bool) -> Op
             .position(|known| *known == figure)
             .unwrap_or_else(|| {
                 figures.push(figure);
-                subject.rows.push(figure.row());
+                subject.rows.push(figure.row(&recording.plan, phase));
                 figures.len() - 1
             });
         if let Some((unit, goal)) = measure.goal() {
@@ -170,6 +180,16 @@ pub fn draw(recording: &Recording, metrics: &[Cited<'_>], with_dips: bool) -> Op
         .filter_map(|figure| figure.points_max(recording))
         .min();
     time_rows::draw(recording, &subject).ok()?
+}
+
+fn how_to_read(recording: &Recording, figure: Figure) -> &'static str {
+    if figure.is_in_cache_time()
+        && recording.any_phase(|phase| phase.has_real_clock && phase.failed() > 0)
+    {
+        "rings mark peaks, dips and reached goals. Failed requests count as misses."
+    } else {
+        "rings mark peaks, dips and reached goals."
+    }
 }
 
 /// Returns where to look for the moment at which a measure has its `value`, and what to write there.

@@ -152,9 +152,10 @@ pub(super) fn draw(recording: &Recording, subject: &Subject) -> Result<Option<Sv
         return Ok(None);
     }
     let how_to_read = format!(
-        "{}: {}{}{}",
+        "{}: {}{}{}{}",
         recording.plan.name,
         subject.how_to_read,
+        averaging(&columns, subject).unwrap_or_default(),
         pauses(&columns, subject),
         repeats(recording)
     );
@@ -179,6 +180,14 @@ fn shows_something(columns: &[Column<'_>], index: usize, row: &Row) -> bool {
     let usual = if row.range == Range::Share { 1.0 } else { 0.0 };
     let mut values = curves(columns, index).flat_map(|curve| &curve.mean);
     values.any(|(_, value)| value.is_some_and(|value| value != usual))
+}
+
+/// The depth of a marked dip depends on the time that a point covers.
+fn averaging(columns: &[Column<'_>], subject: &Subject) -> Option<String> {
+    let row = subject.marks.first()?.row;
+    let step_s = 2.0 * curves(columns, row).next()?.mean.first()?.0;
+    (subject.rows[row].range != Range::Peaks)
+        .then(|| format!(" Each point is the mean of {}.", format::seconds(step_s)))
 }
 
 fn pauses(columns: &[Column<'_>], subject: &Subject) -> &'static str {
@@ -216,7 +225,12 @@ fn columns<'a>(recording: &'a Recording, subject: &'a Subject) -> Vec<Column<'a>
                 .label
                 .clone()
                 .unwrap_or_else(|| (subject.rows[mark.row].label)(point.1));
-            Some((mark.row, point, label))
+            let name = if variants.len() > 1 {
+                format!("{}: ", variant.label)
+            } else {
+                String::new()
+            };
+            Some((mark.row, point, name + &label))
         };
         let rings = subject
             .marks

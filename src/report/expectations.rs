@@ -241,8 +241,11 @@ mod tests {
     #[test]
     fn a_goal_that_was_never_reached_is_not_called_unmeasured() {
         let mut recording = fixture::zipf_read();
-        let yaml = "keys: { count: 9 }\nphases: [ save, read ]\nexpect: [ read.time_to_hit_ratio(100%) < 5s ]";
+        let yaml = "keys: { count: 9 }\nphases: [ save, mix: { operations: get, count: 9 } ]\nexpect: [ mix.time_to_hit_ratio(99%) < 5s ]";
         recording.plan = cachebench_workload::parse(yaml).unwrap();
+        for repetition in &mut recording.variants[0].repetitions {
+            repetition.phases[1].has_real_clock = true;
+        }
         recording.expectations =
             cachebench_verdicts::gate::expectations::verdicts(&recording.plan, &recording.variants);
         let row = rows(&recording).remove(0);

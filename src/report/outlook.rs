@@ -638,7 +638,7 @@ mod tests {
         assert!(answer.starts_with("This is rough. Today's"), "{answer}");
         assert!(
             answer.ends_with(
-                "--watch 20m --out keys.json`. These sources cannot tell which policy is better."
+                "--watch 2x --out keys.json`, which takes about 20m. These sources cannot tell which policy is better."
             ),
             "{answer}"
         );

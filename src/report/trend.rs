@@ -578,7 +578,7 @@ mod tests {
         assert_eq!(figures.changes[0].index, 15);
         let plain = anstream::adapter::strip_str(&summary(&figures, 80)).to_string();
         assert!(
-            plain.contains("2026-11-16T13:00:00Z") && plain.contains("35.1k/s"),
+            plain.contains("2026-11-16 13:00:00 UTC") && plain.contains("35.1k/s"),
             "{plain}"
         );
         assert!(

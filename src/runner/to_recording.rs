@@ -209,7 +209,7 @@ pub(super) fn phase(
 fn cache_timeline(totals: &Totals, states: &CacheStates) -> Option<CacheTimeline> {
     let mut recorder = totals.in_cache_time.clone()?;
     for (second, misses) in totals.misses.counts() {
-        recorder.add_second(second, misses);
+        recorder.add_second(second, misses, totals.reads_by_second.get(second));
     }
     recorder.merge(&states.recorder);
     Some(recorder.finish(states.started_ms()))

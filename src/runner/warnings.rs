@@ -654,6 +654,23 @@ mod tests {
         texts(&record)
     }
 
+    #[test]
+    fn waiting_for_a_free_connection_is_told_if_it_is_common() {
+        let told = |waited| {
+            queued(&PhaseRecord {
+                due: 1000,
+                queued: waited,
+                ..to_recording::pause("mix", 0.0, 10.0).unwrap()
+            })
+        };
+        assert_eq!(told(5), None);
+        assert!(
+            told(300)
+                .unwrap()
+                .starts_with("300 of 1,000 requests (30%) had to wait")
+        );
+    }
+
     /// The samples in this test were observed on redis-server when connections were opened after small keys had been
     /// written.
     #[test]

@@ -21,8 +21,9 @@ struct Track {
     began_ms: u64,
     /// When the current step began, since the start of the phase.
     step_ms: u64,
-    /// The misses so far in the second of that step.
+    /// The misses and reads so far in the second of that step.
     misses: u64,
+    reads: u64,
     peak: Peak,
     recorder: Recorder,
 }
@@ -77,14 +78,16 @@ impl Timelines {
             ..now
         };
         track.recorder.add(track.step_ms, &gained);
-        if gained.misses > 0 {
+        track.reads += gained.reads();
+        if track.misses > 0 {
             track
                 .recorder
-                .add_second(track.step_ms / 1000, track.misses);
+                .add_second(track.step_ms / 1000, track.misses, Some(track.reads));
         }
         let step_ms = now_ms.saturating_sub(track.began_ms);
         if step_ms / 1000 != track.step_ms / 1000 {
             track.misses = 0;
+            track.reads = 0;
         }
         track.step_ms = step_ms;
         self.ends_ms = track.began_ms.saturating_add(step_end_ms(step_ms));

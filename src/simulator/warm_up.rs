@@ -8,7 +8,8 @@ use cachebench_model::OperationExt as _;
 use cachebench_model::command_table::Growth;
 use cachebench_model::plan::metric::AnyMetric;
 use cachebench_model::plan::{
-    KeyChoice, KeyDistribution, Load, Operation, Phase, PhaseEnd, Plan, Rate, Side, Ttl,
+    Expectation, KeyChoice, KeyDistribution, Load, Operation, Phase, PhaseEnd, Plan, Rate, Side,
+    Ttl,
 };
 use cachebench_model::recording::records::{Reads, VariantRecord};
 use cachebench_model::stats::format;
@@ -49,6 +50,9 @@ impl WarmUp {
                     .metrics()
                     .all(|metric| matches!(metric, AnyMetric::Phase(..)))
         });
+        let times_the_start = plan.expect.iter().flat_map(Expectation::metrics).any(
+            |metric| matches!(metric, AnyMetric::Phase(_, _, measure) if measure.goal().is_some()),
+        );
         let has_births = plan
             .key_traffic
             .iter()
@@ -56,6 +60,7 @@ impl WarmUp {
             .any(|class| class.births() > 0.0);
         let follows_flood = plan.phases[..measured.end].iter().any(Phase::is_flood);
         if !ignores_length
+            || times_the_start
             || has_births
             || follows_flood
             || !loads().any(Load::writes)

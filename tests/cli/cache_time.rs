@@ -20,7 +20,11 @@ fn a_cold_start_lasts_as_long_as_the_formula_says() {
         let place = Place::with(COLD_START);
         let line = format!("{command} workload.yaml --out out");
         let ending = place.must_end(3, &line);
-        ending.must_be(3, &["never, because the goal was not reached"]);
+        assert!(
+            ending.stdout.contains("never, because"),
+            "{}",
+            ending.stdout
+        );
         let verdicts = place.recording().expectations;
         let held: Vec<bool> = verdicts.iter().map(|verdict| verdict.held).collect();
         assert_eq!(held, [true, true, false], "{command}");

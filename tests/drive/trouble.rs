@@ -134,13 +134,12 @@ expect: [mix.unanswered == 20, mix.errors == 20, mix.error_rate > 0%]
 }
 
 /// Requests that wait because no connection is free, here during a pause of the server, do not count as sent late by
-/// the client. The pause affects more than half of the requests, so that the medians differ even if the client was also paused for
-/// some time.
+/// the client. All requests become due during the pause, so that the result does not depend on how fast the backlog drains.
 #[test]
 fn requests_waiting_for_a_free_connection_are_not_late() {
     let Some(server) = redis(&[]) else { return };
     let yaml = OPEN.replace("get, pipeline: 200", "set, pipeline: 1");
-    let yaml = yaml.replace("for: 3s, rate: 5k/s", "count: 6000, rate: 2k/s");
+    let yaml = yaml.replace("for: 3s, rate: 5k/s", "count: 5000, rate: 2k/s");
     let mut plan = plan_for(&server, &yaml, Allow::Nothing);
     plan.timeouts.request = Duration::from_secs(600);
     // The pause begins before the first request and ends by a count, and the phase waits for all replies, however busy the machine is.
@@ -159,11 +158,23 @@ fn requests_waiting_for_a_free_connection_are_not_late() {
         lateness.percentiles_s["50"] < 0.5 * mix.latency.percentiles_s["50"],
         "{mix:#?}"
     );
-    let told = recording
-        .warnings
-        .iter()
-        .filter(|warning| warning.contains("had to wait for a free connection"));
-    assert_eq!(told.count(), 1, "{:?}", recording.warnings);
+    // More clients would not have helped, so the warnings blame the server alone.
+    let told = |words: &str| {
+        recording
+            .warnings
+            .iter()
+            .filter(|warning| warning.contains(words))
+            .count()
+    };
+    assert_eq!(
+        [
+            told("the server did not answer"),
+            told("had to wait for a free connection")
+        ],
+        [1, 0],
+        "{:?}",
+        recording.warnings
+    );
 }
 
 /// Calls `act` once when the second phase is sending requests.

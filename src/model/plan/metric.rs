@@ -170,7 +170,7 @@ catalogue! {
         /// The exponent of the Zipf distribution that fits the requested keys best.
         "exponent" => Exponent, Count, Neither, Mean, Keys, KeyFrequency;
         /// The optimal hit ratio (Belady): no cache of the same size can have a higher one.
-        "ideal_hit_ratio" => IdealHitRatio, Share, Neither, Mean, Keys, Reads;
+        "ideal_hit_ratio" as "optimal hit ratio" => IdealHitRatio, Share, Neither, Mean, Keys, Reads;
         /// The mean latency.
         "latency.mean" => LatencyMean, Seconds, Lower, Pooled, Speed, Latency;
         /// The highest latency.
@@ -238,13 +238,13 @@ catalogue! {
         /// The time from which the hit ratio stays at N or above, such as `80%`, until the end of the phase.
         "time_to_hit_ratio(N)" as "time to a hit ratio of N" => TimeToHitRatio(goal: f64), Seconds, Lower, Mean, Keys, Reads;
         /// The time from which the misses stay at N or below, such as `100/s`.
-        "time_to_misses(N)" as "time to misses of N" => TimeToMisses(goal: f64), Seconds, Lower, Mean, Keys, Reads;
+        "time_to_misses(N)" as "time until misses fall to N" => TimeToMisses(goal: f64), Seconds, Lower, Mean, Keys, Reads;
         /// The highest number of elements in any collection that the phase names, such as a queue. It is sampled ten times a second.
         "peak_length" as "peak length" => PeakLength, Count, Lower, Max, Keys, Length;
         /// The number of elements in the longest of these collections, after the phase and those in `parallel` with it.
         "final_length" as "final length" => FinalLength, Count, Lower, Mean, Keys, Length;
         /// The time from which none of these collections has more than N elements.
-        "time_to_length(N)" as "time to a length of N" => TimeToLength(goal: f64), Seconds, Lower, Mean, Keys, Length;
+        "time_to_length(N)" as "time until the length falls to N" => TimeToLength(goal: f64), Seconds, Lower, Mean, Keys, Length;
         /// The number of fields and members that reads did not find in keys that exist. These reads are hits.
         "missing_fields" as "missing fields" => MissingFields, Count, Lower, Mean, Keys, Reads;
         /// The share of the commands in a replayed log that may use keys, but were not replayed.

@@ -542,9 +542,9 @@ mod tests {
         other.plan.seed = 7;
         let labels = [0, 1].map(|variant| only(variant).variants.remove(0).label);
         let expected = format!(
-            "Run B differs in maxmemory-policy ({} instead of {}) and seed (7 instead of {}).",
-            labels[1],
+            "Run B differs in maxmemory-policy (A: {}; B: {}) and seed (A: {}; B: 7).",
             labels[0],
+            labels[1],
             only(0).plan.seed
         );
         let told = verdict::verdict(&[("a".to_owned(), only(0)), ("b".to_owned(), other)]);

@@ -58,7 +58,7 @@ fn what_differed(first: &Recording, other: &Recording, index: usize) -> Option<S
             .iter()
             .all(|value| (1..=VALUE_MAX).contains(&value.len()))
         {
-            format!("{what} ({other} instead of {first})")
+            format!("{what} (A: {first}; {}: {other})", letter(index))
         } else {
             what.clone()
         }

@@ -7,6 +7,7 @@ use crate::document::{self, Block, Cell, Column, MISSING, Mark, Section, TableOf
 use cachebench_model::plan::Better;
 use cachebench_model::plan::Unit;
 use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure};
+use cachebench_model::recording::metric::Selector;
 use cachebench_model::recording::records::Recording;
 use cachebench_model::recording::search::Found;
 use cachebench_model::stats::format;
@@ -34,6 +35,7 @@ pub(super) struct Row {
     outcome: Passage,
     /// Whether the row is the highest rate of a search that the machine of the load generator has limited.
     is_spoilt: bool,
+    is_never: bool,
     /// Whether the row is a hit ratio of another trace with as many misses, so that a higher one is no gain.
     has_no_fewer_misses: bool,
 }
@@ -121,6 +123,7 @@ pub(super) fn rows(
                 rank: Rank::of(figure.metric),
                 outcome,
                 is_spoilt,
+                is_never: is_never(figure, &variant.label, candidate),
                 has_no_fewer_misses: measure == Some(PhaseMeasure::HitRatio)
                     && !compared.iter().any(|(one, misses)| {
                         one.leader() == figure.metric
@@ -131,6 +134,17 @@ pub(super) fn rows(
         }
     }
     rows
+}
+
+/// Whether the candidate has no value because its time is infinite, as for a goal that it did not reach.
+fn is_never(figure: &Figure, label: &str, candidate: &Recording) -> bool {
+    let variant = candidate
+        .variants
+        .iter()
+        .find(|variant| variant.label == label);
+    let value =
+        variant.and_then(|variant| Selector::of(&candidate.plan, figure.metric)?.value(variant));
+    value == Some(f64::INFINITY)
 }
 
 fn is_spoilt_search(figure: &Figure, gate: &ExactGate, label: &str, candidate: &Recording) -> bool {
@@ -148,6 +162,7 @@ impl Row {
     pub(super) fn check(&self, many: bool) -> Check {
         let (gate, before) = (&self.gate, self.say(self.gate.baseline));
         let mut detail = match gate.candidate {
+            None if self.is_never => format!("never, {before} in the baseline"),
             None => format!("{before} in the baseline, not measured in this run"),
             Some(_) if self.is_same() => format!("{before}, same as the baseline"),
             Some(now) => {
@@ -194,6 +209,14 @@ impl Row {
             "tolerance"
         };
         format!("{name} {}", self.amount(self.gate.tolerance))
+    }
+
+    fn now(&self) -> Option<String> {
+        let now = self
+            .gate
+            .candidate
+            .or(self.is_never.then_some(f64::INFINITY));
+        now.map(|now| self.say(now))
     }
 
     fn is_same(&self) -> bool {
@@ -255,7 +278,7 @@ impl Row {
             .map(|now| self.better.worse_by(gate.baseline, now));
         match (self.outcome, mean_worse_by) {
             (Passage::CannotTell, _) => "inconclusive",
-            (_, None) => "not measured",
+            (_, None) if !self.is_never => "not measured",
             (Passage::Failed, _) if self.better == Better::Neither => "differs",
             (Passage::Failed, _) => "worse",
             _ if self.is_same() => "same",
@@ -285,9 +308,7 @@ fn table(rows: Vec<&Row>, many: bool) -> TableOf<&Row> {
     table
         .column("metric", |row| Text::from(&row.gate.figure))
         .column("baseline", |row| row.say(row.gate.baseline))
-        .column("now", |row| {
-            Cell::or_missing(row.gate.candidate.map(|now| row.say(now)))
-        })
+        .column("now", |row| Cell::or_missing(row.now()))
         .column("change", |row| row.change())
         .stays_on_screen(|row| row.urgency())
         .column(Column::words("verdict"), |row| row.verdict())
@@ -311,7 +332,7 @@ pub(super) fn plot(rows: &[Row]) -> Option<Svg> {
             values: format!(
                 "{} → {}",
                 row.say(before),
-                now.map_or(MISSING.to_owned(), |now| row.say(now))
+                row.now().unwrap_or_else(|| MISSING.to_owned())
             ),
             relative: now
                 .filter(|now| *now != before)

@@ -410,7 +410,7 @@ fn unused_tolerances(parts: &Parts<'_>, basis: &Basis<'_>) -> Vec<Check> {
             kind: Kind::Objective,
             name: format!("--tolerance {}", one.name),
             outcome: Passage::CannotTell,
-            detail: "nothing was compared, because the baseline has no such value; remove the option, or measure the metric".to_owned(),
+            detail: "nothing was compared, because the baseline has no such value, or `never`; remove the option, or measure the metric".to_owned(),
         })
         .collect()
 }

@@ -306,7 +306,6 @@ fn noun(measure: PhaseMeasure) -> String {
         PhaseMeasure::HottestShare => "share of the most requested key",
         PhaseMeasure::Exponent => "Zipf exponent",
         PhaseMeasure::Checks => "share of passed checks",
-        PhaseMeasure::IdealHitRatio => "optimal hit ratio",
         PhaseMeasure::LatencyMean => "mean latency",
         PhaseMeasure::LatencyMax => "maximum latency",
         PhaseMeasure::LatencyPercentile(at) => return format!("p{at} latency"),

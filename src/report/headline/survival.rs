@@ -72,16 +72,15 @@ fn like_chance(run: &Run<'_>, group: &Subject<'_>) -> Option<String> {
     // It saves less than a quarter of what chance loses.
     let is_close = lru.value - random.value < (1.0 - random.value) / 4.0 && lru.value < 1.0;
     let samples = setting(lru.variant, "maxmemory-samples");
-    let fidelity = |variant: Variant<'_>| {
-        Some(format::percent(
-            variant.value(Selector::Run(RunMeasure::Fidelity))?,
-        ))
+    let of_random = random.variant.value(Selector::Run(RunMeasure::Fidelity))?;
+    let overall = if 1.0 - keys.fidelity < (1.0 - of_random) / 2.0 {
+        " Over all keys, it is much closer to exact LRU."
+    } else {
+        ""
     };
-    let [of_lru, of_random] = [fidelity(lru.variant)?, fidelity(random.variant)?];
     (is_explained && is_close).then(|| {
         format!(
-            "For these keys, {} does {} better than random eviction, because it evicts the oldest of only {} sampled keys (`maxmemory-samples`). \
-             Over all keys, it agrees with exact LRU to {of_lru}, and random eviction to {of_random}.",
+            "For these keys, {} does {} better than random eviction, because it evicts the oldest of only {} sampled keys (`maxmemory-samples`).{overall}",
             lru.variant.label,
             if lru.value > random.value { "little" } else { "no" },
             samples.as_deref().unwrap_or(SAMPLES)

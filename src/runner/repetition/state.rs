@@ -5,8 +5,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
-use crate::ServersNow;
 use crate::events::MissedEvent;
+use crate::observer::ServersNow;
 use crate::slot_load::SlotLoad;
 use cachebench_application::Application;
 use cachebench_loadgen::TraceReplayExt as _;

@@ -455,7 +455,7 @@ pub(super) const REPEAT: Setting = row(
     [
         Yes,
         Warns(
-            "gives no more than the first repetition in a simulation; for other draws, use --seed",
+            "has no effect in a simulation; for other draws, use --seed",
         ),
         ONLY_TRAFFIC,
         Yes,

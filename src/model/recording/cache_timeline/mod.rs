@@ -32,9 +32,21 @@ pub struct CacheInterval {
     pub misses: u64,
     /// The misses in the worst second of the interval, or in the second to which a shorter interval belongs.
     pub peak_misses: u64,
+    /// That second, if the interval is longer than one and has misses.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub peak_second: Option<PeakSecond>,
     /// The cache at the end of the interval; absent if it is unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub state: Option<CacheState>,
+}
+
+/// The second of an interval with the most misses.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct PeakSecond {
+    /// When it began, in whole seconds since the start of the phase.
+    pub at_s: u64,
+    /// Number of reads in it; absent if it is unknown.
+    pub reads: Option<u64>,
 }
 
 /// A cache at one moment. Its counters start at 0 with the repetition.
@@ -64,7 +76,10 @@ impl CacheInterval {
         self.operations = self.operations.saturating_add(later.operations);
         self.hits = self.hits.saturating_add(later.hits);
         self.misses = self.misses.saturating_add(later.misses);
-        self.peak_misses = self.peak_misses.max(later.peak_misses);
+        if later.peak_misses >= self.peak_misses.max(1) {
+            self.peak_misses = later.peak_misses;
+            self.peak_second = later.peak_second;
+        }
         self.state = later.state.or(self.state);
     }
 }
@@ -91,6 +106,8 @@ impl CacheTimeline {
 
 impl Repetition {
     /// The intervals of a phase in the cache's time, on either clock. It is empty if that time is unknown.
+    ///
+    /// A failed request counts as a miss, because the application then asks its database. A write that a full cache refuses does not.
     pub fn cache_intervals(&self, phase: usize) -> Vec<CacheInterval> {
         let Some(record) = self.phases.get(phase) else {
             return Vec::new();
@@ -102,26 +119,37 @@ impl Repetition {
             .peak_misses
             .as_ref()
             .map_or(&[][..], |peak| &peak.by_second);
+        let has_reads = record.hits > 0 || record.misses > 0;
         let own = self
             .timeline
             .iter()
             .filter(|interval| record.has_real_clock && interval.phase == phase);
         own.map(|interval| {
             let at_s = interval.at_s - record.started_s;
-            let seconds = by_second
-                .iter()
+            let seconds = (0..)
+                .zip(by_second)
                 .skip(at_s as usize)
                 .take(interval.length_s.ceil() as usize);
+            let peak = seconds.max_by_key(|(_, misses)| **misses);
+            let refused = interval.errors_by_kind.get("OOM").copied().unwrap_or(0);
+            let failed = if has_reads {
+                interval.errors.saturating_sub(refused)
+            } else {
+                0
+            };
             CacheInterval {
                 at_s,
                 length_s: interval.length_s,
                 operations: interval.operations,
                 hits: interval.hits,
-                misses: interval.misses,
-                peak_misses: seconds
-                    .max()
-                    .copied()
-                    .unwrap_or((interval.misses as f64 / interval.length_s.max(1.0)) as u64),
+                misses: interval.misses.saturating_add(failed),
+                peak_misses: peak.map_or(
+                    (interval.misses as f64 / interval.length_s.max(1.0)) as u64,
+                    |(_, misses)| *misses,
+                ),
+                peak_second: peak
+                    .filter(|_| interval.length_s > 1.0)
+                    .map(|(at_s, _)| PeakSecond { at_s, reads: None }),
                 state: None,
             }
         })

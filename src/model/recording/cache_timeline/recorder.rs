@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use super::{CacheInterval, CacheTimeline};
+use super::{CacheInterval, CacheTimeline, PeakSecond};
 
 /// The possible lengths of intervals, from a second on in doublings. Each divides the next, so that intervals can be merged.
 const SHORT_MS: [u64; 5] = [10, 20, 100, 200, 1000];
@@ -56,12 +56,16 @@ impl Recorder {
             .absorb(counts);
     }
 
-    /// Notes the `misses` of a whole second, which were also added by themselves.
-    pub fn add_second(&mut self, second: u64, misses: u64) {
+    /// Notes the `misses` and `reads` of a second, which were also added by themselves. A later call for that second replaces them.
+    pub fn add_second(&mut self, second: u64, misses: u64, reads: Option<u64>) {
         self.add(
             second.saturating_mul(1000),
             &CacheInterval {
                 peak_misses: misses,
+                peak_second: Some(PeakSecond {
+                    at_s: second,
+                    reads,
+                }),
                 ..CacheInterval::default()
             },
         );
@@ -110,6 +114,7 @@ impl Recorder {
                 .range(start..)
                 .take_while(|(from_ms, _)| is_last || **from_ms < end);
             own.for_each(|(_, counts)| interval.absorb(counts));
+            interval.peak_second = interval.peak_second.filter(|_| interval.length_s > 1.0);
             intervals.push(interval);
         }
         CacheTimeline {
@@ -183,13 +188,17 @@ mod tests {
     #[test]
     fn the_worst_second_survives_in_a_long_interval() {
         let mut recorder = steady(3_600_000);
-        recorder.add_second(3001, 70);
-        recorder.add_second(3002, 50);
+        recorder.add_second(3001, 70, Some(900));
+        recorder.add_second(3002, 50, None);
         let intervals = recorder.finish(0).intervals;
         let peaks = intervals.iter().filter(|interval| interval.peak_misses > 0);
         let peaks: Vec<_> = peaks
-            .map(|interval| (interval.at_s, interval.peak_misses))
+            .map(|interval| (interval.at_s, interval.peak_misses, interval.peak_second))
             .collect();
-        assert_eq!(peaks, [(2992.0, 70)]);
+        let second = PeakSecond {
+            at_s: 3001,
+            reads: Some(900),
+        };
+        assert_eq!(peaks, [(2992.0, 70, Some(second))]);
     }
 }

@@ -3,17 +3,18 @@
 //! Single intervals miss a goal by chance, so their shortfalls are added up, as in a CUSUM chart (E. S. Page, "Continuous inspection
 //! schemes", Biometrika 41, 1954). The sum is highest where the figure crosses its goal.
 
+use super::CacheInterval;
 use crate::plan::metric::PhaseMeasure;
 use crate::recording::records::Repetition;
 
 /// A stretch has missed the goal from this many standard deviations on. It is high because every stretch is tried.
 const MISSED: f64 = 4.0;
-/// The rest of the phase must be better than the goal by this many.
+/// The reads in the rest of the phase must be better than the goal by this many.
 const KEPT: f64 = 2.0;
 
 #[derive(Debug, Clone, Copy)]
 struct Span {
-    end_s: f64,
+    start_s: f64,
     /// Negative if the figure is better than the goal.
     shortfall: f64,
     /// That of `shortfall`, if the figure were exactly at the goal.
@@ -22,60 +23,107 @@ struct Span {
 
 /// Returns the seconds since the start of a phase, which are infinite if the goal is not kept in the end.
 pub(crate) fn value(measure: PhaseMeasure, repetition: &Repetition, phase: usize) -> Option<f64> {
-    let intervals = repetition.cache_intervals(phase).into_iter();
-    let spans: Vec<Span> = match measure {
-        PhaseMeasure::TimeToHitRatio(goal) => intervals
-            .filter(|interval| interval.reads() > 0)
-            .map(|interval| {
-                of_reads(
-                    interval.end_s(),
-                    interval.hits as f64,
-                    interval.reads() as f64,
-                    goal,
-                )
-            })
-            .collect(),
-        PhaseMeasure::TimeToMisses(limit) => intervals
-            .map(|interval| Span {
-                end_s: interval.end_s(),
-                shortfall: interval.misses as f64 - limit * interval.length_s,
-                variance: limit * interval.length_s,
-            })
-            .collect(),
+    match measure {
+        PhaseMeasure::TimeToHitRatio(goal) => {
+            to_hit_ratio(&repetition.cache_intervals(phase), goal)
+        }
+        PhaseMeasure::TimeToMisses(limit) => to_misses(&repetition.cache_intervals(phase), limit),
         PhaseMeasure::TimeToLength(limit) => {
             let record = repetition.phases.get(phase)?;
-            let samples = &record.lengths.as_ref()?.samples;
-            let ends = samples.iter().skip(1).chain(samples.last());
-            let span = |((_, length), (end_s, _)): (&(f64, u64), &(f64, u64))| Span {
-                end_s: (end_s - record.started_s).max(0.0),
-                shortfall: *length as f64 - limit,
-                variance: 0.0,
-            };
-            samples.iter().zip(ends).map(span).collect()
+            to_length(&record.lengths.as_ref()?.samples, record.started_s, limit)
         }
-        _ => return None,
-    };
-    (!spans.is_empty()).then(|| kept_since_s(&spans))
-}
-
-fn of_reads(end_s: f64, hits: f64, reads: f64, goal: f64) -> Span {
-    Span {
-        end_s,
-        shortfall: goal * reads - hits,
-        variance: reads * goal * (1.0 - goal),
+        _ => None,
     }
 }
 
-fn kept_since_s(mut rest: &[Span]) -> f64 {
-    let mut since_s = 0.0;
+fn to_hit_ratio(intervals: &[CacheInterval], goal: f64) -> Option<f64> {
+    let spans = intervals
+        .iter()
+        .filter(|interval| interval.reads() > 0)
+        .map(|interval| Span {
+            start_s: interval.at_s,
+            shortfall: goal * interval.reads() as f64 - interval.hits as f64,
+            variance: interval.reads() as f64 * goal * (1.0 - goal),
+        });
+    let since_s = kept_since_s(&spans.collect::<Vec<_>>(), KEPT)?;
+    Some(
+        since_s.max(end_of_last_bad_second(intervals, |misses, reads| {
+            let allowed = reads? * (1.0 - goal);
+            (misses > allowed)
+                .then_some(surprise(misses, allowed) + surprise(reads? - misses, reads? - allowed))
+        })),
+    )
+}
+
+fn to_misses(intervals: &[CacheInterval], limit: f64) -> Option<f64> {
+    let spans = intervals.iter().map(|interval| Span {
+        start_s: interval.at_s,
+        shortfall: interval.misses as f64 - limit * interval.length_s,
+        variance: limit * interval.length_s,
+    });
+    let since_s = kept_since_s(&spans.collect::<Vec<_>>(), KEPT)?;
+    Some(since_s.max(end_of_last_bad_second(intervals, |misses, _| {
+        (misses > limit).then(|| surprise(misses, limit))
+    })))
+}
+
+/// Even a drained queue has an element in transit now and then, so a sample scatters by one.
+fn to_length(samples: &[(f64, u64)], started_s: f64, limit: f64) -> Option<f64> {
+    let spans = samples.iter().map(|(at_s, length)| Span {
+        start_s: (at_s - started_s).max(0.0),
+        // Lengths are whole numbers, so the border lies between two of them.
+        shortfall: *length as f64 - (limit.floor() + 0.5),
+        variance: 1.0,
+    });
+    kept_since_s(&spans.collect::<Vec<_>>(), 0.0)
+}
+
+/// The mean of a long interval hides a short dip, but its worst second shows it. `surprise_of` gets the misses and reads of such a second,
+/// and returns nothing if they meet the goal.
+fn end_of_last_bad_second(
+    intervals: &[CacheInterval],
+    surprise_of: impl Fn(f64, Option<f64>) -> Option<f64>,
+) -> f64 {
+    let last = intervals.iter().rev().find_map(|interval| {
+        let second = interval.peak_second?;
+        let surprise = surprise_of(
+            interval.peak_misses as f64,
+            second.reads.map(|reads| reads as f64),
+        )?;
+        // Each second of the interval was a chance to be the worst.
+        (surprise > MISSED * MISSED / 2.0 + interval.length_s.ln())
+            .then_some(second.at_s as f64 + 1.0)
+    });
+    match last.zip(intervals.last()) {
+        Some((end_s, last)) if end_s >= last.end_s() => f64::INFINITY,
+        _ => last.unwrap_or(0.0),
+    }
+}
+
+/// The log-likelihood ratio of a Poisson count. It is half the squared standard deviations, but also holds for small counts.
+fn surprise(count: f64, expected: f64) -> f64 {
+    if count > 0.0 {
+        count * (count / expected).ln() - count + expected
+    } else {
+        expected
+    }
+}
+
+/// The spans after the last shortfall must beat the goal by `margin` standard deviations.
+fn kept_since_s(spans: &[Span], margin: f64) -> Option<f64> {
+    let mut rest = Some(spans).filter(|spans| !spans.is_empty())?;
     while let Some(last) = end_of_first_shortfall(rest) {
-        since_s = rest[last].end_s;
         rest = &rest[last + 1..];
     }
     let sum = |figure: fn(&Span) -> f64| rest.iter().map(figure).sum::<f64>();
-    let is_kept =
-        !rest.is_empty() && -sum(|span| span.shortfall) >= KEPT * sum(|span| span.variance).sqrt();
-    if is_kept { since_s } else { f64::INFINITY }
+    Some(match rest.first() {
+        Some(_) if -sum(|span| span.shortfall) < margin * sum(|span| span.variance).sqrt() => {
+            f64::INFINITY
+        }
+        Some(_) if rest.len() == spans.len() => 0.0,
+        Some(first) => first.start_s,
+        None => f64::INFINITY,
+    })
 }
 
 /// Returns the last span of the first stretch that misses the goal by more than chance.
@@ -101,14 +149,125 @@ fn end_of_first_shortfall(spans: &[Span]) -> Option<usize> {
 mod tests {
     use super::*;
 
+    use crate::recording::cache_timeline::recorder::Recorder;
+    use crate::recording::records::{Interval, PhaseRecord};
+
+    /// Records the hits and misses that `reads` gives for each second.
+    fn recorded(seconds: u64, reads: impl Fn(u64) -> (u64, u64)) -> Vec<CacheInterval> {
+        let mut recorder = Recorder::default();
+        for second in 0..seconds {
+            let (hits, misses) = reads(second);
+            recorder.add(
+                second * 1000,
+                &CacheInterval {
+                    hits,
+                    misses,
+                    ..CacheInterval::default()
+                },
+            );
+            recorder.add_second(second, misses, Some(hits + misses));
+        }
+        recorder.add(seconds * 1000, &CacheInterval::default());
+        recorder.finish(0).intervals
+    }
+
     /// 300 seconds of 1,000 reads, with the usual scatter around `hit_ratio`.
     fn time_to(goal: f64, hit_ratio: impl Fn(f64) -> f64) -> f64 {
-        let spans = (0..300).map(|second| {
+        let intervals = (0..300).map(|second| {
             let scatter = [0.0, 20.0, -25.0, 10.0, -5.0][second % 5];
-            let hits = (1000.0 * hit_ratio(second as f64 + 0.5) + scatter).min(1000.0);
-            of_reads(second as f64 + 1.0, hits, 1000.0, goal)
+            let hits = (1000.0 * hit_ratio(second as f64 + 0.5) + scatter).min(1000.0) as u64;
+            CacheInterval {
+                at_s: second as f64,
+                length_s: 1.0,
+                hits,
+                misses: 1000 - hits,
+                ..CacheInterval::default()
+            }
         });
-        kept_since_s(&spans.collect::<Vec<_>>())
+        to_hit_ratio(&intervals.collect::<Vec<_>>(), goal).unwrap()
+    }
+
+    #[test]
+    fn a_dip_of_one_second_counts_in_a_phase_of_a_day() {
+        let day = recorded(86_400, |second| {
+            if second == 50_000 {
+                (600, 400)
+            } else {
+                (990, 10)
+            }
+        });
+        assert_eq!(
+            [to_hit_ratio(&day, 0.9), to_misses(&day, 100.0)],
+            [Some(50_001.0); 2]
+        );
+    }
+
+    #[test]
+    fn the_worst_second_that_chance_gives_in_a_day_is_no_dip() {
+        // A Poisson process with 0.8 events per second has seven in one second about twice a day.
+        let day = recorded(86_400, |second| {
+            (
+                50,
+                if second == 50_000 {
+                    7
+                } else {
+                    u64::from(second % 5 > 0)
+                },
+            )
+        });
+        assert_eq!(to_misses(&day, 1.0), Some(0.0));
+    }
+
+    #[test]
+    fn a_time_without_reads_does_not_reach_a_hit_ratio() {
+        let gap = recorded(240, |second| match second {
+            0..30 => (0, 100),
+            30..200 => (0, 0),
+            _ => (100, 0),
+        });
+        assert_eq!(to_hit_ratio(&gap, 0.8), Some(200.0));
+    }
+
+    #[test]
+    fn failed_requests_count_as_misses_but_refused_writes_do_not() {
+        let after_errors = |kind: &str| {
+            let interval = |second: u32| {
+                let errors = if second < 3 { 500 } else { 0 };
+                Interval {
+                    at_s: second.into(),
+                    length_s: 1.0,
+                    hits: 500,
+                    errors,
+                    errors_by_kind: [(kind.to_owned(), errors)].into(),
+                    ..Interval::default()
+                }
+            };
+            let repetition = Repetition {
+                phases: vec![PhaseRecord {
+                    hits: 5000,
+                    has_real_clock: true,
+                    ..PhaseRecord::default()
+                }],
+                timeline: (0..10).map(interval).collect(),
+                ..Repetition::default()
+            };
+            value(PhaseMeasure::TimeToHitRatio(0.9), &repetition, 0)
+        };
+        assert_eq!(
+            ["CLUSTERDOWN", "OOM"].map(after_errors),
+            [Some(3.0), Some(0.0)]
+        );
+    }
+
+    #[test]
+    fn a_job_in_transit_does_not_refill_a_drained_queue() {
+        let drained = |lengths: &[u64]| {
+            let samples: Vec<_> = (0..).map(f64::from).zip(lengths.iter().copied()).collect();
+            to_length(&samples, 0.0, 0.0)
+        };
+        assert_eq!(drained(&[60, 40, 20, 0, 0, 1, 0, 0, 1, 0]), Some(3.0));
+        assert_eq!(drained(&[60, 0, 0, 30, 0]), Some(4.0));
+        assert_eq!(drained(&[60, 40, 2, 1, 2]), Some(f64::INFINITY));
     }
 
     #[test]
