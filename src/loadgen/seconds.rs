@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use super::counters::Counts;
+use super::counts::Counts;
 use cachebench_model::recording::cache_timeline::CacheInterval;
 use cachebench_model::recording::cache_timeline::recorder::{Recorder, step_end_ms};
 use cachebench_model::recording::peaks::Peak;

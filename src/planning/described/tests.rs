@@ -151,13 +151,7 @@ fn random_eviction_loses_living_sessions_where_lru_loses_none() {
     let outlook = loaded
         .fit(1.0, |_, predictor| predictor.outlook(&policies, &|_| ()))
         .unwrap();
-    let hit_ratio = |policy: usize| {
-        outlook.curves[policy]
-            .curve
-            .hit_ratio(837.0 * MIB)
-            .unwrap()
-            .value
-    };
+    let hit_ratio = |policy: usize| outlook.curves[policy].hit_ratio(837.0 * MIB).unwrap().value;
     assert!(hit_ratio(0) > 0.999);
     // Redis 7.0 has 77.7% with values and memory scaled down.
     assert_near(hit_ratio(1), 0.777, 0.06);

@@ -239,7 +239,13 @@ mod tests {
                     hits: 500,
                     errors,
                     errors_by_kind: [(kind.to_owned(), errors)].into(),
-                    ..Interval::default()
+                    phase: 0,
+                    operations: 500,
+                    misses: 0,
+                    p50_s: 0.0,
+                    p99_s: 0.0,
+                    max_s: 0.0,
+                    latencies: Vec::new(),
                 }
             };
             let repetition = Repetition {
