@@ -139,7 +139,13 @@ fn end_of_first_shortfall(spans: &[Span]) -> Option<usize> {
             [sum, variance, highest] = [0.0; 3];
         } else if sum > highest {
             highest = sum;
-            found = (found.is_some() || sum > MISSED * variance.sqrt()).then_some(place);
+            // Small counts are skewed, so that a miss or two can be many standard deviations (the Cornish-Fisher expansion).
+            let skew = if variance > 0.0 {
+                (MISSED * MISSED - 1.0) / 6.0
+            } else {
+                0.0
+            };
+            found = (found.is_some() || sum > MISSED * variance.sqrt() + skew).then_some(place);
         }
     }
     found
