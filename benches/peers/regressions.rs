@@ -124,7 +124,11 @@ fn watch(line: &str, program: &Path, host: &str) -> f64 {
     );
     fs::write(folder.path().join("application.yaml"), APPLICATION).expect("room for the workload");
     let (mut words, mut target) = (
-        Vec::from_iter(line.split(' ').map(str::to_owned)),
+        Vec::from_iter(
+            line.replace("--watch --", "--watch 2x --")
+                .split(' ')
+                .map(str::to_owned),
+        ),
         host.to_owned(),
     );
     for place in 1..words.len() {
