@@ -261,6 +261,8 @@ struct Reader {
     kind: String,
     /// A field of MEMORY STATS whose value is on the next line.
     open: Option<&'static str>,
+    /// Each scripting engine of Valkey has a `used_memory` of its own.
+    is_in_engine: bool,
 }
 
 impl Reader {
@@ -276,10 +278,15 @@ impl Reader {
                 .iter()
                 .find(|(own, _)| own == word)
                 .map(|(_, usual)| *usual);
-            let is_database = word
-                .strip_prefix("db")
-                .is_some_and(|number| number.parse::<u32>().is_ok());
-            if is_database || word.starts_with("errorstat_") {
+            let is_numbered = |prefix| {
+                word.strip_prefix(prefix)
+                    .is_some_and(|number: &str| number.parse::<u32>().is_ok())
+            };
+            if is_numbered("engine_") {
+                self.is_in_engine = true;
+            } else if self.is_in_engine && word == "used_memory" {
+                self.is_in_engine = false;
+            } else if is_numbered("db") || word.starts_with("errorstat_") {
                 self.group.clone_from(word);
                 let kind = words
                     .get(at + 1)
@@ -327,6 +334,20 @@ impl Reader {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_memory_of_a_scripting_engine_is_not_that_of_the_server() {
+        for text in [
+            "used_memory:8694208\nengine_0:name=LUA,module=lua,abi_version=4,used_memory=69632,memory_overhead=56",
+            "{'engine_0': {\n'name': 'LUA',\n'used_memory': 69632},\n'used_memory': 8694208}",
+        ] {
+            let used: Vec<u64> = outputs(text)
+                .iter()
+                .map(|fields| fields.info().count("used_memory"))
+                .collect();
+            assert_eq!(used, [8_694_208], "{text}");
+        }
+    }
 
     use cachebench_targets::InfoExt as _;
 

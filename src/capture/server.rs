@@ -642,7 +642,7 @@ fn check_uptime(nodes: &[Info]) -> Option<String> {
     (uptime_s < ENOUGH_S).then(|| {
         format!(
             "The server was started only {} min ago, so its keys show little history; capture it again after a day.",
-            uptime_s / 60
+            (uptime_s / 60).max(1)
         )
     })
 }
