@@ -201,7 +201,7 @@ fn planned_figures(
         ),
         (
             policy.is_some_and(|policy| !Policy(policy).evicts_all()),
-            "Figures do not show keys that pile up, which today's policy cannot evict. Add memory for them.",
+            "Today's policy cannot evict all keys, and figures do not show whether they pile up. If they do, this size is too small.",
         ),
     ];
     plan.notes.extend(

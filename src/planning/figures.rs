@@ -54,16 +54,7 @@ pub fn collect(given: &Given, info: Option<&Saved>) -> Result<Figures, BadInput>
             lacking.join(", and ")
         )));
     };
-    if let Some(limit) = given
-        .used_bytes
-        .and(maxmemory_bytes)
-        .filter(|limit| *limit > 0 && used_bytes / 2 > *limit)
-    {
-        return Err(BadInput(format!(
-            "--used-memory is more than twice the `maxmemory` of {}; give both for all masters together",
-            cachebench_model::stats::format::redis_memory(limit as f64)
-        )));
-    }
+    check_used(given.used_bytes, maxmemory_bytes)?;
     Ok(Figures {
         requests_per_s,
         is_average: given.database_per_s.is_none()
@@ -73,8 +64,23 @@ pub fn collect(given: &Given, info: Option<&Saved>) -> Result<Figures, BadInput>
         database_per_s,
         used_bytes,
         maxmemory_bytes,
+        refuses_writes: info.is_some_and(|info| {
+            info.masters
+                .iter()
+                .any(|master| master.memory.refuses_writes(&info.policy))
+        }),
         request_bytes: counted.and_then(|info| Some(info.network_bytes_per_s? / info.reads_per_s)),
     })
+}
+
+fn check_used(used_bytes: Option<u64>, maxmemory_bytes: Option<u64>) -> Result<(), BadInput> {
+    match used_bytes.zip(maxmemory_bytes) {
+        Some((used, limit)) if limit > 0 && used / 2 > limit => Err(BadInput(format!(
+            "--used-memory is more than twice the `maxmemory` of {}; give both for all masters together",
+            cachebench_model::stats::format::redis_memory(limit as f64)
+        ))),
+        _ => Ok(()),
+    }
 }
 
 #[cfg(test)]

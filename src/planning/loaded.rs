@@ -28,10 +28,10 @@ const COLLECTIONS: &str = "The workload writes to hashes, lists or other collect
                            times as much memory. Run the workload on a real server, sample its keys with `cachebench capture \
                            redis://HOST --out keys.json`, and add `--sizes keys.json`.";
 /// The note for a source without times.
-const ASSUMED_RATE: &str = "The source does not say how many requests there are per second, so today's rate is assumed. The load on the nodes \
- and the database depends on it. Give the real rate, as in `--rate 35k/s`.";
+const ASSUMED_RATE: &str = "The source does not say how many requests there are per second, so today's rate is assumed. The load, and the memory \
+ of keys with a TTL, depend on it. Give the real rate, as in `--rate 35k/s`.";
 
-const NEVER_WRITTEN: &str = "The workload never writes its keys, so the plan assumes that the application stores each key that it reads.";
+const NEVER_REFILLED: &str = "The workload does not store a key after a miss, but the plan assumes that the application does.";
 
 /// What the user says about the sources.
 pub struct Stated {
@@ -47,8 +47,8 @@ pub struct Loaded {
     log: Option<Log>,
     /// A steady workload, which takes the place of the log.
     described: Option<Described>,
-    /// Whether the source is a workload that stores no key.
-    is_never_written: bool,
+    /// Whether the source is a workload whose missing keys stay missing.
+    is_never_refilled: bool,
     sampled: Sampled,
     sizes: Option<Capture>,
     pub given: Given,
@@ -79,7 +79,7 @@ impl Loaded {
         let mut loaded = Self {
             log: None,
             described: None,
-            is_never_written: false,
+            is_never_refilled: false,
             sampled_sizes: sized.map(contents::sampled_sizes),
             sampled,
             sizes: stated.sizes,
@@ -106,16 +106,15 @@ impl Loaded {
             .filter(|_| is_workload && self.sampled.capture.is_none())
             .filter(is_generated)?;
         let notes = &mut self.sampled.notes;
-        self.is_never_written = !plan.loads().any(Load::writes);
         let (described, names) = described::convert(plan, self.server, &self.rules, self.given.requests_per_s)
             .inspect_err(|obstacle| {
+                self.is_never_refilled = *obstacle == described::STORES_NOTHING;
                 notes.push(format!(
                     "The plan is fitted to the requests of the workload as to a trace, because {obstacle}. It can miss keys that pile up \
                      for longer than the phases last. Check the size with `cachebench simulate`."
                 ));
             })
             .ok()?;
-        notes.extend(estimates(plan));
         if plan.key_traffic.is_none()
             && !plan.has_given_rate()
             && self.given.requests_per_s.is_none()
@@ -127,6 +126,7 @@ impl Loaded {
                 .filter_map(|phase| phase.load());
             notes.extend((!measured.any(Load::is_open_loop)).then(|| ASSUMED_RATE.to_owned()));
         }
+        notes.extend(estimates(plan));
         let patterns: Vec<String> = described
             .patterns
             .iter()
@@ -278,7 +278,7 @@ impl Loaded {
         predictor
             .notes
             .caveats
-            .extend(self.is_never_written.then(|| NEVER_WRITTEN.to_owned()));
+            .extend(self.is_never_refilled.then(|| NEVER_REFILLED.to_owned()));
         Ok(then(&sources, predictor))
     }
 }

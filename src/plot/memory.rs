@@ -87,7 +87,17 @@ fn maxmemory(variant: &VariantRecord) -> Option<(f64, String)> {
             .map_or(1, |cluster| cluster.nodes.len().max(1) as u64);
         (repetition.maxmemory_bytes.saturating_mul(nodes), nodes)
     });
-    let (limit, nodes) = limits.max().filter(|(limit, _)| *limit > 0)?;
+    let samples = variant
+        .repetitions
+        .iter()
+        .flat_map(|repetition| &repetition.samples);
+    let peak = samples
+        .map(|sample| sample.used_memory_bytes.max(sample.rss_bytes))
+        .max()?;
+    // A limit far above the memory would flatten its curve.
+    let (limit, nodes) = limits
+        .max()
+        .filter(|(limit, _)| (1..=peak.saturating_mul(5)).contains(limit))?;
     let name = match nodes {
         1 => "maxmemory".to_owned(),
         _ => format!("maxmemory × {nodes}"),

@@ -162,7 +162,7 @@ pub(super) fn observed(capture: &Capture) -> Option<String> {
         None => "no lookups counted".to_owned(),
     };
     Some(match census.largest_maxmemory(capture) {
-        _ if census.refuses_writes() => {
+        _ if watch.has_refused_writes() => {
             format!("{hits}, no size can be observed, because the server refuses writes")
         }
         None => format!("{hits}, no size observed yet"),

@@ -14,7 +14,7 @@ use cachebench_sizing::key_growth::KeyGrowth;
 use cachebench_sizing::model::{Class, Usage};
 use cachebench_traffic::ttl::TtlDistribution;
 use cachebench_traffic::{KeyNames, ValueGenerator};
-pub(crate) use streams::Obstacle;
+pub(crate) use streams::{Obstacle, STORES_NOTHING};
 use streams::{Requests, Stream};
 
 /// So many keys of a stream stand for its sizes, and so many draws for its TTL.
@@ -34,7 +34,7 @@ pub(crate) fn convert(
     for stream in streams.iter().filter(|stream| !classes(stream).is_empty()) {
         let is_alike = |group: &&mut Vec<&Stream>| {
             pattern_name(plan, group[0]) == pattern_name(plan, stream)
-                && group[0].ttl == stream.ttl
+                && (group[0].ttl, group[0].is_saved) == (stream.ttl, stream.is_saved)
                 && have_same_mix(group[0], stream)
         };
         match groups.iter_mut().find(is_alike) {
@@ -84,22 +84,11 @@ fn pattern(
     let stream = group[0];
     let name = pattern_name(plan, stream);
     let mut options = rules.of(&name);
-    options.is_kept |= group.iter().copied().any(Stream::is_scanned);
+    options.is_kept |= group.iter().copied().any(Stream::must_fit);
     if options.growth == KeyGrowth::Unknown {
-        let are_new = group
-            .iter()
-            .all(|stream| matches!(stream.members, Members::Passing { .. }));
-        (options.growth, options.growth_reason) = if are_new {
-            (
-                KeyGrowth::PerVisitor,
-                Some("the workload gives them a `lifetime`"),
-            )
-        } else {
-            (
-                KeyGrowth::Same,
-                Some("the workload gives them a fixed `count`"),
-            )
-        };
+        let (growth, reason) = growth(group);
+        options.growth = growth;
+        options.growth_reason = Some(reason);
     }
     let values = ValueGenerator::of(&plan.keys, &plan.values, plan.seed);
     let mut lengths: Vec<u64> = some_keys(stream, DRAWS)
@@ -115,6 +104,11 @@ fn pattern(
     DescribedPattern {
         options,
         usage: usage(group),
+        saved_keys: group
+            .iter()
+            .filter(|stream| stream.is_saved)
+            .map(|stream| stream.keys.end - stream.keys.start)
+            .sum(),
         classes: group.iter().copied().flat_map(classes).collect(),
         value_type: if stream.key_type.is_collection() {
             stream.key_type.name()
@@ -125,6 +119,20 @@ fn pattern(
         key_bytes: key_bytes(stream, &lengths, name_bytes, server),
         network_bytes: PROTOCOL_BYTES + name_bytes as f64 + mean_length * f64::from(values_per_key),
         name,
+    }
+}
+
+fn growth(group: &[&Stream]) -> (KeyGrowth, &'static str) {
+    if group
+        .iter()
+        .all(|stream| matches!(stream.members, Members::Passing { .. }))
+    {
+        (
+            KeyGrowth::PerVisitor,
+            "the workload gives them a `lifetime`",
+        )
+    } else {
+        (KeyGrowth::Same, "the workload gives them a fixed `count`")
     }
 }
 
@@ -245,7 +253,11 @@ fn usage(group: &[&Stream]) -> Usage {
     };
     let first = if first.is_empty() { &later } else { &first };
     Usage {
-        ttl_s: mean_ttl_s(group[0].ttl),
+        ttl_s: if group[0].is_saved {
+            f64::INFINITY
+        } else {
+            mean_ttl_s(group[0].ttl)
+        },
         reads: share(&later, Requests::reads),
         first_reads: share(first, Requests::reads),
         stores: share(&later, Requests::stores),

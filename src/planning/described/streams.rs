@@ -12,6 +12,11 @@ use cachebench_simulator::closed_loop_rate;
 /// Why the traffic cannot be read from the workload, as the end of a sentence.
 pub(crate) type Obstacle = &'static str;
 
+pub(crate) const STORES_NOTHING: Obstacle = "its measured requests store no keys";
+
+/// The rate of saved keys that get no further requests. With none at all, the model would leave them out.
+const UNUSED_PER_S: f64 = 1e-9;
+
 /// Requests of one kind.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Requests {
@@ -31,6 +36,8 @@ pub(super) struct Stream {
     /// Those for living keys, and the first ones of new keys.
     pub(super) later: Vec<Requests>,
     pub(super) first: Vec<Requests>,
+    /// Whether a `save` has written all of the keys at once, so that their number does not follow from a rate.
+    pub(super) is_saved: bool,
 }
 
 impl Requests {
@@ -51,8 +58,12 @@ impl Stream {
         self.later.iter().chain(&self.first).any(Requests::stores)
     }
 
-    /// Such keys hit only if all of them fit, and then as often as uniformly drawn ones.
-    pub(super) fn is_scanned(&self) -> bool {
+    /// Keys that are read in a sequence, or that nothing stores again, hit only if all of them fit.
+    pub(super) fn must_fit(&self) -> bool {
+        self.is_scanned() || self.is_saved && self.later.iter().any(Requests::reads)
+    }
+
+    fn is_scanned(&self) -> bool {
         matches!(
             self.members,
             Members::Lasting {
@@ -134,25 +145,84 @@ pub(super) fn steady(
             return Err("its phases send different traffic");
         }
     }
-    check(&measured, &earlier)?;
+    for early in earlier.iter().filter(|early| early.stores()) {
+        add_earlier(&mut measured, early)?;
+    }
+    check(&measured)?;
     Ok((measured, seconds))
 }
 
-fn check(measured: &[Stream], earlier: &[Stream]) -> Result<(), Obstacle> {
-    let is_renewed = |early: &Stream| {
-        let alike = measured
-            .iter()
-            .filter(|stream| stream.stores() && stream.ttl == early.ttl);
-        alike.map(|stream| stream.overlap(&early.keys)).sum::<u64>()
-            == early.keys.end - early.keys.start
-    };
+/// Adds the keys of an `early` phase, unless the measured traffic writes them in the same way.
+fn add_earlier(measured: &mut Vec<Stream>, early: &Stream) -> Result<(), Obstacle> {
+    let renewing = measured
+        .iter()
+        .filter(|stream| stream.stores() && stream.ttl == early.ttl);
+    if renewing
+        .map(|stream| stream.overlap(&early.keys))
+        .sum::<u64>()
+        == early.keys.end - early.keys.start
+    {
+        return Ok(());
+    }
+    let unlike = "an earlier phase leaves keys that its traffic would not write in that way";
+    if !early.is_saved {
+        return Err(unlike);
+    }
+    let mut used = Vec::new();
+    for stream in measured
+        .iter_mut()
+        .filter(|stream| stream.overlap(&early.keys) > 0)
+    {
+        let is_within = early.keys.start <= stream.keys.start && stream.keys.end <= early.keys.end;
+        let lasts = is_within && early.ttl == Ttl::None && stream.ttl == Ttl::None;
+        if lasts
+            && stream
+                .later
+                .iter()
+                .all(|requests| requests.kind == KeyRequest::Lookup)
+        {
+            // As long as all keys fit, it makes no difference that a miss would be refilled.
+            stream
+                .later
+                .iter_mut()
+                .for_each(|requests| requests.kind = KeyRequest::Read);
+            stream.is_saved = true;
+        } else if !lasts || !stream.stores() {
+            return Err(if stream.stores() {
+                unlike
+            } else {
+                STORES_NOTHING
+            });
+        }
+        used.push(stream.keys.clone());
+    }
+    used.push(early.keys.end..early.keys.end);
+    used.sort_by_key(|keys| keys.start);
+    let mut start = early.keys.start;
+    for keys in used {
+        let write = Requests {
+            kind: KeyRequest::Write,
+            slides: false,
+            per_s: UNUSED_PER_S,
+        };
+        measured.extend((start < keys.start).then(|| Stream {
+            keys: start..keys.start,
+            later: vec![write],
+            ..early.clone()
+        }));
+        start = keys.end;
+    }
+    Ok(())
+}
+
+fn check(measured: &[Stream]) -> Result<(), Obstacle> {
     let overlaps = |(place, stream): (usize, &Stream)| {
         measured[..place]
             .iter()
             .any(|other| other.overlap(&stream.keys) > 0)
     };
     if !measured.iter().any(Stream::stores) {
-        Err("its measured requests store no keys")
+        Err(STORES_NOTHING)
     } else if measured
         .iter()
         .any(|stream| stream.is_scanned() && stream.ttl != Ttl::None)
@@ -160,12 +230,6 @@ fn check(measured: &[Stream], earlier: &[Stream]) -> Result<(), Obstacle> {
         Err("it reads keys with a TTL in a sequence")
     } else if measured.iter().enumerate().any(overlaps) {
         Err("the same keys are drawn in different ways")
-    } else if !earlier
-        .iter()
-        .filter(|stream| stream.stores())
-        .all(is_renewed)
-    {
-        Err("an earlier phase leaves keys that its traffic would not write in that way")
     } else {
         Ok(())
     }
@@ -196,6 +260,7 @@ fn of_traffic(traffic: &KeyTraffic, per_s: f64) -> impl Iterator<Item = Stream> 
             elements: space.elements,
             later: requests(&class.later),
             first: requests(&class.first),
+            is_saved: false,
         })
     })
 }
@@ -258,6 +323,7 @@ fn add_load(
                     elements: 1,
                     later: vec![requests],
                     first: Vec::new(),
+                    is_saved: load.saves_each_key(),
                 }),
             }
         }

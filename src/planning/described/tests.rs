@@ -172,6 +172,33 @@ fn keys_that_are_read_in_a_sequence_must_all_fit() {
 }
 
 #[test]
+fn saved_keys_count_once_whatever_their_ttl_and_the_later_traffic() {
+    for (phases, key_bytes) in [
+        ("save: { ttl: 10s }", 1140.0),
+        (
+            "save, read: { keys: 0..1000, order: uniform, rate: 1k/s, for: 1m }",
+            1114.0,
+        ),
+        ("save, read: { keys: zipfian, rate: 1k/s, for: 1m }", 1114.0),
+        (
+            "save, mix: { keys: 50..90, order: uniform, operations: { get: 9, set: 1 }, rate: 1k/s, for: 1m }",
+            1114.0,
+        ),
+    ] {
+        let plan = cachebench_workload::parse(&format!(
+            "policy: noeviction\nkeys: 200k\nvalues: 900b\nphases: [ {phases} ]"
+        ));
+        let answer = planned_for(plan.unwrap(), Given::default(), 1.0, Some(500.0)).answer;
+        assert_near(
+            answer.needed_cache_bytes.unwrap(),
+            200_000.0 * key_bytes,
+            0.08,
+        );
+        assert!(answer.order.satisfies_goal, "{phases}");
+    }
+}
+
+#[test]
 fn changing_traffic_is_fitted() {
     let plan = cachebench_workload::parse(
         "keys: 1000\nphases: [ read: { count: 9k, on_miss: set }, mix: { count: 9k, operations: { set: 1 } } ]",

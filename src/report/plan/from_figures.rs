@@ -45,6 +45,10 @@ fn answer(plan: &FromFigures) -> String {
     let safe = format::redis_memory(plan.safe_bytes as f64);
     let Some(order) = &plan.order else {
         return match plan.database_limit_per_s {
+            _ if plan.today.refuses_writes => format!(
+                "Undecided for {traffic}: today's server is full and refuses writes, so its memory does not show what its keys need. \
+                 Raise `maxmemory` until it accepts them, and plan with new figures."
+            ),
             Some(limit) if plan.database_at_most_per_s > limit => format!(
                 "Undecided for {traffic}: figures alone cannot tell whether any size keeps the database below {}/s. They promise only \
                  at most {} with {safe}. To settle it, run {CAPTURE} at a busy time, and plan with its files.",

@@ -150,7 +150,7 @@ fn tiles(answer: &Answer, details: &Details) -> Vec<Tile> {
             "keys need",
             format::redis_memory(bytes),
             format!(
-                "the nodes have room for {}",
+                "for the goal; the nodes hold {}",
                 format::redis_memory(order.cache_bytes as f64)
             ),
         )

@@ -305,9 +305,9 @@ fn if_wrong(assumption: &Assumption, order: &Order) -> String {
         AssumptionKind::Prediction => {
             format!("if the hit ratio is {} lower", words::points(case.value))
         }
-        AssumptionKind::TrafficFactor => format!("if it is {value}"),
-        AssumptionKind::KeyBytes => format!("if it is {value}"),
-        AssumptionKind::Fragmentation => format!("if the ratio is {value}"),
+        AssumptionKind::TrafficFactor => format!("if the traffic is {value}"),
+        AssumptionKind::KeyBytes => format!("if a key needs {value}"),
+        AssumptionKind::Fragmentation => format!("if the fragmentation ratio is {value}"),
     };
     match case.node_bytes {
         None if kind == AssumptionKind::Prediction => {

@@ -70,7 +70,7 @@ fn the_sentence_names_any_other_assumption() {
     };
     assert_eq!(
         end(AssumptionKind::TrafficFactor, Some(35)),
-        "the amount of traffic. Each node needs 35 GB if it is 8x."
+        "the amount of traffic. Each node needs 35 GB if the traffic is 8x."
     );
     assert_eq!(
         end(AssumptionKind::Prediction, None),
@@ -78,7 +78,7 @@ fn the_sentence_names_any_other_assumption() {
     );
     assert_eq!(
         end(AssumptionKind::KeyBytes, Some(26)),
-        "how much memory a key needs. This size is enough even if it is 1.27 KB."
+        "how much memory a key needs. This size is enough even if a key needs 1.27 KB."
     );
 }
 

@@ -38,6 +38,8 @@ pub struct DescribedPattern {
     pub options: PatternOptions,
     pub usage: Usage,
     pub classes: Vec<Class>,
+    /// The keys that are there whatever the classes say, because the workload has saved them at its start.
+    pub saved_keys: u64,
     pub value_type: &'static str,
     pub name_bytes: u32,
     /// The memory of equally likely keys without the hash tables, in ascending order.
@@ -75,11 +77,14 @@ impl DescribedPattern {
             deaths: class.deaths_per_s,
             first_reads: self.usage.first_reads,
         };
+        let shape = sampled_shape(sources, &self.name)
+            .unwrap_or_else(|| measured.on(measured.server, self.value_type.to_owned()));
         FittedPattern {
             name: self.name.clone(),
             options: self.options,
-            shape: sampled_shape(sources, &self.name)
-                .unwrap_or_else(|| measured.on(measured.server, self.value_type.to_owned())),
+            keys_today: self.saved_keys as f64,
+            bytes_today: shape.memory_bytes,
+            shape,
             population: Population {
                 grid: Grid {
                     classes: self.classes.iter().map(rates).collect(),
@@ -153,7 +158,9 @@ impl Fitted {
     ) -> Self {
         let age_s = workload.age_s(traffic_factor);
         let stored = |pattern: &DescribedPattern| {
-            pattern.sum(|class| class.keys_and_misses(pattern.usage, age_s)[0])
+            pattern
+                .sum(|class| class.keys_and_misses(pattern.usage, age_s)[0])
+                .max(pattern.saved_keys as f64)
         };
         let keys = workload.sum(stored).max(1.0);
         let patterns: Vec<FittedPattern> = workload
@@ -230,7 +237,7 @@ impl Fitted {
                 |_| "",
             );
             notes.caveats.push(format!(
-                "The workload contradicts the given figures: {}. The plan follows the workload; correct it, or leave it out to plan from the figures alone.{size}",
+                "The workload contradicts the given figures: {}. The plan uses the keys of the workload; correct it, or leave it out to plan from the figures alone.{size}",
                 found.join("; ")
             ));
             notes

@@ -9,7 +9,8 @@ use crate::advice::{Advice, ServerKind};
 use crate::chance::FIGURE_ERROR_MAX;
 use crate::key_growth::KeyGrowth;
 use crate::popularity::ASSUMED_HOTTEST;
-use crate::sample::capture::unreached_replicas;
+use crate::sample::capture::{Capture, unreached_replicas};
+use crate::sample::watch::record::Watch;
 use crate::scaled_traffic::can_simulate;
 use cachebench_model::server_memory::unmeasured;
 use cachebench_model::stats::format;
@@ -151,8 +152,25 @@ pub(super) fn doubts(reader: &Reader<'_>, fitted: &Fitted) -> Vec<String> {
         schedules
             .any(|schedule| !schedule.covers_pattern)
             .then_some(SCHEDULED_WRITES),
+        reader
+            .sources
+            .capture
+            .is_some_and(refuses_writes)
+            .then_some("today's server refuses writes, which hides the keys that it lacks"),
     ];
     doubts.into_iter().flatten().map(str::to_owned).collect()
+}
+
+fn refuses_writes(capture: &Capture) -> bool {
+    let mut masters = capture
+        .activity
+        .iter()
+        .flat_map(|activity| &activity.masters);
+    masters.any(|master| master.refuses_writes(&capture.sample.maxmemory_policy))
+        || capture
+            .watch
+            .as_ref()
+            .is_some_and(Watch::has_refused_writes)
 }
 
 fn scheduled(reader: &Reader<'_>) -> Option<String> {
@@ -273,7 +291,7 @@ fn unexplained(fitted: &Fitted) -> Option<String> {
     };
     (share > FIGURE_ERROR_MAX).then(|| {
         format!(
-            "The stored keys do not explain {} of today's misses. The model treats them as reads of keys that were deleted or \
+            "No key is stored after {} of today's misses. The model treats them as reads of keys that were deleted or \
              are never stored, which miss at any cache size and grow with the traffic. Check the hit ratio; {source} \
              shows which keys miss.",
             format::percent((share.min(1.0) * 100.0).round() / 100.0)

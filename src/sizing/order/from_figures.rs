@@ -29,6 +29,8 @@ pub struct Figures {
     pub used_bytes: u64,
     /// Absent if it was not given, and 0 without a limit.
     pub maxmemory_bytes: Option<u64>,
+    /// Whether INFO shows a full server that refuses writes, so that its memory is less than its keys need.
+    pub refuses_writes: bool,
     /// The mean bytes of a request with its reply; absent if unknown.
     pub request_bytes: Option<f64>,
 }
@@ -91,7 +93,9 @@ pub fn plan(
     let keeps_limit = request
         .database_limit_per_s
         .is_none_or(|limit| generous.database_per_s <= limit && !today.is_average);
-    let order = (keeps_limit && cheapest.cache_bytes as f64 >= generous.bytes).then_some(cheapest);
+    let order =
+        (keeps_limit && !today.refuses_writes && cheapest.cache_bytes as f64 >= generous.bytes)
+            .then_some(cheapest);
     Ok(FromFigures {
         schema: "cachebench.plan-from-figures/1",
         verdict: order

@@ -9,6 +9,7 @@ use super::account::ReportedMemory;
 use super::key_sample::{KeySample, SampledKey};
 use super::watch::record::{Lookups, Watch};
 use crate::chance::FIGURE_ERROR_MAX;
+use crate::policy::Policy;
 use cachebench_model::server_memory::{ServerMemory, ServerVersion};
 use cachebench_model::stats::format;
 
@@ -168,6 +169,14 @@ pub struct MasterMemory {
     pub keys_without_ttl: Option<f64>,
     /// The commands that it has refused for lack of memory since its start.
     pub refused_writes: u64,
+}
+
+impl MasterMemory {
+    /// Whether it has refused writes and is still full. A master that may evict any key refuses only one that is too large.
+    pub fn refuses_writes(&self, policy: &str) -> bool {
+        let is_full = self.maxmemory_bytes > 0 && self.used_bytes >= self.maxmemory_bytes / 10 * 9;
+        self.refused_writes > 0 && is_full && !Policy(policy.to_owned()).evicts_all()
+    }
 }
 
 /// What happened on one server, or on several together, while MONITOR ran.

@@ -359,15 +359,6 @@ impl<'a> Census<'a> {
         })
     }
 
-    /// Such a server evicts nothing although it is full, and the keys that it would store stay unseen.
-    pub fn refuses_writes(&self) -> bool {
-        let mut polls = self
-            .segments
-            .iter()
-            .flat_map(|counted| &counted.segment.polls[1..]);
-        polls.any(|poll| poll.refused_writes > 0)
-    }
-
     /// The same as the `maxmemory` of all masters.
     pub fn largest_maxmemory(&self, capture: &Capture) -> Option<f64> {
         Some(self.maxmemory(capture, self.observed_multiple()?))

@@ -8,7 +8,7 @@ use crate::log::Log;
 use crate::policy::Policy;
 use crate::sample::capture::Capture;
 use crate::sample::watch::length::Turnover;
-use crate::sample::watch::record::Lookups;
+use crate::sample::watch::record::{Lookups, Watch};
 use crate::scaled_traffic::Replay;
 use cachebench_model::stats::format;
 
@@ -43,7 +43,11 @@ impl Watched {
         assumed: Option<[f64; 2]>,
         replay: Replay,
     ) -> Result<Self, &'static str> {
-        if census.refuses_writes() {
+        if capture
+            .watch
+            .as_ref()
+            .is_some_and(Watch::has_refused_writes)
+        {
             return Err("seen the server refuse writes, which hides what more memory would give");
         }
         let (watch, reach) = capture

@@ -165,6 +165,11 @@ impl Watch {
         self.segments.iter().flat_map(|segment| &segment.polls)
     }
 
+    /// Such a server evicts nothing although it is full, and the keys that it would store stay unseen.
+    pub fn has_refused_writes(&self) -> bool {
+        self.polls().any(|poll| poll.refused_writes > 0)
+    }
+
     pub fn seconds(&self) -> f64 {
         self.segments.iter().map(Segment::seconds).sum()
     }
