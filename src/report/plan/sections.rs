@@ -110,8 +110,7 @@ pub(super) fn network(order: &Order) -> Tile {
 /// Returns the most important numbers of the recommended order.
 fn tiles(answer: &Answer, details: &Details) -> Vec<Tile> {
     let order = &answer.order;
-    let [low, high] =
-        [order.database_per_s.low, order.database_per_s.high].map(format::estimated_count);
+    let [low, high] = [order.database_per_s.low, order.database_per_s.high].map(count);
     let limit = match answer.question.goal {
         Goal::DatabaseLimitPerS(limit) => {
             format!("{low} to {high}; the limit is {}", format::limit(limit))
@@ -164,10 +163,12 @@ fn tiles(answer: &Answer, details: &Details) -> Vec<Tile> {
 }
 
 pub(super) fn rate(per_s: f64) -> String {
-    format!(
-        "{}/s",
-        format::estimated_count(if per_s < 0.001 { 0.0 } else { per_s })
-    )
+    format!("{}/s", count(per_s))
+}
+
+/// The formulas never give exactly 0.
+fn count(per_s: f64) -> String {
+    format::estimated_count(if per_s < 0.001 { 0.0 } else { per_s })
 }
 
 fn interval(order: &Order) -> String {

@@ -53,12 +53,14 @@ pub(crate) fn notes(
         .flatten(),
     );
     let of_sources = &situation.predictor.notes;
-    notes.extend(
-        [&of_sources.sources, &of_sources.peaks, &of_sources.order]
-            .into_iter()
-            .flatten()
-            .cloned(),
-    );
+    // The screen has room for few notes. Without a sample, those about the source come first, since they may say that its rate is assumed.
+    let place = if situation.fitted.reading.uses_sample {
+        notes.len()
+    } else {
+        usize::from(!outcome.is_likely_enough)
+    };
+    notes.splice(place..place, of_sources.sources.iter().cloned());
+    notes.extend(of_sources.peaks.iter().chain(&of_sources.order).cloned());
     notes.extend(outcome.margin_note(situation.goal));
     notes.extend(burst_network(situation.offers, order));
     notes.extend(other_policy(situation, outcome));
