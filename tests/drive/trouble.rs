@@ -145,7 +145,7 @@ fn requests_waiting_for_a_free_connection_are_not_late() {
     // The pause begins before the first request and ends by a count, and the phase waits for all replies, however busy the machine is.
     let recording = run(&plan, |event| match event {
         Event::PhaseBegan { phase: 1, .. } => server.ask("CLIENT PAUSE 600000 WRITE"),
-        Event::Progress(progress) if progress.so_far.owed >= 5_000 => server.ask("CLIENT UNPAUSE"),
+        Event::Progress(progress) if progress.so_far.due >= 5_000 => server.ask("CLIENT UNPAUSE"),
         _ => {}
     })
     .expect("a recording");
