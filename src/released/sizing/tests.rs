@@ -157,16 +157,11 @@ fn a_short_trace_is_not_certain_of_a_full_hit_ratio() {
     let interval = |requests: u32| {
         let requests: Vec<u32> = (0..requests).map(|request| request * 7 % 40).collect();
         let answer = plan(&profile(&requests, 6.0, KeyGrowth::Same), &request(6.0)).unwrap();
-        // The 40 first misses of the trace do not recur.
-        assert!(
-            1.0 - answer.order.hit_ratio.value < 20.0 / requests.len() as f64,
-            "{:?}",
-            answer.order
-        );
+        assert!(answer.order.hit_ratio.value > 0.9999);
         1.0 - answer.order.hit_ratio.low
     };
     assert!(interval(4000) > 0.005, "{}", interval(4000));
-    assert!(interval(100_000) < interval(4000) / 10.0);
+    assert!(interval(100_000) < 0.0005);
 }
 
 /// The keys of this catalogue are always equally popular. The hit ratio of a cache then does not depend on the traffic.
@@ -241,7 +236,7 @@ fn nodes_that_only_just_spare_the_database_are_not_recommended() {
             cheapest.database_per_s.value.round(),
             cheapest.satisfies_goal
         ),
-        (297.0, false)
+        (313.0, false)
     );
     assert!(
         answer.order.satisfies_goal && answer.order.cache_bytes > cheapest.cache_bytes,

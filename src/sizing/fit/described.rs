@@ -209,6 +209,7 @@ impl Fitted {
             age_s,
             missed_share: 1.0,
             uncertainty: Uncertainty::of_formulas(),
+            footprints: None,
             check: TodayCheck {
                 memory_bytes: sources.given_key_bytes(),
                 ..TodayCheck::default()

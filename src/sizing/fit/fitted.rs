@@ -16,6 +16,7 @@ use crate::error::SizingError;
 use crate::key_growth::KeyGrowth;
 use crate::log::Log;
 use crate::log::costs::Costs;
+use crate::log::footprint_curve::Footprints;
 use crate::log::pauses::{Observed, Pauses};
 use crate::log::periodic::Periodic;
 use crate::log::schedule::Schedule;
@@ -121,6 +122,7 @@ pub(crate) struct Fitted {
     /// The share of the stored keys that follows a miss, which is 1 unless the reading has writes.
     pub(crate) missed_share: f64,
     pub(crate) uncertainty: Uncertainty,
+    pub(crate) footprints: Option<Footprints>,
     pub(crate) check: TodayCheck,
     /// The misses per second that a server has counted, if only a log has shaped the model. See [`Self::compared_with`].
     pub(crate) counted_misses: Option<f64>,
@@ -154,8 +156,16 @@ impl Fitted {
         let attempt = reader.best();
         let mut fitted = Self::from_attempt(&reader, &attempt);
         fitted.spread_constant_traffic();
-        if log.is_some() && attempt.passing > PASSING_MAX && traffic_factor > 1.0 {
-            fitted.add_repeats(&reader, traffic_factor * today.busier);
+        let passing = attempt.passing;
+        let misfit = attempt.misfit.0;
+        if let Some(log) = log {
+            if passing > PASSING_MAX && traffic_factor > 1.0 {
+                fitted.add_repeats(&reader, traffic_factor * today.busier);
+            }
+            let is_unusual = passing > PASSING_MAX || misfit > MISFIT_NOTED;
+            if is_unusual && !attempt.reading.uses_sample && fitted.only_evicts() {
+                fitted.footprints = Some(fitted.footprints(log, sources));
+            }
         }
         let disagreement = today.contradiction(sources, &patterns);
 
@@ -220,6 +230,7 @@ impl Fitted {
             ),
             missed_share,
             uncertainty: Uncertainty::of(reader, attempt, missed_share),
+            footprints: None,
             check: TodayCheck::default(),
             counted_misses: None,
             disagreement: None,
@@ -252,6 +263,30 @@ impl Fitted {
         self.patterns.iter().all(|one| {
             let usage = one.population.grid.usage;
             !one.has_ttl() && usage.deletes < 0.001 && usage.stores == 1.0 && one.fixed.is_none()
+        })
+    }
+
+    pub(crate) fn footprints(&self, log: &Log, sources: &Sources<'_>) -> Footprints {
+        // For each pattern of the log: its growth, the mean memory of a key, and what the log's own sizes lack of that.
+        let mut by_place = [(KeyGrowth::Same, 0.0, None); 256];
+        for logged in &log.patterns {
+            if let Some(own) = self.patterns.iter().find(|one| one.name == logged.name) {
+                let mean = logged.bytes.iter().sum::<f64>() / logged.bytes.len().max(1) as f64;
+                let tables = sources
+                    .sized()
+                    .is_none()
+                    .then_some(own.shape.memory_bytes - mean);
+                by_place[usize::from(logged.place)] =
+                    (own.options.growth, own.shape.memory_bytes, tables);
+            }
+        }
+        Footprints::new(log, |number| {
+            let key = &log.keys[number as usize];
+            let (growth, mean, tables) = by_place[usize::from(key.pattern)];
+            let own = tables
+                .filter(|_| key.bytes > 0)
+                .map(|tables| f64::from(key.bytes) + tables);
+            (growth, own.unwrap_or(mean))
         })
     }
 

@@ -25,6 +25,9 @@ const SAMPLE_GROWTH_ERROR: f64 = 0.15;
 /// cache with more than [`UNSEEN_FROM`] times today's keys, the interval then reaches a hit ratio of 100%.
 const SHOWN_AGE_MIN_S: f64 = 5.0;
 const UNSEEN_FROM: f64 = 1.5;
+/// Raises the upper bound of the misses where a trace's footprint is extrapolated. On real traces, the true misses were up to this
+/// factor above that bound.
+const CONTINUED_MISSES: f64 = 1.15;
 /// Keys that a log does not contain may usually get this number of requests in the same time: three visits, since what does not
 /// happen in n trials happens at most three times in as many others with 95 % certainty (J. A. Hanley and A. Lippman-Hand, "If
 /// nothing goes wrong, is everything all right?", JAMA 249:13, 1983), of ten requests each.
@@ -65,6 +68,7 @@ pub(crate) struct Extrapolation {
     pub(crate) beyond_full: f64,
     /// Its traffic divided by today's.
     pub(crate) traffic_factor: f64,
+    pub(crate) continues_footprint: bool,
 }
 
 impl Uncertainty {
@@ -131,6 +135,11 @@ impl Uncertainty {
         let error = errors.into_iter().fold(0.0, f64::hypot);
         let [value, low, high] = [0.5, 0.05, 0.95].map(|share| ratios.quantile(share).max(1e-12));
         let factor = |end: f64| (end / value).ln().hypot(error).exp();
+        let continued = if cache.continues_footprint {
+            CONTINUED_MISSES
+        } else {
+            1.0
+        };
         let is_unseen = self.is_unexplained || larger > UNSEEN_FROM && self.evicts_soon;
         Estimate {
             value: value.min(1.0),
@@ -144,7 +153,7 @@ impl Uncertainty {
                         .exp())
                 .min(1.0)
             },
-            high: (value * factor(high) + self.unknown_reads * cache.distance).min(1.0),
+            high: (value * factor(high) * continued + self.unknown_reads * cache.distance).min(1.0),
         }
     }
 }

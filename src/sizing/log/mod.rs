@@ -2,6 +2,9 @@
 
 pub(crate) mod bursts;
 pub(crate) mod costs;
+mod falling_fit;
+pub(crate) mod footprint;
+pub(crate) mod footprint_curve;
 pub mod growth;
 pub(crate) mod habits;
 pub(crate) mod pauses;
@@ -9,6 +12,7 @@ pub(crate) mod periodic;
 pub(crate) mod sampled_ttls;
 pub(crate) mod schedule;
 pub mod touches;
+pub(crate) mod window_counts;
 
 use crate::advice::ServerKind;
 use crate::chance::ENOUGH;

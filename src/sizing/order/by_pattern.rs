@@ -13,7 +13,7 @@ pub(crate) fn by_pattern(
     outcome: &Outcome,
 ) -> Vec<PatternResult> {
     let (scenario, bytes) = (outcome.scenario(), outcome.order.cache_bytes as f64);
-    // The medians of the patterns do not add up to the median of their sums.
+    // The medians of the patterns do not add up to the median of their sums, and the curve may be a mean with a second method.
     let in_sale = Vec::from_iter(
         (0..predictor.fitted.patterns.len())
             .map(|place| figures(predictor, &outcome.forecast, place, bytes, 1.0)),

@@ -7,33 +7,17 @@ use crate::chance::SIGMAS;
 use crate::fit::fitted::FittedPattern;
 use crate::fit::fitted::PASSING_MAX;
 use crate::key_growth::KeyGrowth;
+use crate::log::window_counts::log_growth_over_time;
 use crate::model::members::Members;
 use cachebench_model::key_contents::Rising;
-
-/// The logarithm of the factor by which the members of a key grow with `factor` times the writes. `used` are those after an eighth,
-/// a quarter, half and all of them.
-///
-/// On logarithmic scales, the slope is 1 while each write adds a member, and 0 when none does. Its logit is continued as a straight line.
-fn log_growth([eighth, quarter, half, all]: [f64; 4], factor: f64) -> Option<f64> {
-    let [before, last] = [half / quarter, all / half].map(|growth| {
-        let slope = growth.log2().clamp(1e-4, 1.0 - 1e-4);
-        (slope / (1.0 - slope)).ln()
-    });
-    // `last` is the logit in the middle of the last doubling.
-    let slope =
-        |doublings: f64| 1.0 / (1.0 + (-last - (last - before).min(0.0) * (doublings + 0.5)).exp());
-    let step = factor.log2() / 24.0;
-    let slopes = (0..24).map(|number| slope((f64::from(number) + 0.5) * step));
-    (eighth > 0.0).then(|| slopes.sum::<f64>() * step * std::f64::consts::LN_2)
-}
 
 /// The memory that a key gains from so many `times` the writes of the log.
 fn gained_bytes(key: &Rising, times: f64) -> f64 {
     let [.., half, all] = key.early_gains;
     // Members that come from a limited number are new less and less often.
     let slows_down = half - (all - half) > SIGMAS * (all * (1.0 - all / key.counted)).sqrt();
-    let slower =
-        log_growth(key.early_gains, times * key.writes / key.counted).filter(|_| slows_down);
+    let slower = log_growth_over_time(key.early_gains, times * key.writes / key.counted)
+        .filter(|_| slows_down);
     key.bytes * slower.map_or(times, |growth| (all * growth.exp() / key.gains).min(times))
 }
 

@@ -7,6 +7,7 @@ use super::predictor::Predictor;
 use crate::fit::fitted::{FittedPattern, Population};
 use crate::fit::uncertainty::Extrapolation;
 use crate::key_growth::KeyGrowth;
+use crate::log::footprint_curve::misses_with;
 use crate::miss_curve::{MissCurve, MissPoint};
 use crate::model::Class;
 use crate::model::day::DAY_S;
@@ -626,6 +627,12 @@ impl Forecast {
         longer.fold(1.0, f64::max)
     }
 
+    fn continues_a_catalogue(&self, predictor: &Predictor) -> bool {
+        let is_catalogue = |one: &FittedPattern| self.scenario.growth(one) == KeyGrowth::Same;
+        self.scenario.factor * predictor.fitted.today.busier != 1.0
+            && predictor.fitted.patterns.iter().any(is_catalogue)
+    }
+
     /// Returns the misses and the reads per second for each age.
     pub(crate) fn misses_and_reads(&self) -> [Vec<Members>; 2] {
         [
@@ -673,6 +680,7 @@ impl Forecast {
                 effect.hypot(predictor.anchor.map_or(0.0, |anchor| anchor.policy_effect))
             },
             traffic_factor: self.scenario.factor,
+            continues_footprint: false,
             distance,
             chance: anchor.map_or(0.0, |anchor| anchor.chance() * self.anchor_share(predictor)),
             correction: 0.0,
@@ -686,11 +694,42 @@ impl Forecast {
 
     /// Returns the misses of caches of all sizes by the model alone.
     pub(crate) fn modelled_curve(&self, predictor: &Predictor) -> MissCurve {
+        let scenario = &self.scenario;
         let ([misses, reads], database) = (self.misses_and_reads(), self.database());
+        let further = predictor.fitted.today.further_misses_per_s * self.reads_per_s
+            / predictor.fitted.today.reads_per_s;
+        let is_plain = !scenario.visitors_repeat
+            && scenario.ttls_s.iter().all(Option::is_none)
+            && self.protected_bytes == 0.0
+            && scenario.shared.is_empty()
+            && predictor.fitted.constant_share == 0.0;
+        let footprints = predictor.fitted.footprints.as_ref().filter(|_| is_plain);
+        let footprints = footprints.map(|all| {
+            all.curve(
+                scenario.factor * predictor.fitted.today.busier,
+                scenario.unknown_growth,
+            )
+        });
+        let is_continued = self.continues_a_catalogue(predictor);
+        let seen = footprints
+            .iter()
+            .flatten()
+            .rfind(|point| point.is_seen && !is_continued);
         let point = |seconds: f64, keys: f64, bytes: f64| {
+            // For caches that the trace shows, and without more traffic for a catalogue, the footprint is no estimate.
+            let weight = seen.map_or(0.5, |seen| (1.5 - bytes / seen.bytes).clamp(0.5, 1.0));
             let found = Between::find(&self.memory, bytes * 1.000_001);
             let [misses, database, reads] = [&misses, &database, &reads]
                 .map(|rows| Members::of(|member| found[member].value(|row| rows[row][member])));
+            let second = footprints
+                .as_ref()
+                .and_then(|curve| misses_with(curve, bytes));
+            // A footprint ends at 0 misses, and the geometric mean would too.
+            let blend = second.map_or(1.0, |second| {
+                ((second + further) / misses.median().max(1e-12))
+                    .clamp(0.1, 10.0)
+                    .powf(weight)
+            });
             let ratios = misses.over(&reads);
             let anchored = predictor.anchor.map_or(ratios, |anchor| {
                 anchor.corrected(ratios, self.anchor_share(predictor))
@@ -698,6 +737,7 @@ impl Forecast {
             let factors =
                 Members::of(|member| (anchored[member] + 1e-12) / (ratios[member] + 1e-12));
             let cache = Extrapolation {
+                continues_footprint: predictor.fitted.footprints.is_some() && weight <= 0.5,
                 correction: factors.median().clamp(0.1, 10.0).ln(),
                 ..self.extrapolation(predictor, keys, bytes)
             };
@@ -705,8 +745,12 @@ impl Forecast {
                 anchored,
                 Members::of(|member| database[member] * factors[member] / self.reads_per_s),
             ];
-            let [misses, database] =
-                ratios.map(|one| predictor.fitted.uncertainty.estimate(one, cache));
+            let [misses, database] = ratios.map(|one| {
+                predictor
+                    .fitted
+                    .uncertainty
+                    .estimate(one.times(blend), cache)
+            });
             MissPoint {
                 seconds,
                 keys,

@@ -4,10 +4,10 @@ use super::predictor::Predictor;
 use crate::answer::SelfTestPoint;
 use crate::fit::evidence::{Given, PatternOptions, Sources};
 use crate::fit::fitted::Fitted;
-use crate::log::Log;
+use crate::key_growth::KeyGrowth;
 use crate::log::bursts::Peaks;
+use crate::log::footprint_curve::misses_with;
 use crate::popularity::scattered;
-use crate::scaled_traffic::{ScaledTraffic, Touch};
 
 /// The sizes of the caches whose hit ratios are predicted, as shares of the memory of all keys.
 const TESTED_SIZES: [f64; 7] = [0.01, 0.03, 0.06, 0.1, 0.2, 0.3, 0.5];
@@ -49,76 +49,15 @@ pub(crate) fn self_test(
     };
     let part = Predictor::new(&part, 1.0).ok()?;
     let predicted = part.curve(&part.forecast(&part.scenario(traffic_factor)));
-    let (traffic, all_bytes) = requests(log, fitted);
-    let sampled: f64 = log
-        .patterns
-        .iter()
-        .map(|pattern| pattern.sampled_keys)
-        .sum();
-    let keys_per_sampled =
-        log.patterns.iter().map(|pattern| pattern.keys).sum::<f64>() / sampled / log.coverage;
+    let actual = fitted.footprints(log, sources).curve(1.0, KeyGrowth::Same);
+    let all_bytes = actual.iter().rfind(|point| point.is_seen)?.bytes;
     let points = TESTED_SIZES.iter().filter_map(|share| {
-        let memory_bytes = share * all_bytes * keys_per_sampled;
+        let memory_bytes = share * all_bytes;
         Some(SelfTestPoint {
             memory_bytes,
             predicted: 1.0 - predicted.at(memory_bytes).misses.value,
-            actual: hit_ratio_once_full(&traffic, (share * all_bytes) as u64, sources)?,
+            actual: (1.0 - misses_with(&actual, memory_bytes)? / log.per_s(log.reads())).max(0.0),
         })
     });
     Some(points.collect())
-}
-
-/// The touches of a log, each with the memory of the keys that the log has shown before it, and that of all its keys.
-fn requests(log: &Log, fitted: &Fitted) -> (Vec<(Touch, f64)>, f64) {
-    let mut key_bytes = [0.0; 256];
-    for logged in &log.patterns {
-        let own = fitted
-            .patterns
-            .iter()
-            .find(|pattern| pattern.name == logged.name);
-        key_bytes[usize::from(logged.place)] = own.map_or(0.0, |own| own.shape.memory_bytes);
-    }
-    let mut is_seen = vec![false; log.keys.len()];
-    let mut seen_bytes = 0.0;
-    let touches = log.touches.iter().map(|touch| {
-        let bytes = key_bytes[usize::from(log.keys[touch.key as usize].pattern)];
-        if !std::mem::replace(&mut is_seen[touch.key as usize], true) {
-            seen_bytes += bytes;
-        }
-        let touch = Touch {
-            at_ms: 0,
-            key: touch.key,
-            bytes: bytes as u32,
-            ttl_ms: 0,
-            counts_for: touch.is_read.then_some(0),
-            deletes: false,
-            stores: true,
-            renews: false,
-        };
-        (touch, seen_bytes)
-    });
-    (touches.collect(), seen_bytes)
-}
-
-fn hit_ratio_once_full(
-    requests: &[(Touch, f64)],
-    cache_bytes: u64,
-    sources: &Sources<'_>,
-) -> Option<f64> {
-    let touches = requests.iter().map(|&(touch, seen_bytes)| Touch {
-        counts_for: touch.counts_for.filter(|_| seen_bytes > cache_bytes as f64),
-        ..touch
-    });
-    let traffic = ScaledTraffic {
-        touches: touches.collect(),
-        patterns: 1,
-        cache_bytes,
-    };
-    let reads = traffic
-        .touches
-        .iter()
-        .filter(|touch| touch.counts_for.is_some())
-        .count();
-    let misses = *(sources.replay)(&traffic, "lru")?.first()?;
-    (reads > 0).then(|| 1.0 - f64::from(misses) / reads as f64)
 }

@@ -25,11 +25,9 @@ impl Predictor {
 
     pub(crate) fn find_anchor(&self) -> Option<Anchor> {
         let measured = 1.0
-            - self
-                .fitted
-                .today
-                .hit_ratio
-                .filter(|_| self.fitted.check.hit_ratio.is_some())?;
+            - self.fitted.today.hit_ratio.filter(|_| {
+                self.fitted.check.hit_ratio.is_some() && self.fitted.footprints.is_none()
+            })?;
         let (bytes, forecast) = (self.fitted.check.memory_bytes?, self.as_recorded());
         let [misses, reads] = forecast.misses_and_reads();
         let found = Between::find(&forecast.memory, bytes);

@@ -207,7 +207,7 @@ fn the_advice_is_enough_and_a_third_of_it_is_not() {
     }
     let page = place.text("out/plan.html");
     for words in [
-        "But at the start, the database is above its limit for",
+        "The database is above its limit at the start for",
         "most popular keys first",
         "since the start of the sale",
     ] {
