@@ -108,7 +108,10 @@ docker network disconnect redis redis-1
 wait_for ask redis-2 set hello moon
 docker network connect redis redis-1
 wait_for is_synchronized_replica redis-1
-[ "$(ask redis-1 get hello)" = moon ] || fail "redis-1 has another value than its new master"
+# It can have its new master's data before it reaches a majority of the masters again. Until then it replies CLUSTERDOWN.
+wait_for is_ready redis-1
+value=$(ask redis-1 get hello) || fail "redis-1 gives no value: $(docker exec redis-1 redis-cli cluster nodes 2>&1)"
+[ "$value" = moon ] || fail "redis-1 has the value '$value', not that of its new master"
 
 step "rolling restart under load"
 cat >"$work/load.yaml" <<'YAML'
