@@ -5,8 +5,9 @@ use super::patterns::{Groups, PatternRules};
 use super::{contents, described, log, sizes, steady_workload};
 use crate::workload_writer::collections;
 use cachebench_model::plan::modes::Mode;
-use cachebench_model::plan::{Load, MEMORY_LIKE, Operation, Plan};
+use cachebench_model::plan::{Capacity, Load, MEMORY_LIKE, Operation, Plan};
 use cachebench_model::server_memory::ServerVersion;
+use cachebench_simulator::variants::total_capacity;
 use cachebench_sizing::SizingErrorExt as _;
 use cachebench_sizing::advice::ServerKind;
 use cachebench_sizing::fit::described::Described;
@@ -71,6 +72,7 @@ impl Loaded {
         let (plan, is_workload) = requests.unzip();
         let sized = sampled.capture.as_ref().or(stated.sizes.as_ref());
         let of_workload = |name| plan.as_ref().and_then(|plan| common_directive(plan, name));
+        let maxmemory_bytes = plan.as_ref().and_then(common_maxmemory);
         let server = stated
             .server
             .or(sized.and_then(Capture::server))
@@ -93,6 +95,9 @@ impl Loaded {
             None => loaded.read_log(traces, is_workload == Some(true))?,
         };
         loaded.given = completed(loaded.given, &loaded.sampled, loaded.log.as_ref(), policy);
+        if loaded.described.is_some() {
+            loaded.given.maxmemory_bytes = loaded.given.maxmemory_bytes.or(maxmemory_bytes);
+        }
         let warnings = loaded.rules.check(&patterns)?;
         Ok((loaded, warnings))
     }
@@ -290,12 +295,27 @@ fn estimates(plan: &Plan) -> impl Iterator<Item = String> {
 
 /// The value of a directive that all variants of a workload have.
 fn common_directive<'a>(plan: &'a Plan, name: &str) -> Option<&'a str> {
-    let mut all = plan
+    let values = plan
         .variants
         .iter()
         .map(|variant| directive(plan, variant, name));
-    let first = all.next()??;
-    all.all(|value| value == Some(first)).then_some(first)
+    common(values)
+}
+
+/// The memory limit of a workload, if it is in bytes and all variants have the same.
+fn common_maxmemory(plan: &Plan) -> Option<u64> {
+    let variants = plan.variants.iter().enumerate();
+    common(variants.map(
+        |(index, variant)| match total_capacity(plan.of_variant(index), variant) {
+            Ok(Capacity::Bytes(bytes)) => Some(bytes),
+            _ => None,
+        },
+    ))
+}
+
+fn common<T: Copy + PartialEq>(mut values: impl Iterator<Item = Option<T>>) -> Option<T> {
+    let first = values.next()??;
+    values.all(|value| value == Some(first)).then_some(first)
 }
 
 fn hit_ratio(given: &Given, sampled: &Sampled) -> Option<f64> {

@@ -201,29 +201,37 @@ pub fn of_workload(
         .collect()
 }
 
+/// The memory limit of all masters of a variant together.
+///
+/// # Errors
+///
+/// When a directive has no valid size.
+pub fn total_capacity(plan: &Plan, variant: &Variant) -> Result<Capacity, SimulateError> {
+    let directive = |name: &str| directive(plan, variant, name);
+    let limit = directive("maxmemory")
+        .map(workload::bytes)
+        .or_else(|| directive("memory-limit").map(memcached::limit_bytes))
+        .transpose()
+        .map_err(SimulateError::Directive)?
+        .filter(|bytes| *bytes > 0)
+        .map(|bytes| bytes.saturating_mul(plan.masters_of(Some(variant))));
+    Ok(limit.map_or(plan.capacity, Capacity::Bytes))
+}
+
 fn of_variant(
     plan: &Plan,
     variant: &Variant,
     server: Option<ServerMemory>,
 ) -> Result<CacheSetting, SimulateError> {
     let directive = |name: &str| directive(plan, variant, name);
-    let limit = directive("maxmemory").map(workload::bytes);
-    let limit = limit
-        .or_else(|| directive("memory-limit").map(memcached::limit_bytes))
-        .transpose()
-        .map_err(SimulateError::Directive)?
-        .filter(|bytes| *bytes > 0)
-        .map(|bytes| bytes.saturating_mul(plan.masters_of(Some(variant))));
+    let capacity = total_capacity(plan, variant)?;
     let name = directive(POLICY).unwrap_or(match plan.is_on_memcached() {
         true => LRU.name(),
         false => "noeviction",
     });
     Ok(CacheSetting {
         policy: Policy::named(name).map_err(SimulateError::Directive)?,
-        size: size(
-            limit.map_or(plan.capacity, Capacity::Bytes),
-            server_of(plan, variant, server),
-        ),
+        size: size(capacity, server_of(plan, variant, server)),
         parameters: PolicyParameters {
             samples: number(directive("maxmemory-samples"), 5),
             lfu_log_factor: number(directive("lfu-log-factor"), 10),

@@ -199,6 +199,33 @@ fn saved_keys_count_once_whatever_their_ttl_and_the_later_traffic() {
 }
 
 #[test]
+fn the_memory_limit_of_a_workload_is_that_of_todays_server() {
+    let today_mib = |settings: &str, maxmemory_bytes: Option<u64>| {
+        let text = format!(
+            "{settings}\nkeys: {{ count: 1M }}\nphases: [ read: {{ on_miss: set, rate: 4k/s, for: 10m }} ]"
+        );
+        let given = Given {
+            maxmemory_bytes,
+            ..Given::default()
+        };
+        let loaded = loaded(cachebench_workload::parse(&text).unwrap(), given);
+        loaded.given.maxmemory_bytes.map(|bytes| bytes >> 20)
+    };
+    let stated = "target: { embedded: { maxmemory: 64mb } }";
+    assert_eq!(today_mib(stated, None), Some(64));
+    assert_eq!(today_mib("capacity: { bytes: 32mb }", None), Some(32));
+    assert_eq!(today_mib(stated, Some(16 << 20)), Some(16));
+    assert_eq!(
+        today_mib("compare: { maxmemory: [64mb, 128mb] }", None),
+        None
+    );
+    assert_eq!(
+        today_mib("compare: { capacity: [64mb, 128mb] }", None),
+        None
+    );
+}
+
+#[test]
 fn changing_traffic_is_fitted() {
     let plan = cachebench_workload::parse(
         "keys: 1000\nphases: [ read: { count: 9k, on_miss: set }, mix: { count: 9k, operations: { set: 1 } } ]",
