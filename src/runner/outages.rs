@@ -5,6 +5,8 @@ use std::ops::Range;
 use super::recovery::{STEP_S, old_rate};
 use cachebench_loadgen::PhaseResult;
 use cachebench_loadgen::counters::MeasuredExt as _;
+use cachebench_model::OperationExt as _;
+use cachebench_model::plan::{Load, LostReplies, Plan};
 use cachebench_model::recording::outages::{Outage, OutageKind};
 use cachebench_model::recording::records::{EventRecord, PhaseRecord};
 use cachebench_model::recording::stalls::SlowLimit;
@@ -69,6 +71,18 @@ pub(super) fn of_phase(
     outages
 }
 
+/// Returns those of the `found` outages that are the server's. `None` if there are none, but the `load` could have hidden some.
+pub(super) fn of_server(plan: &Plan, load: &Load, mut found: Vec<Outage>) -> Option<Vec<Outage>> {
+    // Replies that cachebench drops look like those of a server that does not answer.
+    let drops_replies = load.lost_replies != LostReplies::None;
+    found.retain(|outage| !drops_replies || outage.kind == OutageKind::Event);
+    // A server that hangs looks the same as one that has no data for a command without a timeout.
+    let has_looked = plan.has_one_address()
+        && !drops_replies
+        && (load.operations.iter()).all(|operation| operation.longest_wait().is_some());
+    (!found.is_empty() || has_looked).then_some(found)
+}
+
 /// Returns the times from the events of a phase to their recoveries, and whether those came. Times that overlap are joined.
 fn after_events(events: &[EventRecord], phase_s: &Range<f64>) -> Vec<(Range<f64>, bool)> {
     let mut times: Vec<(Range<f64>, bool)> = Vec::new();
@@ -124,6 +138,30 @@ mod tests {
                 old_rate_s: None,
             }],
         }
+    }
+
+    #[test]
+    fn dropped_replies_are_no_outage_of_the_server() {
+        let kinds = |lost_replies: &str| {
+            let plan = cachebench_workload::parse(&format!(
+                "target: embedded-cluster\nclient: ioredis-6\nkeys: 10\n\
+                 phases: [ mix: {{ operations: get, count: 1, lost_replies: {lost_replies} }} ]"
+            ))
+            .unwrap();
+            let found = [OutageKind::Silence, OutageKind::Event].map(|kind| Outage {
+                at_s: 0.0,
+                length_s: 2.0,
+                has_ended: false,
+                kind,
+                old_rate_s: None,
+                new_master_s: None,
+                requests: None,
+            });
+            let kept = of_server(&plan, plan.loads().next().unwrap(), found.to_vec()).unwrap();
+            kept.iter().map(|outage| outage.kind).collect::<Vec<_>>()
+        };
+        assert_eq!(kinds("none"), [OutageKind::Silence, OutageKind::Event]);
+        assert_eq!(kinds("all"), [OutageKind::Event]);
     }
 
     #[test]

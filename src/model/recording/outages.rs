@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::records::{FigureKind, PhaseRecord, Recording, VariantRecord};
 use super::warning::{Kind, Warning};
 use crate::stats::format;
+use cachebench_support::words::counted;
 
 /// A time in which no request succeeded, or after an event none for the keys of some master.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -83,9 +84,10 @@ impl DueRequests {
             0 => String::new(),
             _ => format!(" (after up to {})", format::seconds(self.latest_s)),
         };
+        let were = if self.all() == 1 { "was" } else { "were" };
         format!(
-            "Of the {} requests that were due {when}, {} succeeded in time (within {}), {} succeeded late{latest}, and {} failed",
-            format::count(self.all()),
+            "Of the {} that {were} due {when}, {} succeeded in time (within {}), {} succeeded late{latest}, and {} failed",
+            counted(self.all(), "request"),
             format::count(self.in_time),
             format::seconds(self.limit_s),
             format::count(self.late),

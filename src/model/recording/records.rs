@@ -365,7 +365,7 @@ impl Repetition {
     }
 
     /// Returns the events that started during `phase`.
-    fn events_in(&self, phase: &PhaseRecord) -> impl Iterator<Item = &EventRecord> {
+    pub fn events_in(&self, phase: &PhaseRecord) -> impl Iterator<Item = &EventRecord> {
         let times = phase.started_s..=phase.started_s + phase.elapsed_s;
         let events = self.events.iter();
         events.filter(move |event| times.contains(&event.at_s))

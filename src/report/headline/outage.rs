@@ -35,18 +35,18 @@ fn eventful<'a>(run: &Run<'a>) -> Vec<&'a Phase> {
     let steps =
         indices.chunk_by(|_, next| run.plan.phases.get(*next).is_some_and(|one| one.beside));
     // Sentinels and external clusters can fail over in a phase without planned events.
-    let has_recovered = |phase: &Phase| {
-        !run.plan.has_one_address()
-            && run.has_measured(&Subject::of_phase(
-                run.plan,
-                &phase.name,
-                PhaseMeasure::Recovery,
-            ))
+    let has_failed_over = |index: usize| {
+        let mut repetitions = run
+            .variants
+            .iter()
+            .flat_map(|variant| &variant.record.repetitions);
+        repetitions.any(|repetition| {
+            let phase = repetition.phases.get(index);
+            phase.is_some_and(|phase| repetition.events_in(phase).next().is_some())
+        })
     };
-    let is_eventful = |index: &usize| {
-        phases::has_events(run.plan, *index)
-            || run.plan.phases.get(*index).is_some_and(has_recovered)
-    };
+    let is_eventful =
+        |index: &usize| phases::has_events(run.plan, *index) || has_failed_over(*index);
     let steps = steps.filter(|step| step.iter().any(is_eventful));
     steps
         .flatten()
@@ -507,8 +507,15 @@ fn hits_afterwards(run: &Run<'_>, draft: &mut Draft) -> Option<String> {
 mod tests {
     use cachebench_model::recording::fixture;
     use cachebench_model::recording::outages::{DueRequests, Outage, OutageKind};
+    use cachebench_model::recording::records::Recording;
 
     fn answer(client: &str, new_master_s: f64) -> String {
+        crate::headline::of(&failover(client, new_master_s))
+            .sentences
+            .join(" ")
+    }
+
+    fn failover(client: &str, new_master_s: f64) -> Recording {
         let mut recording = fixture::failover();
         recording.plan = cachebench_workload::parse(&format!(
             "target: {{ embedded-cluster: {{ replicas: 1 }} }}\n{client}\nkeys: 10\nphases: [ save, mix: {{ operations: get, for: 30s }} ]\n\
@@ -530,7 +537,23 @@ mod tests {
                 latest_s: 1.5,
             }),
         }]);
-        crate::headline::of(&recording).sentences.join(" ")
+        recording
+    }
+
+    #[test]
+    fn an_outage_in_another_phase_is_not_the_recovery_from_an_event() {
+        let mut recording = failover("", 1.0);
+        let phases = &mut recording.variants[0].repetitions[0].phases;
+        phases[0].outages = Some(vec![Outage {
+            has_ended: false,
+            kind: OutageKind::Silence,
+            ..phases[1].outages()[0].clone()
+        }]);
+        let told = crate::headline::of(&recording).sentences.join(" ");
+        assert!(
+            told.contains("After “kill master 1”, it took 1.9 s until"),
+            "{told}"
+        );
     }
 
     #[test]

@@ -22,7 +22,6 @@ use crate::{
     Event, PhaseLength, Progress, Run, RunEnd, RunError, detect_cluster, to_recording, warnings,
 };
 use cachebench_loadgen::{LoadError, PhaseProgress, PhaseResult, Share, TraceReplay, run_share};
-use cachebench_model::OperationExt as _;
 use cachebench_model::plan::{Action, Capacity, Phase, PhaseEnd};
 use cachebench_model::recording::counts::Portion;
 use cachebench_model::recording::warning::{Kind, Warning};
@@ -276,10 +275,7 @@ impl Run<'_> {
                 .map_or(&[][..], SlotLoad::new_masters_s);
             let found =
                 outages::of_phase(&record, &driven, &state.repetition.events, new_masters_s);
-            // A server that hangs looks the same as one that has no data for a command without a timeout.
-            let has_looked = self.plan.has_one_address()
-                && (load.operations.iter()).all(|operation| operation.longest_wait().is_some());
-            record.outages = (!found.is_empty() || has_looked).then_some(found);
+            record.outages = outages::of_server(self.plan, load, found);
         }
         let intervals = &driven.measured.intervals;
         state.repetition.timeline.extend(to_recording::timeline(
