@@ -93,7 +93,7 @@ fn counts(phase: &Phase) -> bool {
     operations.any(|operation| operation.counting_key().is_some())
 }
 
-fn loses_replies(phase: &Phase) -> bool {
+pub(crate) fn loses_replies(phase: &Phase) -> bool {
     phase
         .load()
         .is_some_and(|load| load.lost_replies != LostReplies::None)

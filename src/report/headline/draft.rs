@@ -16,7 +16,7 @@ pub(super) struct Draft {
     pub(super) topic: Topic,
     /// Each sentence, and whether the answer would mislead without it.
     sentences: Vec<(String, bool)>,
-    phases: Vec<String>,
+    pub(super) phases: Vec<String>,
     figures: Vec<Deciding>,
     pub(super) series: Vec<Series>,
     pub(super) goals: Vec<(cachebench_model::plan::metric::AnyMetric, f64)>,

@@ -7,6 +7,7 @@ use super::run::{Run, Variant};
 use super::subject::Subject;
 use super::words::{capitalized, counted, join, list, quoted};
 use super::{hit_ratio, lost_writes, outage, phases, speed};
+use crate::clients::loses_replies;
 use cachebench_model::plan::Unit;
 use cachebench_model::plan::metric::{PhaseMeasure, RunMeasure};
 use cachebench_model::recording::metric::Scope;
@@ -29,6 +30,7 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
     outage::tell_unplanned(run, draft);
     failures(run, draft);
     draft.say(events(run));
+    dropped_replies(run, draft);
     for sentence in prerequisites::unmet(run.plan, &|variant, name| {
         run.recording
             .server_of(&variant.label)
@@ -68,6 +70,20 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
     let sample = run.recording.server.configuration.get(SAMPLE);
     let sample = sample.filter(|_| run.is_simulated());
     draft.say(sample.map(|share| format!("These are estimates from {share} of the keys.")));
+}
+
+/// Says first that cachebench has dropped replies in phases that the answer is about.
+fn dropped_replies(run: &Run<'_>, draft: &mut Draft) {
+    let phases = run.plan.phases.iter();
+    let dropping =
+        phases.filter(|phase| loses_replies(phase) && draft.phases.contains(&phase.name));
+    let names: Vec<String> = dropping.map(|phase| quoted(&phase.name)).collect();
+    if !names.is_empty() && !run.is_simulated() {
+        draft.begin_with(format!(
+            "cachebench itself dropped replies in {} (`lost_replies`), so failures and delays there may not be the server's.",
+            join(&names)
+        ));
+    }
 }
 
 /// Returns the variants whose `count` is above 0, from high to low.

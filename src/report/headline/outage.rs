@@ -505,6 +505,7 @@ fn hits_afterwards(run: &Run<'_>, draft: &mut Draft) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    use cachebench_model::plan::{Action, LostReplies};
     use cachebench_model::recording::fixture;
     use cachebench_model::recording::outages::{DueRequests, Outage, OutageKind};
     use cachebench_model::recording::records::Recording;
@@ -538,6 +539,20 @@ mod tests {
             }),
         }]);
         recording
+    }
+
+    #[test]
+    fn dropped_replies_are_named_before_the_recovery() {
+        let mut recording = failover("client: ioredis-6", 1.0);
+        let Action::Load(load) = &mut recording.plan.phases[1].action else {
+            panic!("a pause");
+        };
+        load.lost_replies = LostReplies::First;
+        let first = &crate::headline::of(&recording).sentences[0];
+        assert!(
+            first.starts_with("cachebench itself dropped replies in “mix”"),
+            "{first}"
+        );
     }
 
     #[test]
