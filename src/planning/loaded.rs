@@ -22,7 +22,7 @@ use cachebench_sizing::sample::capture::Capture;
 use cachebench_support::input::BadInput;
 use cachebench_traces::Traces;
 use cachebench_traces::reactions::SampledSizes;
-use cachebench_workload::{POLICY, directive};
+use cachebench_workload::{NO_EVICTION, POLICY, directive};
 
 /// The note that hashes, lists and other collections can need more memory than the plan assumes.
 const COLLECTIONS: &str = "The workload writes to hashes, lists or other collections. Each counted as a single value, but it can need ten \
@@ -72,12 +72,15 @@ impl Loaded {
         let (plan, is_workload) = requests.unzip();
         let sized = sampled.capture.as_ref().or(stated.sizes.as_ref());
         let of_workload = |name| plan.as_ref().and_then(|plan| common_directive(plan, name));
-        let maxmemory_bytes = plan.as_ref().and_then(common_maxmemory);
         let server = stated
             .server
             .or(sized.and_then(Capture::server))
             .or(of_workload(MEMORY_LIKE).and_then(ServerVersion::named));
-        let policy = of_workload(POLICY).map(str::to_owned);
+        let limits = plan
+            .as_ref()
+            .filter(|_| sampled.capture.is_none())
+            .map(Limits::of)
+            .unwrap_or_default();
         let mut loaded = Self {
             log: None,
             described: None,
@@ -94,10 +97,7 @@ impl Loaded {
             Some(patterns) => patterns,
             None => loaded.read_log(traces, is_workload == Some(true))?,
         };
-        loaded.given = completed(loaded.given, &loaded.sampled, loaded.log.as_ref(), policy);
-        if loaded.described.is_some() {
-            loaded.given.maxmemory_bytes = loaded.given.maxmemory_bytes.or(maxmemory_bytes);
-        }
+        loaded.given = completed(loaded.given, &loaded.sampled, loaded.log.as_ref(), limits);
         let warnings = loaded.rules.check(&patterns)?;
         Ok((loaded, warnings))
     }
@@ -293,6 +293,31 @@ fn estimates(plan: &Plan) -> impl Iterator<Item = String> {
     warnings.map(|text| format!("In the workload, {text}."))
 }
 
+/// What a workload says of its server's memory.
+#[derive(Default)]
+struct Limits {
+    maxmemory_bytes: Option<u64>,
+    policy: Option<String>,
+}
+
+impl Limits {
+    fn of(plan: &Plan) -> Self {
+        let maxmemory_bytes = common_maxmemory(plan);
+        // A server with a limit has a policy, even if the workload names none.
+        let unnamed = maxmemory_bytes
+            .filter(|_| !plan.is_on_memcached())
+            .map(|_| NO_EVICTION);
+        let policies = plan
+            .variants
+            .iter()
+            .map(|variant| directive(plan, variant, POLICY).or(unnamed));
+        Self {
+            maxmemory_bytes,
+            policy: common(policies).map(str::to_owned),
+        }
+    }
+}
+
 /// The value of a directive that all variants of a workload have.
 fn common_directive<'a>(plan: &'a Plan, name: &str) -> Option<&'a str> {
     let values = plan
@@ -325,8 +350,8 @@ fn hit_ratio(given: &Given, sampled: &Sampled) -> Option<f64> {
         .or(counted.map(|info| 1.0 - info.misses_per_s / info.reads_per_s))
 }
 
-/// The options come before what a server has said, and that comes before the `policy` of a workload.
-fn completed(given: Given, sampled: &Sampled, log: Option<&Log>, policy: Option<String>) -> Given {
+/// The options come before what a server has said, and that comes before the `limits` of a workload.
+fn completed(given: Given, sampled: &Sampled, log: Option<&Log>, limits: Limits) -> Given {
     let info = sampled.info.as_ref();
     let coverage = log.map_or(1.0, |log| log.coverage);
     Given {
@@ -339,10 +364,11 @@ fn completed(given: Given, sampled: &Sampled, log: Option<&Log>, policy: Option<
         database_per_s: given.database_per_s,
         maxmemory_bytes: given
             .maxmemory_bytes
-            .or(info.and_then(|info| Some((info.maxmemory_bytes? as f64 / coverage) as u64))),
+            .or(info.and_then(|info| Some((info.maxmemory_bytes? as f64 / coverage) as u64)))
+            .or(limits.maxmemory_bytes),
         policy: given
             .policy
             .or(info.map(|info| info.policy.clone()))
-            .or(policy.filter(|_| sampled.capture.is_none())),
+            .or(limits.policy),
     }
 }

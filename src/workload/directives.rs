@@ -85,7 +85,7 @@ const OWN_DIRECTIVES: [&str; 7] = [
 const LOGFILE: &str = "logfile";
 
 /// The name of the eviction policy that evicts no keys.
-pub(super) const NO_EVICTION: &str = "noeviction";
+pub const NO_EVICTION: &str = "noeviction";
 
 /// The name under which servers know a directive.
 pub(super) fn full_name(name: &str) -> &str {

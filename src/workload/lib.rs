@@ -67,7 +67,7 @@ pub use quantity::{bytes, capacity, duration, rate, share};
 pub use warnings::{default_sizes, warnings, warnings_without_server};
 pub use warnings::{directive, has_times, snapshots};
 
-pub use directives::{POLICIES, POLICY, full_policy};
+pub use directives::{NO_EVICTION, POLICIES, POLICY, full_policy};
 pub use quantity::{count, factor, number};
 
 use cachebench_model::limits;

@@ -152,11 +152,11 @@ pub(super) fn steady(
     Ok((measured, seconds))
 }
 
-/// Adds the keys of an `early` phase, unless the measured traffic writes them in the same way.
+/// Adds the keys of an `early` phase, unless the measured traffic writes them in the same way, or does so after they have expired.
 fn add_earlier(measured: &mut Vec<Stream>, early: &Stream) -> Result<(), Obstacle> {
     let renewing = measured
         .iter()
-        .filter(|stream| stream.stores() && stream.ttl == early.ttl);
+        .filter(|stream| stream.stores() && (stream.ttl == early.ttl || early.ttl != Ttl::None));
     if renewing
         .map(|stream| stream.overlap(&early.keys))
         .sum::<u64>()

@@ -226,6 +226,26 @@ fn the_memory_limit_of_a_workload_is_that_of_todays_server() {
 }
 
 #[test]
+fn a_limit_without_a_policy_evicts_nothing_also_if_the_workload_is_fitted() {
+    let yaml = "capacity: 8mb\nkeys: 2000\nphases: [ read: { name: a, on_miss: set, rate: 100/s, for: 1m }, \
+                read: { name: b, on_miss: set, rate: 200/s, for: 1m } ]";
+    let loaded = loaded(cachebench_workload::parse(yaml).unwrap(), Given::default());
+    assert!(!loaded.is_described());
+    assert_eq!(loaded.given.maxmemory_bytes, Some(8 << 20));
+    assert_eq!(loaded.given.policy.as_deref(), Some("noeviction"));
+}
+
+#[test]
+fn saved_keys_that_expire_leave_the_steady_state_to_the_later_traffic() {
+    let yaml = "keys: 200k\nphases: [ save: { ttl: 1h }, \
+                mix: { operations: get, keys: uniform, on_miss: set, ttl: 60s, rate: 2k/s, for: 10s } ]";
+    let plan = cachebench_workload::parse(yaml).unwrap();
+    let answer = planned_for(plan, Given::default(), 5.0, Some(3000.0)).answer;
+    // Each key misses once in its TTL and the 20 s until its next request.
+    assert_near(answer.order.database_per_s.value, 200_000.0 / 80.0, 0.05);
+}
+
+#[test]
 fn changing_traffic_is_fitted() {
     let plan = cachebench_workload::parse(
         "keys: 1000\nphases: [ read: { count: 9k, on_miss: set }, mix: { count: 9k, operations: { set: 1 } } ]",
