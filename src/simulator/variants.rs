@@ -205,7 +205,7 @@ pub fn of_workload(
 ///
 /// # Errors
 ///
-/// When a directive has no valid size.
+/// When the value of `maxmemory`, or of memcached's `memory-limit`, is not a size.
 pub fn total_capacity(plan: &Plan, variant: &Variant) -> Result<Capacity, SimulateError> {
     let directive = |name: &str| directive(plan, variant, name);
     let limit = directive("maxmemory")

@@ -72,7 +72,7 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
     draft.say(sample.map(|share| format!("These are estimates from {share} of the keys.")));
 }
 
-/// Says first that cachebench has dropped replies in phases that the answer is about.
+/// With `lost_replies`, cachebench causes errors and delays itself. The answer begins with that, so that nobody blames the server.
 fn dropped_replies(run: &Run<'_>, draft: &mut Draft) {
     let phases = run.plan.phases.iter();
     let dropping =

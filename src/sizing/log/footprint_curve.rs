@@ -12,7 +12,7 @@ use crate::key_growth::KeyGrowth;
 
 /// The curve contains caches that keep keys for up to this number of times the length of the trace.
 const CONTINUED: f64 = 32.0;
-/// Each window that is longer than the trace has this number of times the length of the previous one.
+/// Beyond the length of the trace, each window is longer than the previous one by this factor.
 const STEP: f64 = 1.25;
 
 /// The footprints of the keys with each [`KeyGrowth`]. Time is counted in touches.
@@ -139,7 +139,7 @@ struct Growing<'a> {
     /// The longest window of the trace, and the number of keys in an eighth, a quarter, half and all of that window.
     longest: u64,
     in_longest: [f64; 4],
-    /// How the number of keys grows in a catalogue.
+    /// How many more keys more traffic uses, if all requests draw from the same set of keys, such as a product catalogue.
     same: KeyGrowthCurve,
     /// The factor by which it grows otherwise.
     other: Option<f64>,
@@ -175,8 +175,8 @@ impl<'a> Growing<'a> {
         new_keys * self.gaps.read_share(from.min(self.longest)) / (to - from) as f64
     }
 
-    /// Returns the keys that a window uses, whose length is given in today's touches. For windows that are longer than the trace,
-    /// the number of keys is continued from the longest windows of the trace.
+    /// Returns the working set, at the higher traffic, of a time in which today's traffic has `length` accesses. Beyond the length of
+    /// the trace, it is extrapolated from the longest windows.
     fn used(&self, length: u64) -> Used {
         let seen = length.min(self.longest);
         let longer = log_growth_over_time(self.in_longest, length as f64 / seen as f64);

@@ -12,7 +12,7 @@ const LENGTHS: usize = 28;
 /// Only this number of accesses to a key are counted in each window. A key with more of them would be used even by an eighth of
 /// the requests.
 const ACCESSES: usize = 64;
-/// The growth is summed in this number of steps.
+/// The number of steps of the numerical integration that extrapolates the growth.
 const STEPS: u32 = 24;
 
 /// The accesses to one key in the current window of each length.

@@ -172,7 +172,7 @@ pub struct MasterMemory {
 }
 
 impl MasterMemory {
-    /// Whether it has refused writes and is still full. A master that may evict any key refuses only one that is too large.
+    /// Whether the master has replied OOM and is still near `maxmemory`. With an `allkeys-*` policy, OOM only means that one write was too large.
     pub fn refuses_writes(&self, policy: &str) -> bool {
         let is_full = self.maxmemory_bytes > 0 && self.used_bytes >= self.maxmemory_bytes / 10 * 9;
         self.refused_writes > 0 && is_full && !Policy(policy.to_owned()).evicts_all()
