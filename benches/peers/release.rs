@@ -11,7 +11,7 @@ use crate::logs::write_log;
 use crate::ratio::alternate;
 use crate::simulate::STRINGS_AND_HASHES;
 
-pub(crate) const RELEASE: &str = "909446b0";
+pub(crate) const RELEASE: &str = "fda3925a";
 pub(crate) const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 
 fn program_of(commit: &str) -> PathBuf {

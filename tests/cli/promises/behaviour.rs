@@ -11,7 +11,7 @@ use super::{of_release, text_of_release};
 use crate::tool::{Ending, cachebench};
 
 /// The releases that have `endings.json` and `baselines/`.
-const RELEASES: [&str; 4] = ["5480c5a", "be9712d", "297e3729", "909446b0"];
+const RELEASES: [&str; 5] = ["5480c5a", "be9712d", "297e3729", "909446b0", "fda3925a"];
 
 #[derive(Deserialize)]
 struct Pinned {

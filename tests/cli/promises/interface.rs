@@ -128,8 +128,15 @@ fn the_options_are_those_that_are_listed() {
         Ending::of(cachebench().args(old.split(' ')).args(["x", "--help"])).must_be(0, &[]);
         assert!(present.insert(old.to_owned()), "{old}");
     }
-    let listed = ["5480c5a", "be9712d", "297e3729", "909446b0", "unreleased"]
-        .map(|release| text_of_release(release, "options.txt"));
+    let listed = [
+        "5480c5a",
+        "be9712d",
+        "297e3729",
+        "909446b0",
+        "fda3925a",
+        "unreleased",
+    ]
+    .map(|release| text_of_release(release, "options.txt"));
     must_be_listed(
         &present,
         &listed.concat().lines().map(str::to_owned).collect(),
@@ -151,7 +158,7 @@ fn the_workload_keys_and_json_fields_are_those_that_are_listed() {
     let mut listed: BTreeSet<_> = released
         .flat_map(|(name, schema)| fields(name, schema))
         .collect();
-    let later = ["be9712d", "297e3729", "909446b0", "unreleased"]
+    let later = ["be9712d", "297e3729", "909446b0", "fda3925a", "unreleased"]
         .map(|release| text_of_release(release, "fields.txt"));
     listed.extend(later.concat().lines().map(str::to_owned));
     let help = help("schema");
