@@ -1,4 +1,4 @@
-//! The network traffic of a server's clients, from its counters in INFO.
+//! The network traffic and the commands of a server's clients, from its counters in INFO.
 
 use super::topology::Server;
 use cachebench_targets::Info;
@@ -29,6 +29,7 @@ pub(super) struct Meter<'a> {
     server: &'a Server,
     before: Info,
     own_bytes: u64,
+    own_commands: u64,
 }
 
 impl<'a> Meter<'a> {
@@ -37,7 +38,13 @@ impl<'a> Meter<'a> {
             server,
             before,
             own_bytes: server.count_own_bytes(0),
+            own_commands: server.count_own(0),
         }
+    }
+
+    pub(super) fn commands_until(&self, after: &Info) -> Option<u64> {
+        let own_commands = self.server.count_own(0) - self.own_commands;
+        Some(super::info::commands(&self.before, after)?.saturating_sub(own_commands))
     }
 
     pub(super) fn bytes_until(&self, after: &Info) -> Option<u64> {

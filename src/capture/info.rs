@@ -36,6 +36,16 @@ pub(super) fn activity(before: &Info, after: &Info, seconds: f64) -> Option<Acti
     })
 }
 
+/// Returns the commands that a node has executed between two replies, or nothing if it does not count them or was reset.
+pub(super) fn commands(before: &Info, after: &Info) -> Option<u64> {
+    const FIELD: &str = "total_commands_processed";
+    after
+        .text(FIELD)
+        .parse::<u64>()
+        .ok()?
+        .checked_sub(before.count(FIELD))
+}
+
 /// Returns the memory in bytes at which a node begins to evict: 0 without a limit, and `None` if it hides its limit.
 pub(super) fn limit_bytes(info: &Info) -> Option<u64> {
     let limit = info

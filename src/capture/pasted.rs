@@ -63,13 +63,13 @@ const MEMORY_STATS: [(&str, &str); 17] = [
 
 /// The series of redis_exporter whose names do not follow from those in INFO by a rule.
 #[rustfmt::skip]
-const EXPORTED: [(&str, &str); 11] = [
+const EXPORTED: [(&str, &str); 12] = [
     ("memory_max_bytes", "maxmemory"), ("memory_max_reservation_bytes", "maxmemory_reservation"),
     ("memory_max_fragmentation_reservation_bytes", "maxfragmentationmemory_reservation"),
     ("mem_not_counted_for_eviction_bytes", "mem_not_counted_for_evict"), ("memory_used_vm_total", "used_memory_vm_total"),
     ("allocator_frag_bytes", "allocator_frag_bytes"), ("repl_backlog_history_bytes", "repl_backlog_histlen"),
     ("net_input_bytes_total", "total_net_input_bytes"), ("net_output_bytes_total", "total_net_output_bytes"),
-    ("db_keys", "keys"), ("db_keys_expiring", "expires"),
+    ("db_keys", "keys"), ("db_keys_expiring", "expires"), ("commands_processed_total", "total_commands_processed"),
 ];
 
 /// Whether a text that begins like this is an output of INFO in one of its forms.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use thiserror::Error;
 
-use super::info::{activity, limit_bytes, memory};
+use super::info::{activity, commands, limit_bytes, memory};
 use super::node::Reads;
 use super::pasted::{self, Fields};
 use super::{bandwidth, reported_memory};
@@ -46,6 +46,10 @@ pub struct Saved {
     pub policy: String,
     pub reads_per_s: f64,
     pub misses_per_s: f64,
+    /// The commands of the masters and the reads of their replicas; absent if a master hides them.
+    pub commands_per_s: Option<f64>,
+    /// Whether a cluster has masters of which there is no output.
+    pub lacks_masters: bool,
     /// The traffic of the clients in both directions; absent if a node hides it.
     pub network_bytes_per_s: Option<f64>,
     /// The number of connected replicas, minus the number of replicas whose INFO output was given.
@@ -204,6 +208,7 @@ pub fn saved(texts: &[String]) -> Saved {
     let mut all = Saved {
         maxmemory_bytes: Some(0),
         network_bytes_per_s: Some(0.0),
+        commands_per_s: Some(0.0),
         keys: Some(0),
         has_rates: true,
         ..Saved::default()
@@ -255,7 +260,13 @@ pub fn saved(texts: &[String]) -> Saved {
         last.is_cluster_node()
             || [last.text("redis_mode"), last.text("server_mode")].contains(&"cluster")
     };
-    all.name_part(nodes.iter().any(in_cluster));
+    let is_cluster = nodes.iter().any(in_cluster);
+    // Only CLUSTER INFO has the number of masters.
+    let sizes = nodes
+        .iter()
+        .filter_map(|node| node.last.text("cluster_size").parse::<usize>().ok());
+    all.lacks_masters = is_cluster && all.masters.len() < sizes.max().unwrap_or(2);
+    all.name_part();
     all
 }
 
@@ -289,6 +300,16 @@ impl Saved {
             }
             None => (self.flaw, self.has_rates) = (Some(InfoError::Incomplete), false),
         }
+        let executed = if is_replica(last) {
+            // A replica also counts the writes of its master.
+            since(before).map(|reads| reads.hits.saturating_add(reads.misses))
+        } else {
+            commands(before.unwrap_or(&Info::default()), last)
+        };
+        self.commands_per_s = self
+            .commands_per_s
+            .zip(executed)
+            .map(|(sum, more)| sum + more as f64 / seconds);
         let bytes = bandwidth::client_bytes(before.unwrap_or(&Info::default()), last);
         self.network_bytes_per_s = self
             .network_bytes_per_s
@@ -315,13 +336,13 @@ impl Saved {
         }
     }
 
-    fn name_part(&mut self, is_cluster: bool) {
+    fn name_part(&mut self) {
         let count = self.masters.len();
         if matches!(self.flaw, Some(InfoError::Replica)) {
             self.part = (count == 1).then_some("replica");
             self.notes.push("INFO is that of a replica, whose buffers, lookups and evictions differ from those of its master.".to_owned());
         }
-        if is_cluster && count == 1 {
+        if self.lacks_masters && count == 1 {
             self.part = Some("cluster node");
             self.notes.push("INFO is that of one node of a cluster. For the whole cache, add that of each other master.".to_owned());
         } else if count > 1 {

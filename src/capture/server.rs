@@ -312,6 +312,7 @@ impl<'a> Sampler<'a> {
             .collect();
         let after = after.as_deref();
         let client_bytes = after.and_then(|after| self.client_bytes(after));
+        let commands = after.and_then(|after| self.client_commands(after));
         let traffic = after.and_then(|after| self.traffic(after, elapsed_s));
         let activity = after.and_then(|after| self.activity(after, elapsed_s));
         self.remarks.extend(check_uptime(&self.before));
@@ -348,6 +349,7 @@ impl<'a> Sampler<'a> {
             activity,
             kinds,
             network_bytes_per_s: client_bytes.map(|bytes| bytes / elapsed_s),
+            commands_per_s: commands.map(|commands| commands / elapsed_s),
             memory_correction: correction,
             memory,
             shared_integers,
@@ -430,6 +432,22 @@ impl<'a> Sampler<'a> {
             .map(|(meter, after)| meter.bytes_until(after));
         let all = of_masters.chain(self.replicas.iter_mut().map(Replica::client_bytes));
         all.map(|bytes| Some(bytes? as f64)).sum()
+    }
+
+    fn client_commands(&self, after: &[Info]) -> Option<f64> {
+        let of_masters = self
+            .meters
+            .iter()
+            .zip(after)
+            .map(|(meter, after)| meter.commands_until(after));
+        let of_replicas = self
+            .replicas
+            .iter()
+            .map(|replica| Some(replica.served.hits + replica.served.misses));
+        of_masters
+            .chain(of_replicas)
+            .map(|commands| Some(commands? as f64))
+            .sum()
     }
 
     /// Returns the sampled keys with values of their own, and those with shared integers.

@@ -1,8 +1,9 @@
 //! Collects the figures for a plan without a source of keys, from the options and from outputs of INFO.
 
 use cachebench_capture::saved::Saved;
+use cachebench_model::server_memory::ServerMemory;
 use cachebench_sizing::fit::evidence::Given;
-use cachebench_sizing::order::from_figures::Figures;
+use cachebench_sizing::order::from_figures::{Figures, Flaw};
 use cachebench_support::input::BadInput;
 
 /// The options come before what a server has said.
@@ -11,7 +12,10 @@ pub fn collect(given: &Given, info: Option<&Saved>) -> Result<Figures, BadInput>
     let lifetime = info
         .map(|info| info.lifetime_reads)
         .filter(|[hits, misses]| hits + misses > 0.0);
-    let requests_per_s = given
+    // MGET is one command, but several reads.
+    let commands_per_s = |info: &Saved| info.commands_per_s.unwrap_or(0.0).max(info.reads_per_s);
+    let requests_per_s = given.requests_per_s.or(counted.map(commands_per_s));
+    let reads_per_s = given
         .requests_per_s
         .or(counted.map(|info| info.reads_per_s));
     let hit_ratio = given
@@ -29,30 +33,20 @@ pub fn collect(given: &Given, info: Option<&Saved>) -> Result<Figures, BadInput>
         .or(reported)
         .or(maxmemory_bytes)
         .filter(|bytes| *bytes > 0);
-    let lacking = [
-        requests_per_s
-            .is_none()
-            .then_some("the requests per second at the busiest time (`--rate 5k/s`)"),
-        hit_ratio.or(given.database_per_s).is_none().then_some(
-            "the hit ratio (`--hit-ratio 92%`) or the database's queries (`--database-rate 400/s`)",
-        ),
-        used_bytes
-            .is_none()
-            .then_some("the memory in use (`--used-memory 3gb`) or its limit (`--maxmemory 4gb`)"),
-    ];
-    let misses_per_s = requests_per_s
+
+    let misses_per_s = reads_per_s
         .zip(hit_ratio)
-        .map(|(requests, hits)| requests * (1.0 - hits));
+        .map(|(reads, hits)| reads * (1.0 - hits));
     let (Some(requests_per_s), Some(database_per_s), Some(used_bytes)) = (
         requests_per_s,
         given.database_per_s.or(misses_per_s),
         used_bytes,
     ) else {
-        let lacking: Vec<&str> = lacking.into_iter().flatten().collect();
-        return Err(BadInput(format!(
-            "a plan from today's figures also needs {}",
-            lacking.join(", and ")
-        )));
+        return Err(lacking(
+            requests_per_s,
+            hit_ratio.or(given.database_per_s),
+            used_bytes,
+        ));
     };
     check_used(given.used_bytes, maxmemory_bytes)?;
     Ok(Figures {
@@ -64,13 +58,55 @@ pub fn collect(given: &Given, info: Option<&Saved>) -> Result<Figures, BadInput>
         database_per_s,
         used_bytes,
         maxmemory_bytes,
-        refuses_writes: info.is_some_and(|info| {
-            info.masters
-                .iter()
-                .any(|master| master.memory.refuses_writes(&info.policy))
-        }),
-        request_bytes: counted.and_then(|info| Some(info.network_bytes_per_s? / info.reads_per_s)),
+        refuses_writes: info.is_some_and(refuses_writes),
+        writes_per_s: reads_per_s.map_or(0.0, |reads| requests_per_s - reads),
+        flaw: flaw(given, info, used_bytes),
+        request_bytes: counted
+            .and_then(|info| Some(info.network_bytes_per_s? / commands_per_s(info))),
     })
+}
+
+fn lacking(rate: Option<f64>, misses: Option<f64>, memory: Option<u64>) -> BadInput {
+    let lacking = [
+        rate.is_none()
+            .then_some("the requests per second at the busiest time (`--rate 5k/s`)"),
+        misses.is_none().then_some(
+            "the hit ratio (`--hit-ratio 92%`) or the database's queries (`--database-rate 400/s`)",
+        ),
+        memory
+            .is_none()
+            .then_some("the memory in use (`--used-memory 3gb`) or its limit (`--maxmemory 4gb`)"),
+    ];
+    let lacking: Vec<&str> = lacking.into_iter().flatten().collect();
+    BadInput(format!(
+        "a plan from today's figures also needs {}",
+        lacking.join(", and ")
+    ))
+}
+
+fn refuses_writes(info: &Saved) -> bool {
+    info.masters
+        .iter()
+        .any(|master| master.memory.refuses_writes(&info.policy))
+}
+
+fn flaw(given: &Given, info: Option<&Saved>, used_bytes: u64) -> Option<Flaw> {
+    // INFO can be that of the embedded server, which is the smallest.
+    let server = match (info, given.used_bytes) {
+        (Some(_), None) => ServerMemory::Embedded,
+        _ => ServerMemory::Redis82,
+    };
+    let relies_on_info = given.requests_per_s.is_none() || given.used_bytes.is_none();
+    if is_impossible(used_bytes, server) {
+        Some(Flaw::ImpossibleMemory)
+    } else {
+        (relies_on_info && info?.lacks_masters).then_some(Flaw::PartOfCluster)
+    }
+}
+
+/// Whether no server of this kind gets by with so little memory. Its builds differ by less than a factor of two.
+pub(crate) fn is_impossible(bytes: u64, server: ServerMemory) -> bool {
+    (1..server.without_keys_bytes(0) / 2).contains(&bytes)
 }
 
 fn check_used(used_bytes: Option<u64>, maxmemory_bytes: Option<u64>) -> Result<(), BadInput> {
@@ -129,5 +165,46 @@ mod tests {
                 .0
                 .contains("needs the memory in use")
         );
+    }
+
+    fn of_info(given: &Given, fields: &str) -> Figures {
+        let text = format!(
+            "run_id:a uptime_in_seconds:10 used_memory:9000000 keyspace_hits:900 keyspace_misses:100 total_commands_processed:10000 {fields}"
+        );
+        let info = cachebench_capture::saved::saved(&[text.replace(' ', "\n")]);
+        collect(given, Some(&info)).unwrap()
+    }
+
+    #[test]
+    fn writes_are_requests_but_no_misses() {
+        let figures = of_info(&Given::default(), "");
+        let rates = [
+            figures.requests_per_s,
+            figures.writes_per_s,
+            figures.database_per_s,
+        ];
+        assert_eq!(
+            (rates.map(f64::round), figures.flaw),
+            ([1000.0, 900.0, 10.0], None)
+        );
+    }
+
+    #[test]
+    fn one_node_is_no_cluster_and_twelve_bytes_are_no_server() {
+        let flaw = |used_bytes, fields| {
+            of_info(
+                &Given {
+                    used_bytes,
+                    ..Given::default()
+                },
+                fields,
+            )
+            .flaw
+        };
+        assert_eq!(flaw(None, "cluster_enabled:1"), Some(Flaw::PartOfCluster));
+        assert_eq!(flaw(None, "cluster_enabled:1 cluster_size:1"), None);
+        for bytes in [12, 65_536] {
+            assert_eq!(flaw(Some(bytes), ""), Some(Flaw::ImpossibleMemory));
+        }
     }
 }

@@ -392,6 +392,7 @@ fn add_counters(dump: &mut Capture, live: Capture) {
     dump.sample.hit_ratio = live.sample.hit_ratio;
     dump.activity = live.activity;
     dump.network_bytes_per_s = live.network_bytes_per_s;
+    dump.commands_per_s = live.commands_per_s;
     dump.hot_keys = live.hot_keys;
     dump.unreached_replicas = live.unreached_replicas;
     dump.log_cost = live.log_cost;
@@ -442,6 +443,7 @@ fn add_info(capture: &mut Capture, info: Saved) -> Result<(), BadInput> {
         sample.reads_per_s = Some(info.reads_per_s);
         sample.hit_ratio = Some(1.0 - info.misses_per_s / info.reads_per_s);
         capture.network_bytes_per_s = info.network_bytes_per_s;
+        capture.commands_per_s = info.commands_per_s;
         capture.activity = info.activity;
     }
     Ok(())

@@ -2,7 +2,7 @@
 
 use super::files::Sampled;
 use super::patterns::{Groups, PatternRules};
-use super::{contents, described, log, sizes, steady_workload};
+use super::{contents, described, figures, log, sizes, steady_workload};
 use crate::workload_writer::collections;
 use cachebench_model::plan::modes::Mode;
 use cachebench_model::plan::{Capacity, Load, MEMORY_LIKE, Operation, Plan};
@@ -50,6 +50,8 @@ pub struct Loaded {
     described: Option<Described>,
     /// Whether the source is a workload whose missing keys stay missing.
     is_never_refilled: bool,
+    /// A memory in the options that no server can have.
+    impossible_bytes: Option<u64>,
     sampled: Sampled,
     sizes: Option<Capture>,
     pub given: Given,
@@ -75,7 +77,8 @@ impl Loaded {
         let server = stated
             .server
             .or(sized.and_then(Capture::server))
-            .or(of_workload(MEMORY_LIKE).and_then(ServerVersion::named));
+            .or(of_workload(MEMORY_LIKE).and_then(ServerVersion::named))
+            .unwrap_or(ServerVersion::USUAL);
         let limits = plan
             .as_ref()
             .filter(|_| sampled.capture.is_none())
@@ -85,11 +88,15 @@ impl Loaded {
             log: None,
             described: None,
             is_never_refilled: false,
+            impossible_bytes: [stated.given.used_bytes, stated.given.maxmemory_bytes]
+                .into_iter()
+                .flatten()
+                .find(|bytes| figures::is_impossible(*bytes, server.memory())),
             sampled_sizes: sized.map(contents::sampled_sizes),
             sampled,
             sizes: stated.sizes,
             given: stated.given,
-            server: server.unwrap_or(ServerVersion::USUAL),
+            server,
             rules: stated.rules,
             requests: plan,
         };
@@ -284,6 +291,13 @@ impl Loaded {
             .notes
             .caveats
             .extend(self.is_never_refilled.then(|| NEVER_REFILLED.to_owned()));
+        if let Some(bytes) = self.impossible_bytes {
+            predictor.notes.caveats.push(format!("Today's memory is given as {bytes} bytes, less than an empty server needs. Add the unit, as in `12gb`."));
+            predictor
+                .notes
+                .doubts
+                .push("today's memory cannot be right".to_owned());
+        }
         Ok(then(&sources, predictor))
     }
 }

@@ -139,6 +139,20 @@ impl Stats {
         Some(names.iter().map(|name| self.rise(name) as f64).sum::<f64>() / seconds)
     }
 
+    pub(super) fn commands_per_s(&self) -> Option<f64> {
+        self.per_s(&[
+            "cmd_get",
+            "cmd_set",
+            "cmd_touch",
+            "delete_hits",
+            "delete_misses",
+            "incr_hits",
+            "incr_misses",
+            "decr_hits",
+            "decr_misses",
+        ])
+    }
+
     pub(super) fn keys(&self) -> Option<u64> {
         let of_class = |id| {
             self.get(&format!("items:{id}:number"))

@@ -359,6 +359,7 @@ impl Texts {
             activity: stats.activity(memory.used_bytes),
             kinds: self.kinds(&weighted),
             network_bytes_per_s: stats.per_s(&["bytes_read", "bytes_written"]),
+            commands_per_s: stats.commands_per_s(),
             memory: Some(memory),
             memory_correction: Some([0.0, factor]),
             slabs: Some(slabs),

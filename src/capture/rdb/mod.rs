@@ -164,6 +164,7 @@ pub fn read(file: impl Read, is_weighted: bool) -> Result<Capture, RdbError> {
         kinds,
         lacks_sizes: false,
         network_bytes_per_s: None,
+        commands_per_s: None,
         hot_keys: Vec::new(),
         slabs: None,
         slot_share: names::slot_share(names.iter()),

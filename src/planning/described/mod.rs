@@ -129,7 +129,7 @@ fn growth(group: &[&Stream]) -> (KeyGrowth, &'static str) {
     {
         (
             KeyGrowth::PerVisitor,
-            "the workload gives them a `lifetime`",
+            "the workload keeps creating new ones",
         )
     } else {
         (KeyGrowth::Same, "the workload gives them a fixed `count`")
@@ -204,11 +204,15 @@ fn classes(stream: &Stream) -> Vec<Class> {
     let (later, births) = (touches_per_s(&stream.later), touches_per_s(&stream.first));
     match &stream.members {
         _ if later + births == 0.0 => Vec::new(),
-        Members::Passing { alive } => vec![Class {
-            keys: *alive,
-            touches_per_s: later / alive,
-            deaths_per_s: births / alive,
-        }],
+        Members::Passing { alive } => {
+            // A key without a lifetime gets no second request, so any length of its life gives the same cache.
+            let keys = if *alive > 0.0 { *alive } else { births };
+            vec![Class {
+                keys,
+                touches_per_s: later / keys,
+                deaths_per_s: births / keys,
+            }]
+        }
         Members::Lasting { order, .. } => {
             let bins = ranks::bins(order, stream.keys.end - stream.keys.start).into_iter();
             bins.map(|bin| Class {

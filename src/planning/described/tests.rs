@@ -310,3 +310,16 @@ fn drawn_workloads_have_the_misses_of_their_simulation() {
         );
     }
 }
+
+#[test]
+fn keys_that_are_written_once_pile_up_for_their_ttl() {
+    let spaces = "pages: { count: 100, rate: 20/s }, payments: { new: 20/s, ttl: 30m }";
+    let patterns = planned(spaces, Given::default(), 3.0, None)
+        .details
+        .patterns;
+    let payments = patterns
+        .iter()
+        .find(|pattern| pattern.pattern == "payments:*")
+        .unwrap();
+    assert_near(payments.sale.keys.unwrap(), 60.0 * 1800.0, 0.1);
+}

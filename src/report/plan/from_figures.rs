@@ -4,7 +4,7 @@ use super::sections::{figures, network, rate, tile};
 use super::steps::{maxmemory, reserve};
 use crate::document::{Block, Document, Notice, Section, Tile, detail, prose};
 use cachebench_model::stats::format;
-use cachebench_sizing::order::from_figures::FromFigures;
+use cachebench_sizing::order::from_figures::{Flaw, FromFigures};
 use cachebench_sizing::words;
 
 const CAPTURE: &str = "`cachebench capture redis://HOST --with-log --watch --out keys.json`";
@@ -45,6 +45,15 @@ fn answer(plan: &FromFigures) -> String {
     let safe = format::redis_memory(plan.safe_bytes as f64);
     let Some(order) = &plan.order else {
         return match plan.database_limit_per_s {
+            _ if plan.today.flaw == Some(Flaw::ImpossibleMemory) => format!(
+                "Undecided for {traffic}: today's memory is given as {} bytes, less than an empty server needs. Add the unit, as in \
+                 `--used-memory 12gb`.",
+                plan.today.used_bytes
+            ),
+            _ if plan.today.flaw == Some(Flaw::PartOfCluster) => format!(
+                "Undecided for {traffic}: INFO shows only a part of a cluster. Add two outputs from each other master. If there is no \
+                 other, add the output of `CLUSTER INFO`."
+            ),
             _ if plan.today.refuses_writes => format!(
                 "Undecided for {traffic}: today's server is full and refuses writes, so its memory does not show what its keys need. \
                  Raise `maxmemory` until it accepts them, and plan with new figures."
@@ -83,6 +92,9 @@ fn answer(plan: &FromFigures) -> String {
 
 fn tiles(plan: &FromFigures) -> Vec<Tile> {
     let today = &plan.today;
+    if today.flaw.is_some() {
+        return Vec::new();
+    }
     let limit = plan
         .database_limit_per_s
         .map(|limit| format!("; the limit is {}", format::limit(limit)));

@@ -21,7 +21,7 @@ pub struct Notes {
     /// What must be said before any answer, because it can make that wrong.
     pub caveats: Vec<String>,
     /// Why the model is not proven well enough to call an order enough, as parts of a sentence.
-    pub(crate) doubts: Vec<String>,
+    pub doubts: Vec<String>,
     pub sources: Vec<String>,
     /// About bursts and peak hours that exceed the modelled request rate.
     pub peaks: Vec<String>,

@@ -93,6 +93,17 @@ pub(crate) struct Today {
     pub(crate) removed_per_s: Option<f64>,
 }
 
+/// The server's counters also show the writes. As in a log, a refill belongs to its read. A given rate includes the writes already.
+fn requests_per_read(sources: &Sources<'_>) -> Option<f64> {
+    if sources.given.requests_per_s.is_some() {
+        return None;
+    }
+    let capture = sources.capture?;
+    let commands = capture.commands_per_s? / capture.sample.reads_per_s?;
+    let refills = 1.0 - capture.sample.hit_ratio?;
+    commands.is_finite().then(|| (commands - refills).max(1.0))
+}
+
 impl Today {
     /// `log` is that of the sources at the given rate.
     pub(crate) fn new(sources: &Sources<'_>, log: Option<&Log>) -> Result<Self, SizingError> {
@@ -123,7 +134,7 @@ impl Today {
                 let reads = reads.ok_or(SizingError::NoRate)?;
                 (
                     reads,
-                    reads,
+                    reads * requests_per_read(sources).unwrap_or(1.0),
                     activity.map_or(Peaks::EVEN, |one| Peaks::of(&one.reads_by_second)),
                 )
             }

@@ -31,8 +31,23 @@ pub struct Figures {
     pub maxmemory_bytes: Option<u64>,
     /// Whether INFO shows a full server that refuses writes, so that its memory is less than its keys need.
     pub refuses_writes: bool,
+    /// The part of the requests per second that are no reads, as far as INFO shows it.
+    pub writes_per_s: f64,
+    /// Why these are not the figures of a whole cache; absent if nothing speaks against them.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub flaw: Option<Flaw>,
     /// The mean bytes of a request with its reply; absent if unknown.
     pub request_bytes: Option<f64>,
+}
+
+/// Why no size follows from the figures.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Flaw {
+    /// They are those of some masters of a cluster.
+    PartOfCluster,
+    /// The memory is less than that of an empty server.
+    ImpossibleMemory,
 }
 
 /// The answer of `cachebench plan` without a source of keys.
@@ -93,9 +108,11 @@ pub fn plan(
     let keeps_limit = request
         .database_limit_per_s
         .is_none_or(|limit| generous.database_per_s <= limit && !today.is_average);
-    let order =
-        (keeps_limit && !today.refuses_writes && cheapest.cache_bytes as f64 >= generous.bytes)
-            .then_some(cheapest);
+    let order = (keeps_limit
+        && !today.refuses_writes
+        && today.flaw.is_none()
+        && cheapest.cache_bytes as f64 >= generous.bytes)
+        .then_some(cheapest);
     Ok(FromFigures {
         schema: "cachebench.plan-from-figures/1",
         verdict: order
@@ -130,20 +147,22 @@ fn sale(today: &Figures, generous: Generous, requests_per_s: f64) -> Sale {
     let misses = today.hit_ratio.map_or(1.0, |hits| {
         (Generous::of(0.0, 1.0 - hits, 1.0).database_per_s).min(1.0)
     });
+    let writes_per_s = requests_per_s * today.writes_per_s / today.requests_per_s;
+    let reads_per_s = requests_per_s - writes_per_s;
     let mut curve = MissCurve::from_bytes(generous.bytes, 0.0);
     curve.push(MissPoint {
         bytes: generous.bytes,
         misses: up_to(misses),
-        database: up_to(generous.database_per_s / requests_per_s),
+        database: up_to(generous.database_per_s / reads_per_s),
         ..curve.last()
     });
     Sale {
         curve,
         warming: Vec::new(),
         least_bytes: generous.bytes,
-        reads_per_s: requests_per_s,
-        database_reads_per_s: requests_per_s,
-        writes_per_s: 0.0,
+        reads_per_s,
+        database_reads_per_s: reads_per_s,
+        writes_per_s,
         loads: Load::all(&Popularity::assumed(today.request_bytes.unwrap_or(1024.0))),
         hottest: None,
         mean_key_bytes: 0.0,

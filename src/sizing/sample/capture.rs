@@ -53,6 +53,9 @@ pub struct Capture {
     /// The bytes per second between the clients and all servers, in both directions, without those of replication and of the capture.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub network_bytes_per_s: Option<f64>,
+    /// The commands of the clients per second, including writes; absent if unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub commands_per_s: Option<f64>,
     /// The keys that the logs of `--with-log` read most often. A log does not show their sizes, and a sample seldom contains them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub hot_keys: Vec<HotKey>,
@@ -290,6 +293,7 @@ impl From<KeySample> for Capture {
             watch: None,
             lacks_sizes: false,
             network_bytes_per_s: None,
+            commands_per_s: None,
             hot_keys: Vec::new(),
             large_keys: Vec::new(),
             memory: None,
@@ -447,6 +451,10 @@ impl Capture {
             own.remarks.push("The watch is not used, because the watches of several files cannot be joined. Give one file at a time, or watch all servers with one command.".to_owned());
         }
         self.lacks_sizes |= other.lacks_sizes;
+        self.commands_per_s = self
+            .commands_per_s
+            .zip(other.commands_per_s)
+            .map(|(a, b)| a + b);
         self.network_bytes_per_s = self
             .network_bytes_per_s
             .zip(other.network_bytes_per_s)
