@@ -76,6 +76,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         .clone()
         .unwrap_or_else(|| arguments.folder.join("trend.svg"));
     let mut history = History::of(figures, |path| provenances.get(path).cloned());
+    history.mark_methods(&recordings, question.metric);
     let written = write_history(&history, &file, arguments.png.wanted())?;
     if written.is_empty() {
         arguments

@@ -35,12 +35,17 @@ pub struct Trend<'a> {
 /// # Errors
 /// When the SVG cannot be written, which would be a bug.
 pub fn draw(trend: &Trend<'_>, say: impl Fn(f64) -> String) -> Result<Option<Svg>, PlotError> {
-    Ok(draw_named(trend, &[], say))
+    Ok(draw_named(trend, &[], &[], say))
 }
 
-/// Like [`draw`], with the `names` of the runs instead of their numbers.
-pub fn draw_named(trend: &Trend<'_>, names: &[&str], say: impl Fn(f64) -> String) -> Option<Svg> {
-    let lay_out = |canvas: &mut Canvas| lay_out(canvas, trend, names, &say);
+/// Like [`draw`], with the `names` of the runs instead of their numbers, and a mark before each run in `method_changes`.
+pub fn draw_named(
+    trend: &Trend<'_>,
+    names: &[&str],
+    method_changes: &[usize],
+    say: impl Fn(f64) -> String,
+) -> Option<Svg> {
+    let lay_out = |canvas: &mut Canvas| lay_out(canvas, trend, names, method_changes, &say);
     (trend.values.len() > 1).then(|| canvas::draw(trend.title, trend.how_to_read, lay_out))
 }
 
@@ -73,6 +78,7 @@ fn lay_out(
     canvas: &mut Canvas,
     trend: &Trend<'_>,
     names: &[&str],
+    method_changes: &[usize],
     say: impl Fn(f64) -> String,
 ) -> f64 {
     let values = trend.values;
@@ -82,6 +88,13 @@ fn lay_out(
             Ink::Series(1),
             Swatch::Bare,
             "mean between changes",
+        ));
+    }
+    if !method_changes.is_empty() {
+        entries.push(Entry::new(
+            Ink::Series(2),
+            Swatch::Bare,
+            "measured differently from here",
         ));
     }
     let top = labels::legend(canvas, 0.0, &entries);
@@ -109,7 +122,15 @@ fn lay_out(
         .enumerate()
         .map(|(at, value)| (number(at), Some(*value).filter(|value| value.is_finite())))
         .collect();
-    panel.draw_line(canvas, &curve, Stroke::new(Ink::Series(0), 1.0).faint(0.6));
+    let mut start = 0;
+    for end in method_changes.iter().copied().chain([values.len()]) {
+        panel.draw_line(
+            canvas,
+            &curve[start..end],
+            Stroke::new(Ink::Series(0), 1.0).faint(0.6),
+        );
+        start = end;
+    }
     for (at, value) in values.iter().enumerate() {
         mark(canvas, (panel.x(number(at)), y(&panel, *value)));
     }
@@ -122,7 +143,7 @@ fn lay_out(
         value: say(*value),
     });
     canvas.read_line(Ink::Series(0), trend.title, points);
-    levels(canvas, &panel, trend, &say);
+    levels(canvas, &panel, trend, method_changes, &say);
     draw_x_axis_name(canvas, &area, "runs, oldest first");
     area.below_axis()
 }
@@ -152,12 +173,33 @@ fn mark(canvas: &mut Canvas, (x, y): (f64, f64)) {
 
 /// Draws the mean between significant changes as a line, and writes the old and the new mean at
 /// each change.
-fn levels(canvas: &mut Canvas, panel: &Panel, trend: &Trend<'_>, say: impl Fn(f64) -> String) {
-    let (mut from, last) = (1.0, trend.values.len() as f64);
+fn levels(
+    canvas: &mut Canvas,
+    panel: &Panel,
+    trend: &Trend<'_>,
+    method_changes: &[usize],
+    say: impl Fn(f64) -> String,
+) {
+    let borders = || method_changes.iter().map(|index| number(*index) - 0.5);
+    for x in borders().map(|border| panel.x(border)) {
+        canvas.line(
+            vec![(x, panel.area.top), (x, panel.area.bottom)],
+            Stroke::new(Ink::Series(2), theme::LINE),
+        );
+    }
+    let mut from = 1.0;
     for (row, change) in trend.changes.iter().enumerate() {
         let at = number(change.index) - 0.5;
+        from = borders().filter(|border| *border < at).fold(from, f64::max);
+        let last = borders()
+            .find(|border| *border > at)
+            .unwrap_or(trend.values.len() as f64);
         level(canvas, panel, (from, at), change.before);
-        if row + 1 == trend.changes.len() {
+        if trend
+            .changes
+            .get(row + 1)
+            .is_none_or(|next| number(next.index) > last)
+        {
             level(canvas, panel, (at, last), change.after);
         }
         let x = panel.x(at);

@@ -101,6 +101,9 @@ pub struct History {
     commits: Vec<Provenance>,
     /// Where each of `changes` has happened.
     changed_at: Vec<Step>,
+    /// The indices of the `points` whose load reached the server in another way than that of the point before, as through a Unix
+    /// socket. No change is looked for across them.
+    method_changes: Vec<usize>,
 }
 
 /// The commits on both sides of a change. If runs have skipped commits, one of those can be the cause.
@@ -125,9 +128,23 @@ impl History {
         });
         Self {
             changed_at: steps.collect(),
+            method_changes: Vec::new(),
             commits,
             figures,
         }
+    }
+
+    /// Marks where the `recordings` of the trend were measured in different ways.
+    pub fn mark_methods(&mut self, recordings: &[(String, Recording)], metric: AnyMetric) {
+        self.method_changes = method_changes(&self.figures.points, recordings, metric);
+    }
+
+    fn method_note(&self) -> Option<String> {
+        let point = self.figures.points.get(*self.method_changes.last()?)?;
+        Some(format!(
+            " From {} on, the load reached the server in another way (a Unix socket or a shared core), so speed is not compared across that point.",
+            point.place()
+        ))
     }
 
     /// Names the oldest and the newest run.
@@ -155,6 +172,17 @@ impl Point {
             .strip_suffix(RECORDING_FILE)
             .and_then(|rest| rest.strip_suffix('/'));
         folder.unwrap_or(&self.path)
+    }
+}
+
+impl Level {
+    fn change_point(&self) -> ChangePoint {
+        ChangePoint {
+            index: self.index,
+            before: self.before.unwrap_or(f64::INFINITY),
+            after: self.after.unwrap_or(f64::INFINITY),
+            p_value: self.p_value,
+        }
     }
 }
 
@@ -200,11 +228,11 @@ impl TrendFigures {
     /// # Errors
     /// When the plot cannot be drawn, which would be a bug.
     pub(crate) fn plot(&self) -> Result<Option<Svg>, PlotError> {
-        Ok(self.plot_with(&[]))
+        Ok(self.plot_with(&[], &[]))
     }
 
     /// Names each run by its commit, or else by its folder.
-    fn plot_with(&self, commits: &[Provenance]) -> Option<Svg> {
+    fn plot_with(&self, commits: &[Provenance], method_changes: &[usize]) -> Option<Svg> {
         let names = self.points.iter().enumerate().map(|(index, point)| {
             commits
                 .get(index)
@@ -233,9 +261,15 @@ impl TrendFigures {
             title: &self.metric,
             how_to_read: &how_to_read,
             values: &values,
-            changes: &change_points(&values),
+            changes: &self
+                .changes
+                .iter()
+                .map(Level::change_point)
+                .collect::<Vec<_>>(),
         };
-        plot::trend::draw_named(&trend, &names, |value| self.say(finite(value)))
+        plot::trend::draw_named(&trend, &names, method_changes, |value| {
+            self.say(finite(value))
+        })
     }
 
     /// Formats a measurement or a mean.
@@ -268,7 +302,10 @@ where
                 Err(why) => left_out.push(format!("{path}: {why}")),
             }
         }
-        let changes = change_points(&values(&points));
+        let changes = changes_between(
+            &values(&points),
+            &method_changes(&points, recordings, question.metric),
+        );
         Some(Self {
             schema: SCHEMA.to_owned(),
             workload: newest.plan.name.clone(),
@@ -287,6 +324,37 @@ where
             files: Vec::new(),
         })
     }
+}
+
+fn method_changes(
+    points: &[Point],
+    recordings: &[(String, Recording)],
+    metric: AnyMetric,
+) -> Vec<usize> {
+    if metric.definition().kind != FigureKind::Speed {
+        return Vec::new();
+    }
+    let drawn = recordings
+        .iter()
+        .filter(|(path, _)| points.iter().any(|point| point.path == *path));
+    let drawn: Vec<&Recording> = drawn.map(|(_, recording)| recording).collect();
+    (1..drawn.len().min(points.len()))
+        .filter(|index| !drawn[*index].has_path_like(drawn[index - 1]))
+        .collect()
+}
+
+/// Finds the changes within each stretch of `values` that was measured in one way.
+fn changes_between(values: &[f64], method_changes: &[usize]) -> Vec<ChangePoint> {
+    let (mut changes, mut start) = (Vec::new(), 0);
+    for end in method_changes.iter().copied().chain([values.len()]) {
+        let found = change_points(&values[start..end]).into_iter();
+        changes.extend(found.map(|change| ChangePoint {
+            index: start + change.index,
+            ..change
+        }));
+        start = end;
+    }
+    changes
 }
 
 /// Returns `None` for an infinite value, which JSON cannot contain.
@@ -315,7 +383,10 @@ pub fn write_history(
     file: &Path,
     pngs: Pngs,
 ) -> Result<Vec<PathBuf>, ReportError> {
-    let Some(svg) = history.figures.plot_with(&history.commits) else {
+    let Some(svg) = history
+        .figures
+        .plot_with(&history.commits, &history.method_changes)
+    else {
         return Ok(Vec::new());
     };
     let page = file.with_file_name(PAGE_FILE);
@@ -384,7 +455,10 @@ pub fn describe(history: &History, svg: Option<Svg>) -> Document {
         )
         .into(),
         subject: detail(history.span().unwrap_or_default()),
-        answer: (answer(figures) + &newest_change(history).unwrap_or_default()).into(),
+        answer: (answer(history)
+            + &newest_change(history).unwrap_or_default()
+            + &history.method_note().unwrap_or_default())
+            .into(),
         sections: vec![
             Section::default().with_all(plot),
             Section::new("Significant changes").with(changes),
@@ -398,13 +472,19 @@ pub fn describe(history: &History, svg: Option<Svg>) -> Document {
     }
 }
 
-fn answer(figures: &TrendFigures) -> String {
+fn answer(history: &History) -> String {
+    let figures = &history.figures;
     let count = figures.points.len();
     let newest = figures.points.last();
     let newest = newest.map_or(MISSING.to_owned(), |point| figures.say(point.value));
     let changes = match figures.changes.len() {
         0 if count < MEASUREMENTS_MIN => {
             format!("At least {MEASUREMENTS_MIN} recordings are needed to find a change.")
+        }
+        0 if count - history.method_changes.last().unwrap_or(&0) < MEASUREMENTS_MIN => {
+            format!(
+                "At least {MEASUREMENTS_MIN} recordings like the newest are needed to find a change."
+            )
         }
         0 => "No significant change.".to_owned(),
         1 => "One significant change.".to_owned(),
@@ -480,9 +560,6 @@ fn value(
         && nondeterminism_reason_of_pair(newest, one).is_none();
     if newest.machine != one.machine && !is_exact {
         return Err("it ran on another machine than the newest recording".to_owned());
-    }
-    if question.metric.definition().kind == FigureKind::Speed && !newest.has_path_like(one) {
-        return Err("only one of it and the newest recording had the server on the core of the load generator, or behind a Unix socket".to_owned());
     }
     if one.outcome != Outcome::Complete {
         return Err("its run was interrupted or failed".to_owned());
@@ -650,5 +727,27 @@ events: [ { phase: mix, at: 7s, kill: master 1 } ]
             ]
         );
         assert!(TrendFigures::new(&[], &question()).is_none());
+    }
+
+    #[test]
+    fn another_way_to_the_server_is_marked_and_is_no_change() {
+        for (first_with_socket, expected) in [(15, vec![]), (3, vec![15])] {
+            let mut recordings = with_phase(recordings(30));
+            for (_, recording) in &mut recordings[first_with_socket..] {
+                recording.variants[0].repetitions[0].phases[0].unix_socket = true;
+            }
+            let figures = TrendFigures::new(&recordings, &question()).unwrap();
+            let changes: Vec<usize> = figures.changes.iter().map(|change| change.index).collect();
+            assert_eq!((figures.points.len(), changes), (30, expected));
+            let mut history = History::without_commits(&figures);
+            history.mark_methods(&recordings, question().metric.into());
+            assert_eq!(history.method_changes, [first_with_socket]);
+            assert!(
+                figures
+                    .plot_with(&[], &history.method_changes)
+                    .unwrap()
+                    .contains("measured differently")
+            );
+        }
     }
 }
