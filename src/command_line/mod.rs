@@ -1,6 +1,7 @@
 //! The command line, with one file per subcommand. Only this module uses arguments, environment, terminal and exit
 //! codes.
 
+mod bug_report;
 mod capture;
 mod check;
 mod cluster;
@@ -159,13 +160,15 @@ Exit codes:
 /// Runs the command line `args` (program name first) and returns the exit code.
 pub fn main(args: impl IntoIterator<Item = OsString>) -> Exit {
     let args: Vec<OsString> = args.into_iter().collect();
+    bug_report::ask_on_panic();
     password::remember(&args);
     own_files::command::begin(terminal::warning);
     match parse(program_name::with_subcommand(args.clone())) {
         Ok(arguments) => {
             let result = dispatch(arguments.command);
             stale_files::tell(&own_files::command::end());
-            for text in cachebench_targets::take_unrestored() {
+            let unrestored = cachebench_targets::take_unrestored().into_iter();
+            for text in unrestored.chain(cachebench_targets::take_unstopped()) {
                 terminal::warning(&text);
             }
             end(result)

@@ -360,9 +360,9 @@ impl WorkerCounters {
     }
 
     #[inline]
-    pub(super) fn count_if_nil(&mut self, operation: u16, reply: Reply) {
+    pub(super) fn count_if_empty(&mut self, operation: u16, reply: Reply) {
         if let Some(replies) = self.replies(operation) {
-            replies.nil += u64::from(reply == Reply::Nil);
+            count_empty(replies, reply);
         }
     }
 
@@ -384,7 +384,7 @@ impl WorkerCounters {
             count += 1;
             self.by_due_time.count(sent.due_ns, now_ns);
             kind.answered += 1;
-            kind.replies.nil += u64::from(reply == Reply::Nil);
+            count_empty(&mut kind.replies, reply);
             kind.latency
                 .push(now_ns.saturating_sub(sent.due_ns), |ns, times| {
                     timeline.record(ns, times)
@@ -675,8 +675,7 @@ impl Measured {
         self.fields.add(&other.fields);
         self.totals.add(other.totals);
         for (mine, theirs) in self.by_operation.iter_mut().zip(&other.by_operation) {
-            mine.answered += theirs.answered;
-            add(&mut mine.latency, &theirs.latency);
+            add_operation(mine, theirs);
         }
         for (kind, count) in &other.errors {
             count_error(&mut self.errors, kind, *count);
@@ -706,6 +705,12 @@ impl Measured {
     }
 }
 
+#[inline(always)]
+fn count_empty(replies: &mut Replies, reply: Reply) {
+    replies.nil += u64::from(reply == Reply::Nil);
+    replies.zero += u64::from(reply == Reply::Zero);
+}
+
 fn by_operation(kinds: &[Kind]) -> BTreeMap<String, u64> {
     let answered = kinds.iter().filter(|kind| kind.answered > 0);
     answered
@@ -718,6 +723,11 @@ pub(super) fn by_kind(errors: &[(Box<[u8]>, u64)]) -> BTreeMap<String, u64> {
         .iter()
         .map(|(kind, count)| (String::from_utf8_lossy(kind).into_owned(), *count))
         .collect()
+}
+
+pub fn add_operation(mine: &mut MeasuredKind, theirs: &MeasuredKind) {
+    mine.answered += theirs.answered;
+    add(&mut mine.latency, &theirs.latency);
 }
 
 /// Adds the histogram `theirs` to `mine`. Both have the same bounds, so no value can be out of range.

@@ -470,7 +470,7 @@ impl Engine {
         self.in_flight -= 1;
         self.tally.begin_reply();
         self.tally.answered(sent.operation);
-        self.tally.count_if_nil(sent.operation, reply);
+        self.tally.count_if_empty(sent.operation, reply);
         self.tally
             .record_latency(sent.operation, sent.due_ns, sent.sent_ns, now_ns);
         let Some(rule) = self.rule(sent.operation) else {

@@ -29,7 +29,7 @@ use super::stalls::HEARTBEAT;
 use super::stop_flag::StopFlag;
 use super::worker::connect_all;
 use super::worker_state::State;
-use crate::StopFlagExt as _;
+use cachebench_model::recording::replies::Replies;
 use cachebench_support::system;
 use cachebench_traffic::Stream;
 use cachebench_traffic::rng::below;
@@ -44,6 +44,8 @@ pub struct InterleavedLoad {
     active_ns: Vec<u64>,
     /// For each server, the operations in the results that were last taken.
     by_operation: Vec<Vec<MeasuredKind>>,
+    /// The replies of the first server in those results.
+    replies: Vec<Replies>,
     /// Random numbers for the order of the servers.
     draws: Stream,
     /// Whether the thread polls while it waits for replies.
@@ -197,6 +199,9 @@ impl InterleavedLoad {
             let mut measured = side.reset_counters()?;
             self.by_operation
                 .push(std::mem::take(&mut measured.by_operation));
+            if results.is_empty() {
+                self.replies = std::mem::take(&mut measured.totals.replies);
+            }
             results.push(turn(measured, std::mem::take(active_ns)));
         }
         Ok(results)
@@ -231,6 +236,7 @@ where
             beside: sides.iter().map(|_| Vec::new()).collect(),
             sides,
             by_operation: Vec::new(),
+            replies: Vec::new(),
             draws,
             busy_polls: Polling::beside(1, 1).has_a_core(),
             cores: Vec::new(),
@@ -255,7 +261,8 @@ where
             state,
             trace,
             share,
-            owed: 0.0,
+            // Rounds the number of its requests.
+            owed: 0.5,
         });
         Ok(())
     }
@@ -287,6 +294,26 @@ where
     fn share_the_machine(&mut self) {
         self.busy_polls = false;
         self.cores = system::allowed_cores();
+    }
+
+    /// Closes all connections, whose buffers would otherwise take memory from the keys.
+    fn disconnect(&mut self) {
+        self.sides.clear();
+        self.beside.clear();
+    }
+
+    /// Lets each parallel load that is too rare to have sent anything yet send a request in the next time slice.
+    fn include_rare_loads(&mut self) {
+        for load in self.beside.iter_mut().flatten() {
+            if load.state.engine.schedule.taken() == 0 {
+                load.owed = 1.0;
+            }
+        }
+    }
+
+    /// Returns the replies of the first server in the results that were last taken.
+    fn take_replies(&mut self) -> Vec<Replies> {
+        std::mem::take(&mut self.replies)
     }
 
     /// Returns for each server the operations in the results that were last taken.
@@ -368,8 +395,7 @@ impl State {
             if let Ok(over) = timeout(HEARTBEAT, over).await {
                 return over;
             }
-            // Requests that no allowance covers are never answered.
-            if interrupt.has_run_ended() {
+            if interrupt.is_stopped() {
                 return Err(LoadError::Cancelled);
             }
             let replies_ns = beside.iter().map(|load| load.state.replied_ns);

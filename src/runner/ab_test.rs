@@ -4,6 +4,7 @@
 //! `suite` goes through the tests of a workload, and `timed` measures one of them.
 
 mod gauges;
+mod passes;
 mod preparation;
 mod replay;
 mod servers;
@@ -140,9 +141,11 @@ pub fn measure(
         tests: &[Test {
             variant: contest.variant,
             phase: contest.phase,
+            timing: contest.timing,
+            is_chosen_phase: true,
+            is_chosen_variant: true,
         }],
         are_phases_chosen: true,
-        timing: contest.timing,
     };
     let whole = Whole {
         runner,

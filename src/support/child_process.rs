@@ -20,7 +20,7 @@ pub const START_LIMIT: Duration = Duration::from_secs(20);
 const LOOK: Duration = Duration::from_millis(5);
 
 /// Time limit for a process to exit after the signal that ends it. After that it is killed.
-const STOP_LIMIT: Duration = Duration::from_secs(5);
+pub(crate) const STOP_LIMIT: Duration = Duration::from_secs(5);
 
 /// A child process that ends when this value is dropped, or if cachebench dies first.
 #[derive(Debug)]
@@ -33,10 +33,10 @@ pub struct Process {
 }
 
 impl Process {
-    /// Starts `command` in its own process group, so that Ctrl-C in the terminal does not reach it. The process will be
-    /// killed in the end, without a chance to clean up.
+    /// Starts `command` in its own process group, so that Ctrl-C in the terminal does not reach it. In the end,
+    /// SIGTERM asks it to exit, which a launcher such as `docker run` passes on to its server.
     pub fn start(command: Command) -> io::Result<Self> {
-        Self::start_with_signal(command, Signal::KILL)
+        Self::start_with_signal(command, Signal::TERM)
     }
 
     /// Like [`Self::start`], but `signal` asks the process to end. It is killed only if it does not.
@@ -63,24 +63,32 @@ impl Process {
     /// Returns whether any process was still running.
     fn send_to_all(&self, signal: Signal) -> bool {
         let members = self.tree.members();
-        for member in members
-            .iter()
-            .filter_map(|member| Pid::from_raw(member.cast_signed()))
-        {
-            let _ = kill_process(member, signal);
-        }
+        send(&members, signal);
         !members.is_empty()
     }
 
-    /// Ends the process and all that it has started, and waits for their exit.
+    /// Asks the process and all that it has started to end, and kills those that do not.
     pub fn stop(&mut self) {
-        if self.signal != Signal::KILL && matches!(self.child.try_wait(), Ok(None)) {
-            let _ = kill_process(Pid::from_child(&self.child), self.signal);
-            let deadline = Instant::now() + STOP_LIMIT;
-            while self.ended().is_none() && Instant::now() < deadline {
-                thread::sleep(LOOK);
-            }
+        self.stop_killing(&[]);
+    }
+
+    /// Like [`Self::stop`], but the `servers` among the processes are killed at once, because they would take time to save their data.
+    pub fn stop_killing(&mut self, servers: &[u32]) {
+        let mut others = self.tree.members();
+        others.retain(|member| !servers.contains(member));
+        send(&others, self.signal);
+        send(&others, Signal::CONT);
+        send(servers, Signal::KILL);
+        let deadline = Instant::now() + STOP_LIMIT;
+        while !others.is_empty() && Instant::now() < deadline {
+            thread::sleep(LOOK);
+            others = self.tree.members();
         }
+        self.kill();
+    }
+
+    /// Ends the process and all that it has started as in a crash, and waits for their exit.
+    pub fn kill(&mut self) {
         self.send_to_all(Signal::KILL);
         let _ = self.child.kill();
         let _ = self.child.wait();
@@ -125,8 +133,16 @@ impl Process {
 
 impl Drop for Process {
     fn drop(&mut self) {
-        // The server has only temporary data, so it need not save anything.
         self.stop();
+    }
+}
+
+fn send(processes: &[u32], signal: Signal) {
+    for process in processes
+        .iter()
+        .filter_map(|process| Pid::from_raw(process.cast_signed()))
+    {
+        let _ = kill_process(process, signal);
     }
 }
 

@@ -49,6 +49,7 @@ pub impl RunningTarget {
             is_refused: false,
             pages: None,
             socket: None,
+            is_spawned: false,
         })
     }
 }

@@ -57,7 +57,8 @@ pub impl RunningTarget {
     fn cpu_times(&mut self) -> CpuTimes {
         let single = match &self.kind {
             Kind::Embedded(server) => server.cpu_s(),
-            Kind::Spawned(server) => server.cpu_s(),
+            Kind::Spawned(server) if server.processes().is_some() => server.cpu_s(),
+            Kind::Spawned(_) => reported_s(&mut self.control),
             Kind::External(..) if self.access.cluster.is_none() => reported_s(&mut self.control),
             Kind::External(..) => {
                 let nodes = self.access.nodes().into_iter().filter_map(|node| {
@@ -77,7 +78,7 @@ pub impl RunningTarget {
     }
 }
 
-fn reported_s(control: &mut Control) -> Option<f64> {
+pub(super) fn reported_s(control: &mut Control) -> Option<f64> {
     Info::parse(&control.ask::<String>(&["INFO", "cpu"]).ok()?).cpu_s()
 }
 

@@ -25,6 +25,7 @@ mod existing_keys;
 pub mod external;
 mod failover_watch;
 mod fill;
+mod flush;
 mod flush_warning;
 mod free_memory;
 mod free_port;
@@ -92,6 +93,7 @@ pub use embedded::directive_support;
 pub use embedded::try_directive;
 pub use error::TargetError;
 pub use failover_watch::{Failover, FailoverWatch};
+pub use flush::FlushExt;
 pub use flush_warning::flush_warning;
 pub use free_memory::Room;
 pub use free_memory::usable_limit;
@@ -110,6 +112,7 @@ pub use removals::Removals;
 pub use replica_lag::ReplicaLag;
 pub use restore_config::restore_all;
 pub use restore_config::take_unrestored;
+pub use spawned::take_unstopped;
 
 use cachebench_loadgen::AccessExt as _;
 use cachebench_loadgen::AccessWireExt as _;
@@ -194,6 +197,7 @@ pub struct RunningTarget {
     /// The pages of a running memcached at the start.
     pages: Option<memcached::pages::Pages>,
     socket: Option<LocalSocket>,
+    is_spawned: bool,
 }
 
 #[derive(Debug)]
@@ -464,7 +468,8 @@ impl RunningTarget {
     pub fn missing_data(&mut self) -> Result<Option<String>, TargetError> {
         let info = self.control.sampled_info()?;
         if info.reports_memory() {
-            return Ok(None);
+            let note = "the server is no process of the spawned command, so its CPU time and resident memory are those that it reports itself";
+            return Ok((self.is_spawned && self.processes().is_empty()).then(|| note.to_owned()));
         }
         if self.access.wire().is_memcached() {
             return Ok(Some(memcached::WITHOUT_STATS.to_owned()));
@@ -712,6 +717,7 @@ pub impl RunningTarget {
             is_refused: false,
             pages: None,
             socket: None,
+            is_spawned: target.is_spawned(),
         };
         if !running.has_left {
             running.prepare(plan, target, directives, interrupt)?;
@@ -776,9 +782,9 @@ pub impl RunningTarget {
         reads_from_replicas: bool,
     ) -> Result<Watch, TargetError> {
         let resident = match &self.kind {
-            Kind::Spawned(server) => Resident::Of(server.processes()),
+            Kind::Spawned(server) => server.processes().map_or(Resident::Reported, Resident::Of),
             // Events restart nodes, whose new processes the sampler would not know.
-            Kind::Cluster(nodes) if !nodes.processes().is_empty() => Resident::Reported,
+            Kind::Cluster(_) if self.is_spawned => Resident::Reported,
             Kind::Cluster(_) | Kind::Embedded(_) => Resident::Unknown,
             Kind::External(..) => Resident::Reported,
         };
@@ -795,7 +801,7 @@ pub impl RunningTarget {
     /// Returns the processes of each server that cachebench has started from a program.
     fn processes(&self) -> Vec<ProcessTree> {
         match &self.kind {
-            Kind::Spawned(server) => vec![server.processes()],
+            Kind::Spawned(server) => Vec::from_iter(server.processes()),
             Kind::Cluster(nodes) => nodes.processes(),
             Kind::Embedded(_) | Kind::External(..) => Vec::new(),
         }

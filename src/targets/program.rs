@@ -64,6 +64,7 @@ impl Program {
             command: SpawnCommand {
                 args,
                 env: env.collect(),
+                ..SpawnCommand::default()
             },
         }
     }

@@ -1,14 +1,16 @@
 //! Starts a server program, such as `redis-server`, on a free port and in a temporary folder.
 
 use std::fs::{self, File};
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, TcpStream};
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
+use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
 use tempfile::TempDir;
 
 use super::admin_connection::Control;
+use super::cpu_times::reported_s;
 use super::error::TargetError;
 use super::free_port::{Port, free_port};
 use super::memcached::command_line;
@@ -30,6 +32,14 @@ const CONFIGURATION: &str = "server.conf";
 /// Name of the file with the output of the server.
 const LOG: &str = "log";
 
+/// Warnings about servers that have outlived their programs.
+static UNSTOPPED: Mutex<Vec<String>> = Mutex::new(Vec::new());
+
+/// Returns a warning for each server that could not be stopped since the last call.
+pub fn take_unstopped() -> Vec<String> {
+    std::mem::take(&mut UNSTOPPED.lock().unwrap_or_else(PoisonError::into_inner))
+}
+
 /// A server started by cachebench.
 #[derive(Debug)]
 pub(super) struct Spawned {
@@ -42,7 +52,9 @@ pub(super) struct Spawned {
     plain: Program,
     access: Access,
     /// Reserves the port of the server until the server has ended.
-    _port: Port,
+    port: Port,
+    /// Whether one of the processes listens on the port. It is looked up once the server answers.
+    is_in_tree: OnceLock<bool>,
     /// Folder with the server's configuration, log and data. It is deleted when this value is dropped.
     folder: TempDir,
 }
@@ -103,7 +115,8 @@ impl Spawned {
             program: filled,
             plain: program.filled(port.number, &file, &[]),
             access: Access::plain((Ipv4Addr::LOCALHOST, port.number).into(), timeout),
-            _port: port,
+            port,
+            is_in_tree: OnceLock::new(),
             folder,
         })
     }
@@ -111,10 +124,31 @@ impl Spawned {
     /// Ends the server as in a crash, if it is still running, and starts it again in the same folder. Returns when the
     /// server answers.
     pub(super) fn restart(&mut self) -> Result<(), TargetError> {
-        self.process.stop();
+        self.kill();
         self.program = self.plain.clone();
         self.process = run((&self.name, &self.program), self.folder.path())?;
         self.wait().map(drop)
+    }
+
+    /// Ends the server as in a crash. Behind a launcher, it can only be asked to end.
+    pub(super) fn kill(&mut self) {
+        if self.processes().is_some() {
+            self.process.kill();
+        } else {
+            self.stop();
+        }
+    }
+
+    /// Returns whether the port is closed afterwards.
+    fn stop(&mut self) -> bool {
+        let port = self.port.number;
+        self.process
+            .stop_killing(&self.process.tree().listeners(port));
+        // A launcher can end before its server does.
+        let connect = || {
+            TcpStream::connect_timeout(&(Ipv4Addr::LOCALHOST, port).into(), Duration::from_secs(1))
+        };
+        (0..ATTEMPTS).any(|_| wait_for_exit(|| connect().err()).is_some())
     }
 
     pub(super) fn access(&self) -> &Access {
@@ -125,12 +159,20 @@ impl Spawned {
         &mut self.process
     }
 
-    pub(super) fn processes(&self) -> ProcessTree {
-        self.process.tree()
+    /// `None` if the server is none of them, so that their CPU time and memory are those of a launcher.
+    pub(super) fn processes(&self) -> Option<ProcessTree> {
+        let tree = self.process.tree();
+        let is_in_tree = self
+            .is_in_tree
+            .get_or_init(|| !tree.listeners(self.port.number).is_empty());
+        is_in_tree.then_some(tree)
     }
 
     pub(super) fn cpu_s(&self) -> Option<f64> {
-        Some(self.processes().cpu_time()?.as_secs_f64())
+        match self.processes() {
+            Some(tree) => Some(tree.cpu_time()?.as_secs_f64()),
+            None => reported_s(&mut Control::open(&self.access).ok()?),
+        }
     }
 
     /// Returns the exit status and the last log lines if the server has ended.
@@ -194,6 +236,19 @@ impl Spawned {
             .get(lines.len().saturating_sub(LOG_LINES)..)
             .unwrap_or_default()
             .join("\n")
+    }
+}
+
+impl Drop for Spawned {
+    fn drop(&mut self) {
+        if !self.lacks_port() && !self.stop() {
+            UNSTOPPED.lock().unwrap_or_else(PoisonError::into_inner).push(format!(
+                "port {} still answers after `{}` has ended; stop that server yourself, and start it with a command that stays in the \
+                 foreground and passes SIGTERM on",
+                self.port.number,
+                self.name.display()
+            ));
+        }
     }
 }
 

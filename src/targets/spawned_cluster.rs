@@ -105,7 +105,7 @@ impl LocalNodes for SpawnedNodes {
     fn kill(&mut self, index: usize) {
         if let Some(mut node) = self.node(index) {
             node.is_killed = true;
-            node.server.process().stop();
+            node.server.kill();
         }
     }
 
@@ -121,6 +121,12 @@ impl LocalNodes for SpawnedNodes {
     fn pause(&mut self, index: usize) -> Result<Resume, String> {
         let node = self.0.get(index).map(Arc::clone);
         let node = node.ok_or("the cluster has no such node")?;
+        if locked(&node).server.processes().is_none() {
+            return Err(
+                "a launcher cannot pass SIGSTOP on to its server; spawn the server itself"
+                    .to_owned(),
+            );
+        }
         locked(&node).server.process().set_paused(true);
         Ok(Box::new(move || {
             locked(&node).server.process().set_paused(false);
@@ -137,7 +143,7 @@ impl LocalNodes for SpawnedNodes {
 
     fn processes(&self) -> Vec<ProcessTree> {
         let nodes = (0..self.0.len()).filter_map(|index| self.node(index));
-        nodes.map(|node| node.server.processes()).collect()
+        nodes.filter_map(|node| node.server.processes()).collect()
     }
 
     fn post_mortem(&mut self) -> Option<String> {

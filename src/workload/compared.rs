@@ -73,7 +73,36 @@ impl Compared {
             compared.entries.push(entry);
             true
         });
+        if let Some(expectations) = overrides::child(tree, "expect") {
+            compared.mask_labels(expectations);
+        }
         compared
+    }
+
+    /// Replaces the commands by which `expectations` name variants with the labels of those.
+    fn mask_labels(&self, expectations: &mut Node) {
+        match &mut expectations.content {
+            Content::List(nodes) => nodes.iter_mut().for_each(|node| self.mask_labels(node)),
+            Content::Map(entries) => {
+                let targets = self
+                    .entries
+                    .iter()
+                    .filter(|entry| entry.name == Dimension::TARGET);
+                let items = targets
+                    .flat_map(|entry| &entry.items)
+                    .filter(|item| item.label.contains(cachebench_support::mask::MASK));
+                for item in items {
+                    let command = entry::unmasked_label(&item.node);
+                    for (name, _) in entries
+                        .iter_mut()
+                        .filter(|(name, _)| name.text() == command.as_deref())
+                    {
+                        *name = Node::scalar(name.span, &item.label);
+                    }
+                }
+            }
+            Content::Nothing | Content::Scalar(_) => {}
+        }
     }
 
     pub(super) fn has(&self, name: &str) -> bool {

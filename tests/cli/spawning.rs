@@ -97,3 +97,75 @@ fn a_failed_start_shows_the_command_and_its_output_but_no_password() {
     );
     assert!(!ending.stderr.contains("hunter2"), "{}", ending.stderr);
 }
+
+#[test]
+fn no_result_has_the_value_of_a_variable_or_a_key() {
+    let Some(place) = with_script("save", "exec SERVER") else {
+        return;
+    };
+    let mut gate = place.command("gate workload.yaml --metric memory --tolerance memory=9mb --pair 2ms --warm-up 2ms --out out --markdown out/comment.md");
+    for (option, secret) in [("--baseline", "hush1"), ("--candidate", "hush2")] {
+        gate.args([
+            option,
+            &format!("spawn:SERIAL={secret} ./start {{port}} --api-key hush3 --user ann on >hush4"),
+        ]);
+    }
+    let ending = Ending::of(&mut gate);
+    ending.must_be(0, &[]);
+    let files = [
+        "comment.md",
+        "gate.json",
+        "gate.html",
+        "recording.json",
+        "report.html",
+    ]
+    .map(|name| place.text(&format!("out/{name}")));
+    for text in files.iter().chain([&ending.stdout, &ending.stderr]) {
+        assert!(!text.contains("hush"), "{text}");
+    }
+    assert_eq!(place.json("out/gate.json")["settings"][0]["what"], "SERIAL");
+}
+
+/// The test is the engine: it starts the server for the script, which can only send signals to it.
+#[test]
+fn the_server_behind_a_launcher_is_asked_to_end_and_reports_its_own_cpu_time() {
+    for (on_signal, remains) in [(r#"kill "$(cat "$PORTS.pid")""#, false), ("true", true)] {
+        let script = format!("trap '{on_signal}; exit' TERM; sleep 600 & wait");
+        let Some(place) = with_script("mix: { operations: get, count: 2000 }", &script) else {
+            return;
+        };
+        let mut command =
+            place.command("run workload.yaml --out out --set expect=[mix.cpu_per_request>1us]");
+        let run = command
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped())
+            .spawn()
+            .unwrap();
+        let port = || std::fs::read_to_string(place.folder().join("ports")).unwrap_or_default();
+        wait_until("the script has a port", || port().ends_with('\n'));
+        let mut server = std::process::Command::new(Kind::Redis.name());
+        server.args([
+            "--bind",
+            "127.0.0.1",
+            "--save",
+            "",
+            "--pidfile",
+            "ports.pid",
+            "--port",
+            port().trim(),
+        ]);
+        let mut server = server
+            .current_dir(place.folder())
+            .stdout(Stdio::null())
+            .spawn()
+            .unwrap();
+        let ending = Ending::from(run.wait_with_output().unwrap());
+        let left = listening(&place);
+        server.kill().and(server.wait()).unwrap();
+        ending.must_be(0, &[]);
+        assert_eq!(
+            (left, ending.stderr.contains("still answers")),
+            (usize::from(remains), remains)
+        );
+    }
+}

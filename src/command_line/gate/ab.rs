@@ -70,12 +70,19 @@ pub(super) struct Pair {
     are_phases_chosen: bool,
     /// The phases and variants that are in no test.
     left_out: Vec<Untimed>,
-    timing: Timing,
     time_limit: Option<Duration>,
     pub(super) rules: Rules,
 }
 
 impl Pair {
+    pub(super) fn masked_plans(&self) -> [Plan; 2] {
+        let (mut baseline, mut candidate) = (self.baseline.clone(), self.candidate.clone());
+        baseline
+            .spawn_command
+            .note_differences(&mut candidate.spawn_command);
+        [baseline, candidate].map(Plan::masked)
+    }
+
     /// Reads the values of `--tolerance`.
     pub(super) fn tolerate(&mut self, texts: &[String]) -> anyhow::Result<()> {
         let names = AbMetric::ALL.map(|one| [one.short_name(), one.name()].map(|name| (name, one)));
@@ -154,28 +161,48 @@ impl AbArguments {
             variants = vec![0];
         }
         let phases = self.phases_of(&baseline, &mut left_out)?;
-        let tests: Vec<Test> = (variants.iter())
-            .flat_map(|&variant| phases.iter().map(move |&phase| Test { variant, phase }))
-            .collect();
-        let share = self
-            .time_limit
-            .map(|limit| limit / tests.len().max(1) as u32);
-        let usual = share.map_or_else(Timing::default, Timing::within);
-        let timing = Timing {
-            slice: self.slice.unwrap_or(usual.slice),
-            pair: self.pair.unwrap_or(usual.pair),
-            warm_up: self.warm_up.unwrap_or(usual.warm_up),
-        };
         Ok(Pair {
             baseline,
             candidate,
-            tests,
+            tests: self.tests(&variants, &phases),
             are_phases_chosen: !self.phase.is_empty(),
             left_out,
-            timing,
             time_limit: self.time_limit,
             rules: Rules::judging(self.metric.clone()),
         })
+    }
+
+    fn tests(&self, variants: &[usize], phases: &[usize]) -> Vec<Test> {
+        let timing = self.timing(variants.len() * phases.len());
+        let mut tests = Vec::new();
+        for &variant in variants {
+            tests.extend(phases.iter().map(|&phase| Test {
+                variant,
+                phase,
+                timing,
+                is_chosen_phase: !self.phase.is_empty() || phases.last() == Some(&phase),
+                is_chosen_variant: !self.variant.is_empty() || variants.first() == Some(&variant),
+            }));
+        }
+        // If the time is too short for all, the required tests may use all of it.
+        if timing.pair < Timing::default().pair {
+            let required: Vec<&mut Test> =
+                tests.iter_mut().filter(|test| test.is_required()).collect();
+            let timing = self.timing(required.len());
+            required.into_iter().for_each(|test| test.timing = timing);
+        }
+        tests
+    }
+
+    /// The durations if so many `tests` share the time limit.
+    fn timing(&self, tests: usize) -> Timing {
+        let share = self.time_limit.map(|limit| limit / tests.max(1) as u32);
+        let usual = share.map_or_else(Timing::default, Timing::within);
+        Timing {
+            slice: self.slice.unwrap_or(usual.slice),
+            pair: self.pair.unwrap_or(usual.pair),
+            warm_up: self.warm_up.unwrap_or(usual.warm_up),
+        }
     }
 
     /// Both sides get the candidate's `repeat`, and only the candidate's `expect` is checked.
@@ -296,7 +323,6 @@ pub(super) fn drive(
         traces,
         tests: &pair.tests,
         are_phases_chosen: pair.are_phases_chosen,
-        timing: pair.timing,
     };
     let tell = |name: &str, progress: AbProgress<'_>, judgement: Option<&Judgement>| {
         if !is_quiet {
@@ -355,4 +381,40 @@ fn format_interim_result(judgement: &Judgement) -> String {
         judgement.pairs,
         metrics.collect::<Vec<_>>().join(", ")
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_short_time_limit_goes_to_the_last_phase_of_the_first_variant() {
+        #[derive(clap::Parser)]
+        struct Line {
+            #[arg(long)]
+            candidate: String,
+            #[command(flatten)]
+            arguments: AbArguments,
+        }
+        let tests = |options: &str| -> Vec<(bool, u128)> {
+            let line: Line =
+                clap::Parser::parse_from(format!("gate --candidate a {options}").split(' '));
+            let tests = line.arguments.tests(&[0, 1], &[1, 2]).into_iter();
+            tests
+                .map(|test| (test.is_required(), test.timing.pair.as_millis()))
+                .collect()
+        };
+        assert_eq!(
+            tests("--time-limit 24s"),
+            [(false, 25), (true, 100), (false, 25), (false, 25)]
+        );
+        assert_eq!(
+            tests("--time-limit 24s --phase a --phase b"),
+            [(true, 50), (true, 50), (false, 25), (false, 25)]
+        );
+        assert_eq!(
+            tests("--time-limit 4m"),
+            [(false, 250), (true, 250), (false, 250), (false, 250)]
+        );
+    }
 }

@@ -202,9 +202,7 @@ fn judge(arguments: &Arguments, figures: &mut Option<GateFigures>) -> anyhow::Re
         raise_open_files_limit(plan)?;
     }
     let plans = match &subject {
-        Subject::Pair(pair) => {
-            Some([&pair.baseline, &pair.candidate].map(|one| one.clone().masked()))
-        }
+        Subject::Pair(pair) => Some(pair.masked_plans()),
         _ => None,
     };
     let basis = Basis {

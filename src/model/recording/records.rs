@@ -687,7 +687,7 @@ const WITHOUT_REPLY: [&str; 5] = [
     "request_timeout",
 ];
 
-fn is_zero(count: &u64) -> bool {
+pub(super) fn is_zero(count: &u64) -> bool {
     *count == 0
 }
 

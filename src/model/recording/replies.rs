@@ -18,6 +18,9 @@ pub struct Replies {
     pub operation: String,
     /// The number of replies that were nil.
     pub nil: u64,
+    /// The number of replies that were the integer 0 or an empty array.
+    #[serde(skip_serializing_if = "super::records::is_zero")]
+    pub zero: u64,
     /// Up to 32 different values, each with its number of replies. Only with `count_replies`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub values: Vec<(String, u64)>,
@@ -76,6 +79,7 @@ impl Replies {
             return sums.push(self.clone());
         };
         sum.nil = sum.nil.saturating_add(self.nil);
+        sum.zero = sum.zero.saturating_add(self.zero);
         sum.other_values = sum.other_values.saturating_add(self.other_values);
         sum.passed = sum.passed.merged(self.passed);
         self.values

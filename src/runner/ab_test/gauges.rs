@@ -132,8 +132,12 @@ impl Gauges {
 
     /// Returns the usage of each server since its counters were those in `before`.
     pub(super) fn read(&mut self, sides: &mut AbServers<'_>, before: &[Before]) -> Vec<Usage> {
-        let usage = sides.present().zip(before).enumerate();
-        let usage = usage.map(|(index, (side, before))| {
+        let usage = sides.0.iter_mut().zip(before).enumerate();
+        let usage = usage.map(|(index, (instance, before))| {
+            let (is_spawned, side) = (
+                instance.side.plan.target.is_spawned(),
+                &mut instance.state.server,
+            );
             // First, so that the CPU time does not include the work for INFO.
             let cpu_s = side.cpu_times().since_s(&before.cpu_times);
             let stall_ns = self.stalls_ns.get_mut(index).map_or(0, std::mem::take);
@@ -147,7 +151,7 @@ impl Gauges {
             let sum = |field| nodes.iter().map(|info| info.count(field)).sum::<u64>();
             let foreign_bytes = self.foreign_bytes.get(index).copied().unwrap_or(0);
             let resident_bytes = match side.processes().as_slice() {
-                [] if self.foreign_bytes.is_empty() => None,
+                [] if self.foreign_bytes.is_empty() && !is_spawned => None,
                 [] => Some(sum("used_memory_rss")),
                 trees => trees.iter().map(|tree| tree.resident_bytes()).sum(),
             };

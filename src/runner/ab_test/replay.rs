@@ -47,7 +47,7 @@ struct Replay {
 impl AbRun<'_> {
     /// Whether the test may start new servers once more.
     pub(super) fn has_launches(&self) -> bool {
-        self.load.recorded.is_none() || self.launches < LAUNCHES_MAX
+        self.left_out.is_none() && (self.load.recorded.is_none() || self.launches < LAUNCHES_MAX)
     }
 
     /// Replays the trace once on new servers. If the replay fails, the measurements until then are kept.
@@ -185,7 +185,7 @@ impl Replay {
 }
 
 /// Adds the measurements of a time slice to the earlier measurements of each server.
-fn add(before: &mut Vec<SliceResult>, more: Vec<SliceResult>) {
+pub(super) fn add(before: &mut Vec<SliceResult>, more: Vec<SliceResult>) {
     if before.is_empty() {
         *before = more;
         return;

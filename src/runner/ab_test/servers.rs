@@ -1,6 +1,6 @@
 //! The servers of one launch of an A/B test. The ordinary runner starts them, and sends them the phases before the measured one.
 
-use cachebench_targets::RunningTargetExt as _;
+use cachebench_targets::{FlushExt as _, RunningTargetExt as _};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -89,6 +89,16 @@ impl<'a> AbServers<'a> {
             .map(start)
             .collect::<Result<_, _>>()
             .map(Self)
+    }
+
+    /// Returns the servers to their state before the first phase. Returns false if that takes new servers.
+    pub(super) fn flush(&mut self) -> bool {
+        self.0.iter_mut().all(|Instance { state, .. }| {
+            let is_flushed =
+                !state.had_keys && state.repetition.events.is_empty() && state.server.flush_own();
+            state.forget_phases();
+            is_flushed
+        })
     }
 
     pub(super) fn present(&mut self) -> impl Iterator<Item = &mut RunningTarget> {

@@ -1,5 +1,5 @@
 //! Runs the A/B tests of several phases and variants. All get their first pairs before any gets more, so that each has a row in the verdict,
-//! and none is measured longer once the gate has failed.
+//! and none is measured longer once the gate has failed. With a time limit, the tests that the gate cannot pass without are decided first.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -29,6 +29,18 @@ use cachebench_verdicts::gate::ab_decision::{LOOKS, Verdict};
 pub struct Test {
     pub variant: usize,
     pub phase: usize,
+    pub timing: Timing,
+    /// Whether the user has named the phase, or it is the last one.
+    pub is_chosen_phase: bool,
+    /// Whether the user has named the variant, or it is the first one.
+    pub is_chosen_variant: bool,
+}
+
+impl Test {
+    /// Whether the gate needs a verdict on this test, however short its time is.
+    pub fn is_required(&self) -> bool {
+        self.is_chosen_phase && self.is_chosen_variant
+    }
 }
 
 /// Tests, each with the load of its phase.
@@ -44,7 +56,6 @@ pub struct Suite<'a> {
     pub tests: &'a [Test],
     /// Whether the user has named the phases, so that one which cannot be timed is an error.
     pub are_phases_chosen: bool,
-    pub timing: Timing,
 }
 
 /// Runs the whole workload on both sides, and then times the tests until the verdict is certain, or the maximum number of pairs or the
@@ -105,16 +116,42 @@ pub fn measure_suite(
     };
     let has_failed = whole.runs.both.is_some() && (whole.have_failed)(whole.runs);
     let mut runs = suite.runs(tests, &resolved, shared);
-    let ended = if has_failed { Ok(()) } else { time(&mut runs) };
+    let ended = match time_limit {
+        _ if has_failed => Ok(()),
+        Some(_) => time_within_limit(&mut runs, interrupt),
+        None => time(&mut runs, |_| true),
+    };
     let is_out_of_time = matches!(ended, Err(RunError::Interrupted)) && !interrupt.is_stopped();
     close(runs, untimed, (ended, is_out_of_time))
 }
 
-fn time(runs: &mut [AbRun<'_>]) -> Result<(), RunError> {
+/// A test that is not required and gets too little time for a verdict counts as not timed.
+fn time_within_limit(runs: &mut [AbRun<'_>], by_user: &StopFlag) -> Result<(), RunError> {
+    let mut ended = time(runs, Test::is_required);
+    if ended.is_ok() && !runs.iter().any(AbRun::has_wrong_reply) {
+        ended = time(runs, |test| !test.is_required());
+    }
+    let is_out_of_time = matches!(ended, Err(RunError::Interrupted)) && !by_user.is_stopped();
+    let has_failed = runs
+        .iter()
+        .any(|run| run.has_wrong_reply() || run.judgement().overall() == Verdict::Worse);
+    for run in runs
+        .iter_mut()
+        .filter(|run| !run.test.is_required() && run.wants_more())
+    {
+        let is_hurried = ended.is_ok() && run.test.timing.pair < Timing::default().pair;
+        if (is_out_of_time || is_hurried) && !has_failed {
+            run.leave_out("too little time was left for a verdict; raise --time-limit");
+        }
+    }
+    ended
+}
+
+fn time(runs: &mut [AbRun<'_>], is_due: fn(&Test) -> bool) -> Result<(), RunError> {
     for wanted in LOOKS {
         for run in runs
             .iter_mut()
-            .filter(|run| run.has_launches() && run.judgement().wants_more())
+            .filter(|run| is_due(&run.test) && run.wants_more())
         {
             // The leases keep other runs away from the keys of this test on external servers.
             let reservation = targets::reserve(
@@ -172,8 +209,12 @@ fn close(
         if run.pairs.is_empty() && run.launches == 0 {
             untimed.push(Untimed {
                 name: run.name.clone(),
-                reason: reason.unwrap_or("the gate had already failed").to_owned(),
-                is_missing: reason.is_some(),
+                reason: run
+                    .left_out
+                    .or(reason)
+                    .unwrap_or("the gate had already failed")
+                    .to_owned(),
+                is_missing: reason.is_some() && run.left_out.is_none(),
             });
         }
         tests.extend(run.close(outcome.clone(), is_out_of_time));
@@ -219,6 +260,16 @@ impl<'a> Suite<'a> {
                 )
             }));
         }
+        // If the last phase cannot be timed, the one before it stands in.
+        if !tests.iter().any(|(test, _)| test.is_required()) {
+            let first = tests.first().map(|(test, _)| test.variant);
+            if let Some((test, _)) = tests
+                .iter_mut()
+                .rfind(|(test, _)| Some(test.variant) == first)
+            {
+                (test.is_chosen_phase, test.is_chosen_variant) = (true, true);
+            }
+        }
         let untimed = refused.into_iter().map(|(test, reason)| Untimed {
             name: self.name(test),
             reason,
@@ -228,7 +279,15 @@ impl<'a> Suite<'a> {
     }
 
     /// The error says why an A/B test cannot follow the phase.
-    fn load_of(&self, Test { variant, phase }: Test) -> Result<Load, String> {
+    fn load_of(
+        &self,
+        Test {
+            variant,
+            phase,
+            is_chosen_phase,
+            ..
+        }: Test,
+    ) -> Result<Load, String> {
         let plans = [self.baseline, self.candidate].map(|plan| plan.of_variant(variant));
         let plan = plans[0];
         let Some(measured) = plan.phases.get(phase).and_then(Phase::load) else {
@@ -248,9 +307,7 @@ impl<'a> Suite<'a> {
                 ));
             }
         }
-        let is_last = self.tests.last().is_some_and(|last| last.phase == phase);
-        if !self.are_phases_chosen
-            && !is_last
+        if !is_chosen_phase
             && together.len() == 1
             && measured
                 .operations
@@ -292,7 +349,12 @@ impl<'a> Suite<'a> {
         let has_reads = tests.iter().any(|(_, load)| load.reads());
         let all: Vec<Test> = tests.iter().map(|(test, _)| *test).collect();
         let runs = tests.into_iter().filter_map(|(test, load)| {
-            let Test { variant, phase } = test;
+            let Test {
+                variant,
+                phase,
+                timing,
+                ..
+            } = test;
             let plans = resolved.get(&variant)?;
             let contest = AbTest {
                 baseline: &plans[0],
@@ -300,7 +362,7 @@ impl<'a> Suite<'a> {
                 traces: self.traces,
                 variant,
                 phase,
-                timing: self.timing,
+                timing,
             };
             let earlier = all
                 .iter()
@@ -321,7 +383,7 @@ impl<'a> Suite<'a> {
                 rules.leave_out_hit_ratio();
             }
             Some(AbRun::new(
-                (self.name(test), contest, load, rules),
+                (self.name(test), test, contest, load, rules),
                 sides,
                 shortened,
                 shared,

@@ -10,14 +10,16 @@ use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use super::gauges::{Gauges, Usage};
+use super::passes::{Passes, drawn_requests};
 use super::servers::{AbServers, Instance, Side};
-use super::{AbProgress, AbTest};
+use super::{AbProgress, AbTest, Test};
 use crate::repetition::initial_keys;
 use crate::repetition::jobs::{jobs, replaying};
 use crate::{RunError, StopFlag, free_memory};
 use cachebench_loadgen::InterleavedLoadExt as _;
 use cachebench_loadgen::counters::MeasuredKind;
 use cachebench_loadgen::{InterleavedLoad, Job, LoadError, SliceResult, ThreadUsage, TraceReplay};
+use cachebench_model::OperationExt as _;
 use cachebench_model::host;
 use cachebench_model::plan::{Capacity, Load, Phase, PhaseEnd, Plan, Rate, Speed};
 use cachebench_model::recording::records::{Outcome, Server};
@@ -30,7 +32,7 @@ use cachebench_verdicts::gate::ab::whole::WholeRuns;
 use cachebench_verdicts::gate::ab::{
     Judgement, Latencies, Rules, Sample, Samples, judge, judge_with, wrong_nils,
 };
-use cachebench_verdicts::gate::ab_decision::{Decision, Figures, PAIRS_A_LAUNCH, Pair};
+use cachebench_verdicts::gate::ab_decision::{Decision, Figures, Pair};
 use cachebench_verdicts::gate::{AbResult, Contested, Replayed, failures};
 use cachebench_verdicts::{
     AbResultExt as _, JudgementExt as _, RulesExt as _, SampleExt as _, SamplesExt as _,
@@ -38,6 +40,8 @@ use cachebench_verdicts::{
 
 /// Largest factor by which a time slice may have more or fewer requests than the one before.
 const CHANGE_MAX: f64 = 4.0;
+/// A parallel phase sends at most this many requests for each measured one, so that the time slices of a rare client stay short.
+const SHARE_MAX: f64 = 100.0;
 /// The machine counts as busy if the load generator waits for a core for more than this share of a warm-up.
 const DELAYED_MAX: f64 = 0.1;
 /// By this much the memory of two equal servers can differ if they had other clients and commands before.
@@ -74,13 +78,19 @@ pub(super) struct AbRun<'a> {
     together: Range<usize>,
     /// For each of them, its requests for each request of the measured phase.
     shares: Vec<f64>,
+    /// Whether they are smaller than in the workload.
+    is_sent_more_often: bool,
+    pub(super) test: Test,
+    /// Why the test has no pairs, or has lost them.
+    pub(super) left_out: Option<&'static str>,
+    pub(super) passes: Passes,
     /// The earlier phases that are not run as written, by their indices.
     shortened: BTreeMap<usize, u64>,
     runs: &'a WholeRuns,
     sides: [Side<'a>; 2],
-    slice: Duration,
+    pub(super) slice: Duration,
     /// Number of requests in the next time slice of a generated load.
-    slice_requests: f64,
+    pub(super) slice_requests: f64,
     pub(super) launches: usize,
     /// Number of launches in which other programs have competed for the cores.
     busy_launches: usize,
@@ -106,7 +116,7 @@ pub(super) fn compared_commands(load: &Load) -> usize {
 
 impl<'a> AbRun<'a> {
     pub(super) fn new(
-        (name, contest, load, rules): (String, AbTest<'a>, Load, Rules),
+        (name, test, contest, load, rules): (String, Test, AbTest<'a>, Load, Rules),
         sides: [Side<'a>; 2],
         shortened: BTreeMap<usize, u64>,
         Shared {
@@ -117,7 +127,26 @@ impl<'a> AbRun<'a> {
         }: Shared<'a>,
     ) -> Self {
         let together = contest.baseline.together_with(contest.phase);
-        let requests = |phase| runs.requests(contest.variant, phase).max(1.0);
+        let requests = |phase: usize| {
+            let load = contest.baseline.phases.get(phase).and_then(Phase::load);
+            load.map_or(1, |load| {
+                drawn_requests(load, runs.record(contest.variant, phase))
+            })
+        };
+        let shares = together
+            .clone()
+            .map(|phase| requests(phase) as f64 / requests(contest.phase) as f64);
+        let largest = shares.clone().fold(1.0, f64::max);
+        let is_rare = largest > SHARE_MAX && load.recorded.is_none();
+        let scale = if is_rare { SHARE_MAX / largest } else { 1.0 };
+        let whole = runs
+            .both
+            .as_ref()
+            .and(runs.record(contest.variant, contest.phase));
+        let mut passes = Passes::new(requests(contest.phase), whole);
+        if together.len() == 1 && load.operations.iter().any(|operation| operation.blocks()) {
+            passes.restore_from_the_start();
+        }
         Self {
             name,
             contest,
@@ -125,10 +154,21 @@ impl<'a> AbRun<'a> {
             tell,
             interrupt,
             load,
-            shares: together
-                .clone()
-                .map(|phase| requests(phase) / requests(contest.phase))
+            shares: shares
+                .zip(together.clone())
+                .map(|(share, phase)| {
+                    if phase == contest.phase {
+                        1.0
+                    } else {
+                        share * scale
+                    }
+                })
                 .collect(),
+            test,
+            left_out: (is_rare && !test.is_chosen_phase)
+                .then_some("too rare to be timed by itself, so it runs beside the others"),
+            is_sent_more_often: is_rare,
+            passes,
             together,
             shortened,
             runs,
@@ -165,10 +205,29 @@ impl<'a> AbRun<'a> {
         judgement
     }
 
+    pub(super) fn wants_more(&self) -> bool {
+        self.has_launches() && self.judgement().wants_more()
+    }
+
+    /// Drops what was measured, so that the test is listed as not timed.
+    pub(super) fn leave_out(&mut self, reason: &'static str) {
+        self.left_out = Some(reason);
+        self.forget_pairs();
+    }
+
+    pub(super) fn forget_pairs(&mut self) {
+        self.pairs.clear();
+        self.replays.clear();
+        (self.launches, self.busy_launches) = (0, 0);
+    }
+
     /// Measures until the test has `wanted` pairs, or a wrong reply.
     pub(super) fn measure_up_to(&mut self, wanted: usize) -> Result<(), RunError> {
         while self.pairs.len() < wanted && self.has_launches() && !self.has_wrong_reply() {
             self.launch(wanted)?;
+        }
+        if self.left_out.is_some() {
+            return Ok(());
         }
         let judgement = self.judgement();
         (self.tell)(
@@ -217,7 +276,7 @@ impl<'a> AbRun<'a> {
     }
 
     /// Notes what protecting the keys of others has done to a launch that `took` so long. Returns an error if it has stopped the test.
-    fn look_at_allowances(
+    pub(super) fn look_at_allowances(
         &mut self,
         sides: &mut AbServers<'_>,
         took: Duration,
@@ -241,32 +300,14 @@ impl<'a> AbRun<'a> {
         stopped.map_or(Ok(()), Err)
     }
 
-    /// Measures a number of pairs on new servers. Stops early when the whole test has `wanted` pairs.
-    fn measure_pairs(&mut self, sides: &mut AbServers<'_>, wanted: usize) -> Result<(), RunError> {
-        let (mut turns, _) = self.connect(sides)?;
-        self.warm_up(&mut turns, sides)?;
-        self.gauges.watch_threads(sides);
-        let last = wanted.min(self.pairs.len() + PAIRS_A_LAUNCH);
-        while self.pairs.len() < last {
-            let pair = self.pair(&mut turns, sides)?;
-            self.pairs.push(pair);
-            self.tell(AbProgress::Measured {
-                pairs: self.pairs.len(),
-                wanted,
-            });
-        }
-        self.launches += 1;
-        Ok(())
-    }
-
     /// Returns the random number generator for the order in which the servers get their time slices.
     fn order(&self) -> Stream {
         let seed = derive(self.contest.baseline.seed, &[ORDER_DRAWS]);
         Stream::new(seed, self.launches as u64, 0, 0)
     }
 
-    fn start(&mut self) -> Result<AbServers<'a>, RunError> {
-        if self.launches == 0 {
+    pub(super) fn start(&mut self) -> Result<AbServers<'a>, RunError> {
+        if self.servers.is_none() {
             for side in &mut self.sides {
                 side.calibrate(self.contest.variant)?;
             }
@@ -362,72 +403,12 @@ impl<'a> AbRun<'a> {
         Ok((turns, traces))
     }
 
-    /// Runs the load without recording it. Determines the length of a time slice from the latencies, and whether the machine is busy.
-    fn warm_up(
-        &mut self,
-        turns: &mut InterleavedLoad,
-        sides: &mut AbServers<'_>,
-    ) -> Result<(), RunError> {
-        let began = (Instant::now(), ThreadUsage::now());
-        let warm = self.play_for(turns, self.contest.timing.warm_up)?;
-        if self.note_competition(began) {
-            turns.share_the_machine();
-            sides.bind_to_cores(self.launches);
-        }
-        let medians = warm.iter().map(|turn| turn.latency.value_at_quantile(0.5));
-        let least = medians.max().unwrap_or(0).saturating_mul(SLICE_IN_MEDIANS);
-        self.slice = self.contest.timing.slice.max(Duration::from_nanos(least));
-        Ok(())
-    }
-
     /// Returns whether the machine has been busy since this thread had that usage, and counts the launch if so.
     pub(super) fn note_competition(&mut self, (began, before): (Instant, ThreadUsage)) -> bool {
         let is_busy =
             (ThreadUsage::now() - before).delayed_s > DELAYED_MAX * began.elapsed().as_secs_f64();
         self.busy_launches += usize::from(is_busy);
         is_busy
-    }
-
-    /// Gives all servers the same requests for `length`, in time slices that take the slowest about the wanted time.
-    fn play_for(
-        &mut self,
-        turns: &mut InterleavedLoad,
-        length: Duration,
-    ) -> Result<Vec<SliceResult>, RunError> {
-        // With a full pipeline, this many requests take as many latencies as a slice needs.
-        let in_flight = f64::from(self.load.clients.max(1)) * f64::from(self.load.pipeline.max(1));
-        let least = SLICE_IN_MEDIANS as f64 * in_flight;
-        let wanted_ns = self.contest.timing.slice.as_nanos() as f64;
-        let began = Instant::now();
-        loop {
-            let requests = self.slice_requests.max(least);
-            let took_ns = turns.play_requests(requests as u64, self.interrupt);
-            let took_ns = took_ns.map_err(|fault| self.fault(&fault))?;
-            self.gauges.note_stalls(&turns.take_stalls());
-            self.slice_requests = resized(requests, wanted_ns, took_ns);
-            if began.elapsed() >= length {
-                return turns.take_results().map_err(|fault| self.fault(&fault));
-            }
-        }
-    }
-
-    fn pair(
-        &mut self,
-        turns: &mut InterleavedLoad,
-        sides: &mut AbServers<'_>,
-    ) -> Result<Samples, RunError> {
-        let has_commands = compared_commands(&self.load) > 0;
-        let before = Gauges::begin(sides, has_commands && !self.gauges.is_one_server);
-        let length = self.contest.timing.pair / 2 * sides.present().count() as u32;
-        let played = self.play_for(turns, length)?;
-        let usage = self.gauges.read(sides, &before);
-        let operations = if has_commands {
-            turns.take_operations()
-        } else {
-            Vec::new()
-        };
-        self.samples(&played, &usage, &operations)
-            .ok_or_else(|| self.fault(&LoadError::Panicked))
     }
 
     /// All lists have the baseline first and the candidate last.
@@ -487,6 +468,7 @@ impl<'a> AbRun<'a> {
     pub(super) fn close(self, outcome: Outcome, is_out_of_time: bool) -> Option<TimedTest> {
         let judgement = self.judgement();
         let wrong_nils = self.wrong_nils();
+        let is_out_of_time = is_out_of_time && judgement.wants_more();
         let mut result = AbResult::from(&self.contested(outcome, &judgement)?).with_warnings(
             self.evictions.into_values().collect(),
             self.held_back.into_values().collect(),
@@ -497,6 +479,12 @@ impl<'a> AbRun<'a> {
         result.is_out_of_time = is_out_of_time;
         result.is_one_server = self.gauges.is_one_server;
         let mut notes = self.gauges.notes;
+        if !result.samples.is_empty() {
+            notes.extend(self.passes.note(&self.name));
+            notes.extend(self.is_sent_more_often.then(|| {
+                format!("To be timed, `{}` was sent once for every {SHARE_MAX} requests beside it, more often than in the workload.", self.name)
+            }));
+        }
         notes.extend(
             (self.launches > 0 && !self.shortened.is_empty())
                 .then(|| super::preparation::NOTE.to_owned()),

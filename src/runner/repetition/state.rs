@@ -72,6 +72,13 @@ pub(super) fn node_name(cluster: Option<&ClusterControl>, node: &Peer) -> String
 }
 
 impl RepetitionState {
+    /// Lets the phases run again from the first one.
+    pub(crate) fn forget_phases(&mut self) {
+        self.repetition.phases.clear();
+        self.repetition.timeline.clear();
+        (self.births, self.databases) = Default::default();
+    }
+
     /// `slot_load` is that of the running phase, which has taken it out of the state.
     pub(crate) fn servers_now(&self, slot_load: Option<&SlotLoad>) -> ServersNow {
         let cluster = self.server.cluster_control();

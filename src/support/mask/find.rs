@@ -8,7 +8,7 @@ use crate::url::{self, Url};
 type Places = Vec<Range<usize>>;
 
 /// The endings of names whose value is a secret, as in `masterauth`, `tls-key-file-pass` and `sslpassword`.
-const ENDINGS: [&str; 9] = [
+const ENDINGS: [&str; 17] = [
     "password-command",
     "pass",
     "password",
@@ -18,6 +18,14 @@ const ENDINGS: [&str; 9] = [
     "auth2",
     "secret",
     "token",
+    "passphrase",
+    "apikey",
+    "api-key",
+    "api_key",
+    "access-key",
+    "access_key",
+    "secret-key",
+    "secret_key",
 ];
 
 /// Names that count even if they are misspelt, because the error about the spelling shows their line.
@@ -128,20 +136,51 @@ fn in_line(line: &str, start: usize) -> (Places, bool) {
         }
         let (before, after) = (&line[..at], &line[at + name.len()..]);
         let last = name.rsplit('.').next().unwrap_or(name);
-        if is_secret(name) || holds_no_variable(name, after) {
+        if let Some(found) = in_spawn_setting(name, after) {
+            let start = offset(line, after);
+            is_open |= ["env", "args"].contains(&name) && after.trim_end() == ":";
+            places.extend(
+                found
+                    .into_iter()
+                    .map(|place| start + place.start..start + place.end),
+            );
+        } else if is_secret(name) || holds_no_variable(name, after) {
             let Some(value) = value_of(before, name, after) else {
                 continue;
             };
             is_open = ["", "|", "|-", ">", ">-", "["].contains(&value) && after.starts_with(':');
             done = offset(line, value) + value.len();
             places.push(offset(line, value)..done);
-        } else if !has_rules && (last == "user" || last.eq_ignore_ascii_case("setuser")) {
+        } else if !has_rules
+            && (last.trim_start_matches('-') == "user" || last.eq_ignore_ascii_case("setuser"))
+        {
             has_rules = true;
             places.extend(in_rules(after, at + name.len()));
         }
     }
     let moved = |place: Range<usize>| start + place.start..start + place.end;
     (places.into_iter().map(moved).collect(), is_open)
+}
+
+/// The places of the secrets in the text `after` a setting of a spawned program; `None` if `name` is no such setting.
+fn in_spawn_setting(name: &str, after: &str) -> Option<Places> {
+    let rest = after
+        .trim_start_matches(['"', '\''])
+        .strip_prefix([':', '='])?;
+    // Without the space, it is the name of a key, such as `env:{i}`.
+    let is_setting = name.contains("spawn.") || rest.is_empty() || rest.starts_with(' ');
+    let value = rest.trim_start();
+    let start = offset(after, value);
+    let last = name.rsplit('.').next().unwrap_or(name);
+    if is_setting && (name == "env" || name.contains("spawn.env")) {
+        return Some(Vec::from_iter(Some(start..after.len())));
+    }
+    (last == "spawn" || is_setting && ["program", "args"].contains(&last)).then(|| {
+        let places = super::spawned::in_command(value).into_iter();
+        places
+            .map(|place| start + place.start..start + place.end)
+            .collect()
+    })
 }
 
 /// Whether `password_env` has a value that may be the password itself, because it is not written like `CACHE_PASSWORD_2` or `TOKEN`.
@@ -377,7 +416,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn nothing_panics(text in "(redis://|password|auth|user|[\\[\\]:@/?&='\" ,}>\n\\\\aü1]){0,20}") {
+        fn nothing_panics(text in "(redis://|spawn:|env|-e|password|auth|user|[\\[\\]:@/?&='\" ,}>\n\\\\aü1]){0,20}") {
             let _ = excerpt(&text);
         }
     }

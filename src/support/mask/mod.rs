@@ -9,6 +9,7 @@
 mod control;
 mod find;
 mod ids;
+mod spawned;
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -19,6 +20,7 @@ pub use control::{for_terminal, in_json, lines, one_line};
 pub use find::in_file;
 use find::{in_argument, is_secret};
 pub use ids::{ids_in, key_name};
+pub use spawned::{assignment, names_secret};
 
 use crate::url;
 
@@ -76,6 +78,28 @@ pub fn remember_in_directive(name: &str, value: &str) {
 pub fn arguments(words: &[String]) -> Vec<String> {
     let words = words.iter().zip(in_arguments(words));
     words.map(|(word, places)| at(word, &places)).collect()
+}
+
+/// Remembers the secrets in the arguments of a spawned program.
+pub fn remember_in_program_arguments(words: &[String]) {
+    for (word, places) in words.iter().zip(in_program_arguments(words)) {
+        places.into_iter().for_each(|at| remember(&word[at]));
+    }
+}
+
+/// The arguments of a spawned program without secrets.
+pub fn program_arguments(words: &[String]) -> Vec<String> {
+    let words = words.iter().zip(in_program_arguments(words));
+    words.map(|(word, places)| at(word, &places)).collect()
+}
+
+fn in_program_arguments(words: &[String]) -> impl Iterator<Item = Vec<Range<usize>>> {
+    let before = std::iter::once("").chain(words.iter().map(String::as_str));
+    let own = before
+        .zip(words)
+        .map(|(before, word)| spawned::in_word(before, word));
+    own.zip(in_arguments(words))
+        .map(|(own, usual)| find::merged([own, usual].concat()))
 }
 
 fn in_arguments(words: &[String]) -> impl Iterator<Item = Vec<Range<usize>>> {

@@ -20,8 +20,8 @@ use tokio::io::unix::AsyncFd;
 use super::arm_processors;
 pub use processes::bind_threads;
 pub(super) use processes::{
-    ended_children_cpu_time, members, prepare_child, private_bytes_of_fork, process_cpu_time,
-    resident_bytes, scheduler_files,
+    ended_children_cpu_time, listeners, members, prepare_child, private_bytes_of_fork,
+    process_cpu_time, resident_bytes, scheduler_files,
 };
 
 /// Returns the numbers of the cores on which the calling thread may run.
@@ -142,14 +142,18 @@ pub fn listening_ports() -> io::Result<BTreeSet<u16>> {
 }
 
 fn ports_in(table: &str) -> BTreeSet<u16> {
+    table.lines().filter_map(listening_port).collect()
+}
+
+/// Reads a line of /proc/net/tcp.
+fn listening_port(line: &str) -> Option<u16> {
     const LISTENING: &str = "0A";
-    let port = |line: &str| {
-        let mut words = line.split_whitespace().skip(1);
-        let (address, state) = (words.next()?, words.nth(1)?);
-        let port = address.rsplit(':').next().filter(|_| state == LISTENING)?;
-        u16::from_str_radix(port, 16).ok()
-    };
-    table.lines().skip(1).filter_map(port).collect()
+    let mut words = line.split_whitespace().skip(1);
+    let (address, state) = (words.next()?, words.nth(1)?);
+    if state != LISTENING {
+        return None;
+    }
+    u16::from_str_radix(address.rsplit(':').next()?, 16).ok()
 }
 
 /// A timer with a resolution below a millisecond, unlike tokio's, for tasks of the runtime in which it was created.

@@ -1,7 +1,7 @@
 //! What /proc tells about other processes (proc_pid(5)).
 
 use std::fs::{self, File};
-use std::io;
+use std::io::{self, BufRead as _};
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use rustix::process::{
 };
 use rustix::thread::{CpuSet, sched_getaffinity, sched_setaffinity};
 
-use super::{scheduler_time, size};
+use super::{listening_port, scheduler_time, size};
 use crate::system::ProcessTree;
 
 /// The flag of a process that was forked, and has not started another program since.
@@ -122,10 +122,48 @@ pub(in crate::system) fn private_bytes_of_fork(process: u32) -> Option<u64> {
     size(&text, "Private_Dirty")
 }
 
-/// Threads that have ended are not included.
+/// Unlike the files of its threads, the clock of a process includes threads that have ended (clock_getcpuclockid(3)).
 pub(in crate::system) fn process_cpu_time(process: u32) -> Option<Duration> {
-    let times = threads(process).filter_map(|thread| scheduler_time(&thread, 0));
-    Some(times.sum()).filter(|time: &Duration| !time.is_zero())
+    let mut clock = 0;
+    let mut time = std::mem::MaybeUninit::<libc::timespec>::uninit();
+    // SAFETY: each call writes only to its last argument and keeps no pointer. `time` is read only after it was written.
+    let time = unsafe {
+        if libc::clock_getcpuclockid(process.cast_signed(), &raw mut clock) != 0
+            || libc::clock_gettime(clock, time.as_mut_ptr()) != 0
+        {
+            return None;
+        }
+        time.assume_init()
+    };
+    Some(Duration::new(
+        time.tv_sec.try_into().ok()?,
+        time.tv_nsec.try_into().ok()?,
+    ))
+}
+
+/// Returns those of the `processes` that listen on a TCP `port`.
+pub(in crate::system) fn listeners(mut processes: Vec<u32>, port: u16) -> Vec<u32> {
+    let tables = ["/proc/net/tcp", "/proc/net/tcp6"]
+        .into_iter()
+        .filter_map(|path| File::open(path).ok());
+    let mut lines =
+        tables.flat_map(|table| io::BufReader::new(table).lines().map_while(Result::ok));
+    let socket = lines
+        .find(|line| listening_port(line) == Some(port))
+        .and_then(|line| {
+            let inode = line.split_whitespace().nth(9)?;
+            Some(PathBuf::from(format!("socket:[{inode}]")))
+        });
+    processes.retain(|process| {
+        let files = fs::read_dir(format!("/proc/{process}/fd"))
+            .into_iter()
+            .flatten()
+            .flatten();
+        files
+            .filter_map(|file| fs::read_link(file.path()).ok())
+            .any(|target| Some(target) == socket)
+    });
+    processes
 }
 
 pub(in crate::system) fn ended_children_cpu_time(process: u32) -> Duration {

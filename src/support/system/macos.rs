@@ -148,6 +148,18 @@ pub fn open_files_advice(needed: u64) -> String {
     format!("`ulimit -Hn {needed}` and `sysctl kern.maxfilesperproc={needed}` as root")
 }
 
+/// Returns those of the `processes` that listen on a TCP `port`.
+pub(super) fn listeners(mut processes: Vec<u32>, port: u16) -> Vec<u32> {
+    let found = Command::new("/usr/sbin/lsof")
+        .args(["-nPt", &format!("-iTCP:{port}"), "-sTCP:LISTEN"])
+        .stdin(Stdio::null())
+        .output();
+    let found = found.map(|found| found.stdout).unwrap_or_default();
+    let found = String::from_utf8_lossy(&found);
+    processes.retain(|process| found.lines().any(|line| line == process.to_string()));
+    processes
+}
+
 /// Returns the TCP ports on which a server of cachebench may listen: those of programs with its names.
 pub fn listening_ports() -> io::Result<BTreeSet<u16>> {
     // The exit code is 1 also if nothing is found.

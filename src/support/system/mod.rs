@@ -168,4 +168,14 @@ mod tests {
                 .unwrap();
         }
     }
+
+    #[test]
+    fn the_time_of_a_process_includes_threads_that_have_ended() {
+        let length = Duration::from_millis(200);
+        let before = process_cpu_time(std::process::id()).unwrap();
+        std::thread::spawn(move || while thread_cpu_time() < length {})
+            .join()
+            .unwrap();
+        assert!(process_cpu_time(std::process::id()).unwrap() >= before + length * 9 / 10);
+    }
 }

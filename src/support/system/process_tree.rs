@@ -26,6 +26,11 @@ impl ProcessTree {
         os::members(self)
     }
 
+    /// Returns the members that listen on a TCP `port`. There are none behind a launcher such as `docker run`.
+    pub fn listeners(self, port: u16) -> Vec<u32> {
+        os::listeners(self.members(), port)
+    }
+
     /// The time of members that have ended is included, if another one has waited for them.
     pub fn cpu_time(self) -> Option<Duration> {
         let times = self.members().into_iter().filter_map(|member| {

@@ -5,7 +5,7 @@
 //! Linux the child also gets a mark, by which the shell finds all its descendants: a unique value of the unused limit RLIMIT_LOCKS. A variable
 //! would not do, because Redis overwrites its environment.
 
-use std::io;
+use std::io::{self, Write as _};
 use std::os::unix::process::CommandExt as _;
 use std::process::{Child, Command, Stdio};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -14,13 +14,20 @@ use std::time::{SystemTime, UNIX_EPOCH};
 use rustix::process::Signal;
 
 use super::process_tree::ProcessTree;
+use crate::child_process::STOP_LIMIT;
 
 /// The kernel sends SIGHUP to a group that loses its parent while a member is paused, and SIGQUIT would make the shell dump core.
-const SCRIPT: &str = r#"trap '' HUP QUIT; read -r _
-for file in $(grep -ls "^Max file locks  *$2 " /proc/[0-9]*/limits); do file=${file%/limits}; kill -"$1" "${file#/proc/}"; done
-kill -"$1" 0"#;
+/// A line in the pipe says that cachebench has already asked the processes to end.
+const SCRIPT: &str = r#"trap '' HUP QUIT TERM; mark=$2
+send() {
+    for file in $(grep -ls "^Max file locks  *$mark " /proc/[0-9]*/limits); do file=${file%/limits}; kill -"$1" "${file#/proc/}"; done
+    kill -"$1" 0
+}
+read -r _ || { send "$1"; send CONT; sleep "$3"; }
+send KILL"#;
 
-/// When this value is dropped or cachebench dies, the child and all that it has started get a signal.
+/// When this value is dropped or cachebench dies, the child and all that it has started are killed. If cachebench dies, a
+/// signal asks them to end first.
 #[derive(Debug)]
 pub(crate) struct Tether {
     /// `None` in a container without a shell, where there are no start scripts either.
@@ -49,6 +56,7 @@ impl Tether {
                 "watchdog",
                 &signal.as_raw().to_string(),
                 &mark.to_string(),
+                &STOP_LIMIT.as_secs().to_string(),
             ])
             .stdin(Stdio::piped())
             .stdout(Stdio::null())
@@ -76,8 +84,8 @@ impl Tether {
 
 impl Drop for Tether {
     fn drop(&mut self) {
-        // `wait` closes the pipe first.
         if let Some(shell) = &mut self.shell {
+            let _ = shell.stdin.take().map(|mut pipe| pipe.write_all(b"\n"));
             let _ = shell.wait();
         }
     }
@@ -104,7 +112,6 @@ mod tests {
             let mut output = child.stdout.take().unwrap();
             output.read_exact(&mut [0]).unwrap();
             assert!(tree.members().iter().any(|member| *member != child.id()));
-            // The kernel closes the pipe too when cachebench dies.
             drop(tether);
             let (sender, ended) = std::sync::mpsc::channel();
             std::thread::spawn(move || sender.send(output.read(&mut [0]).unwrap()));

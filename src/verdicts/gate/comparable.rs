@@ -402,7 +402,11 @@ pub fn matching_variants(first: &Recording, other: &Recording) -> Vec<(usize, us
         let variants = one.variants.iter();
         variants.map(|variant| variant.label.clone()).collect()
     };
-    matching_labels(&labels(first), &labels(other))
+    with_masked(
+        matching_labels(&labels(first), &labels(other)),
+        &first.plan,
+        &other.plan,
+    )
 }
 
 /// Returns the labels of variants that exist in `baseline` but not in `plan`.
@@ -413,7 +417,7 @@ pub fn missing_variants(baseline: &Plan, plan: &Plan) -> Vec<String> {
         variants.map(|variant| variant.label.clone()).collect()
     };
     let (before, now) = (labels(baseline), labels(plan));
-    let matched = matching_labels(&before, &now);
+    let matched = with_masked(matching_labels(&before, &now), baseline, plan);
     let variants = baseline.variants.iter().enumerate();
     variants
         .filter(|(index, _)| !matched.iter().any(|(first, _)| first == index))
@@ -423,6 +427,31 @@ pub fn missing_variants(baseline: &Plan, plan: &Plan) -> Vec<String> {
         })
         .map(|(_, variant)| variant.label.clone())
         .collect()
+}
+
+/// Adds the variants that are the same command in the same place, if only one label is masked. Earlier releases did not mask labels.
+fn with_masked(
+    mut matched: Vec<(usize, usize)>,
+    first: &Plan,
+    other: &Plan,
+) -> Vec<(usize, usize)> {
+    for index in 0..first.variants.len().min(other.variants.len()) {
+        let [before, now] =
+            [first, other].map(|plan| plan.of_variant(index).spawn_command.line(""));
+        let [was_masked, is_masked] = [first, other].map(|plan| {
+            plan.variants[index]
+                .label
+                .contains(cachebench_support::mask::MASK)
+        });
+        let is_free = matched
+            .iter()
+            .all(|(first, other)| *first != index && *other != index);
+        if is_free && was_masked != is_masked && before == now {
+            matched.push((index, index));
+        }
+    }
+    matched.sort_unstable();
+    matched
 }
 
 /// Returns pairs of indices of matching variants, given the labels of all variants in two recordings. Variants match if

@@ -31,7 +31,11 @@ pub fn of_recordings(baseline: &Recording, candidate: &Recording) -> Vec<Differe
             );
             all
         });
-        for one in differing(&before, &now) {
+        let variables = changed_variables(
+            baseline.plan.of_variant(first),
+            candidate.plan.of_variant(other),
+        );
+        for one in differing(&before, &now).into_iter().chain(variables) {
             if !found.contains(&one) {
                 found.push(one);
             }
@@ -98,8 +102,19 @@ pub fn of_contest(contest: &Contested, baseline: &Plan, candidate: &Plan) -> Vec
         directives(server, plan, variant.map_or(&[], |one| &one.directives))
     });
     let mut found = differing(&before, &now);
+    found.extend(changed_variables(baseline, candidate));
     found.extend(comparable::plan_differences(baseline, candidate));
     found
+}
+
+fn changed_variables<'a>(before: &'a Plan, now: &'a Plan) -> impl Iterator<Item = Difference> {
+    let names = before.spawn_command.changed_variables(&now.spawn_command);
+    names.map(|name| Difference {
+        aspect: Aspect::Configuration,
+        what: name.clone(),
+        first: "(one value)".to_owned(),
+        other: "(another value)".to_owned(),
+    })
 }
 
 fn limit(variant: &VariantRecord) -> Option<String> {

@@ -42,6 +42,7 @@ mod values;
 pub(super) use compare::{ONLY, label_of_directive};
 pub(super) use expectations::{needs_read_back, needs_survival};
 pub(super) use read_back::enable as enable_read_back;
+pub(super) use spawn_command::masked_line;
 pub use target::cluster_conflicts;
 
 use super::context::Context;

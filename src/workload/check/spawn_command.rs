@@ -6,7 +6,7 @@ use crate::context::Context;
 use crate::problem::Span;
 use crate::syntax::{Spawn, TargetMap};
 use cachebench_model::plan::{SpawnCommand, Target};
-use cachebench_support::words;
+use cachebench_support::{mask, words};
 
 /// Takes the arguments out of the program of `target`. They replace those of the settings in `map`.
 pub(super) fn take(
@@ -44,12 +44,23 @@ pub(super) fn take(
     command
 }
 
+/// Returns the text after `spawn:` without its secrets and without the folder of its program; `None` if it has no secrets.
+pub(crate) fn masked_line(line: &Path) -> Option<String> {
+    if !is_line(line) {
+        return None;
+    }
+    let (program, command) = split(&line.to_string_lossy())?;
+    let name = program.file_name().unwrap_or_default();
+    command
+        .has_secrets()
+        .then(|| command.line(&name.to_string_lossy()))
+}
+
 /// The path of a program can contain spaces too, so a command line needs an option, a placeholder or a variable.
 fn is_line(program: &Path) -> bool {
     let text = program.to_string_lossy();
     let mut words = text.split_whitespace();
-    let assignment = words.next().and_then(|first| first.split_once('='));
-    let has_variable = assignment.is_some_and(|(name, _)| is_variable(name));
+    let has_variable = words.next().and_then(mask::assignment).is_some();
     words.any(|word| has_variable || word.len() > 1 && word.starts_with('-') || word.contains('{'))
 }
 
@@ -65,7 +76,7 @@ fn split(line: &str) -> Option<(PathBuf, SpawnCommand)> {
     let mut command = SpawnCommand::default();
     loop {
         let word = words.next()?;
-        match word.split_once('=').filter(|(name, _)| is_variable(name)) {
+        match mask::assignment(&word) {
             Some((name, value)) => command.env.insert(name.to_owned(), value.to_owned()),
             None => {
                 command.args = words.collect();
@@ -119,7 +130,7 @@ mod tests {
         ] {
             assert_eq!(
                 line(target).unwrap(),
-                "MODE=fast spawn:./proxy -p '{port}' 'a b' 4"
+                "MODE=*** spawn:./proxy -p '{port}' 'a b' 4"
             );
         }
     }

@@ -250,8 +250,29 @@ fn words_of(node: &Node) -> String {
 
 /// The name of a target without a password. A program loses its folder, and an address the usual scheme and database.
 fn label_of_target(node: &Node) -> Option<String> {
+    Some(match target_in(node)? {
+        Target::Spawn { program } => {
+            crate::check::masked_line(&program).or_else(|| unmasked_label(node))?
+        }
+        target => {
+            let name = target.name();
+            let address = name.strip_prefix("redis://").unwrap_or(&name);
+            address.strip_suffix("/0").unwrap_or(address).to_owned()
+        }
+    })
+}
+
+/// The label of a spawned program with its secrets, by which expectations may name it too.
+pub(super) fn unmasked_label(node: &Node) -> Option<String> {
+    match target_in(node)? {
+        Target::Spawn { program } => Some(program.file_name()?.to_string_lossy().into_owned()),
+        _ => None,
+    }
+}
+
+fn target_in(node: &Node) -> Option<Target> {
     if let Some(inner) = field(node, Dimension::TARGET) {
-        return label_of_target(inner);
+        return target_in(inner);
     }
     let text = match &node.content {
         Content::Map(entries) => {
@@ -264,14 +285,7 @@ fn label_of_target(node: &Node) -> Option<String> {
         }
         _ => node.text()?.to_owned(),
     };
-    Some(match Target::from_text(&text).ok()? {
-        Target::Spawn { program } => program.file_name()?.to_string_lossy().into_owned(),
-        target => {
-            let name = target.name();
-            let address = name.strip_prefix("redis://").unwrap_or(&name);
-            address.strip_suffix("/0").unwrap_or(address).to_owned()
-        }
-    })
+    Target::from_text(&text).ok()
 }
 
 /// A name or a URL keeps the directives of the workload's `target`, and a map replaces it as a whole.

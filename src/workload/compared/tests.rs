@@ -213,3 +213,23 @@ fn a_setting_of_one_key_space_leaves_the_others_alone() {
             .contains("`pages`")
     );
 }
+
+#[test]
+fn the_label_of_a_spawned_program_has_no_secret() {
+    let plan = crate::parse(
+        "keys: 9\nphases: [ save ]
+compare: { target: ['spawn:A=1 server', 'spawn:A=2 server', 'spawn:bin/server --requirepass a/b --hz 5', 'spawn:bin/server --hz 5'] }
+expect: [ A=2 server: save.errors == 0 ]",
+    )
+    .unwrap();
+    assert_eq!(
+        labels(&plan),
+        [
+            "A=*** server #1",
+            "A=*** server #2",
+            "server --requirepass *** --hz 5",
+            "server --hz 5"
+        ]
+    );
+    assert_eq!(plan.expect[0].variants, [1]);
+}

@@ -223,3 +223,73 @@ fn a_tolerance_for_a_metric_that_is_not_judged_gets_a_warning() {
         .must_end(0, &line)
         .must_be(0, &["--tolerance p99=1ms is ignored"]);
 }
+
+const MEMORY: &str =
+    "--metric memory --tolerance memory=9mb --slice 1ms --pair 2ms --warm-up 2ms --strict --out ab";
+
+#[test]
+fn a_queue_is_refilled_so_that_no_pop_finds_it_empty() {
+    static POPS: Mutex<u64> = Mutex::new(0);
+    static PASSES: Mutex<Vec<u64>> = Mutex::new(Vec::new());
+    fn count(words: &mut Words) {
+        let mut pops = POPS.lock().unwrap();
+        if words[0] == b"RPUSH" && *pops > 0 {
+            PASSES.lock().unwrap().push(std::mem::take(&mut *pops));
+        }
+        *pops += u64::from(words[0] == b"LPOP");
+    }
+    let proxy = Proxy::start();
+    let place = Place::with(
+        "keys: 1
+phases:
+  - mix: { name: fill, warm_up: true, operations: 'RPUSH {key} {value}', count: 20, pipeline: 20 }
+  - mix: { name: take, operations: 'LPOP {key}', count: 20 }",
+    );
+    let candidate = proxy.with(count).replace("--target", "--candidate");
+    let result = gate(
+        &place,
+        &format!("workload.yaml --baseline embedded {candidate} {MEMORY}"),
+    );
+    assert!(
+        result["notes"]
+            .to_string()
+            .contains("restored after every 20 requests"),
+        "{result:#}"
+    );
+    // The whole run comes first, and then the launch that shows the drift.
+    let passes = PASSES.lock().unwrap();
+    assert!(
+        passes.len() > 10 && passes[2..].iter().all(|pops| *pops <= 20),
+        "{passes:?}"
+    );
+}
+
+#[test]
+fn setup_and_a_rare_client_are_listed_as_not_timed_and_the_client_still_runs() {
+    static REPORTS: Mutex<u64> = Mutex::new(0);
+    fn count(words: &mut Words) {
+        *REPORTS.lock().unwrap() += u64::from(words[0] == b"XLEN");
+    }
+    let proxy = Proxy::start();
+    let place = Place::with(
+        "keys: 4
+phases:
+  - mix: { name: create, operations: 'XGROUP CREATE {key} workers $ MKSTREAM', keys: sequential, count: 4 }
+  - parallel:
+    - mix: { name: report, operations: 'XLEN {key}', count: 1 }
+    - mix: { name: reads, operations: 'TYPE {key}', count: 20k, pipeline: 10 }",
+    );
+    let candidate = proxy.with(count).replace("--target", "--candidate");
+    let result = gate(
+        &place,
+        &format!("workload.yaml --baseline embedded {candidate} {MEMORY}"),
+    );
+    let names = result["not_timed"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|test| &test["name"]);
+    assert_eq!(Vec::from_iter(names), ["create", "report"]);
+    // Once in the whole run, and once in each of three launches.
+    assert!(*REPORTS.lock().unwrap() >= 4);
+}

@@ -179,11 +179,25 @@ impl Rules {
             _ => 0.0,
         });
         let is_small = noise.share_of(baseline) > usual.share_of(baseline);
-        match self.tolerances.iter().rfind(|(of, _)| *of == metric) {
-            Some((_, given)) => *given,
-            None if is_small => noise,
-            None => usual,
-        }
+        let default = if is_small { noise } else { usual };
+        let given = |metric| {
+            self.tolerances
+                .iter()
+                .rfind(|(of, _)| *of == metric)
+                .map(|(_, amount)| *amount)
+        };
+        // Whoever accepts more used memory accepts that it is resident too.
+        given(metric).unwrap_or(match (metric, given(AbMetric::Memory)) {
+            (AbMetric::ResidentMemory, Some(Amount::Absolute(bytes))) => {
+                Amount::Absolute(bytes + default.beside(baseline))
+            }
+            (AbMetric::ResidentMemory, Some(share))
+                if share.share_of(baseline) > default.share_of(baseline) =>
+            {
+                share
+            }
+            _ => default,
+        })
     }
 }
 
@@ -241,5 +255,36 @@ pub impl Rules {
 
     fn judges(&self, metric: AbMetric) -> bool {
         self.metrics.is_empty() || self.metrics.contains(&metric)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_tolerance_for_memory_widens_that_of_resident_memory() {
+        use Amount::{Absolute, Relative};
+        let resident = |tolerances: &[(AbMetric, Amount)]| {
+            let rules = Rules {
+                tolerances: tolerances.to_vec(),
+                ..Rules::default()
+            };
+            rules.tolerance(AbMetric::ResidentMemory, 100e6)
+        };
+        let wide = (AbMetric::Memory, Relative(0.5));
+        assert_eq!(resident(&[wide]), Relative(0.5));
+        assert_eq!(
+            resident(&[(AbMetric::Memory, Relative(0.02))]),
+            Relative(0.1)
+        );
+        assert_eq!(
+            resident(&[(AbMetric::Memory, Absolute(30e6))]),
+            Absolute(40e6)
+        );
+        assert_eq!(
+            resident(&[(AbMetric::ResidentMemory, Relative(0.2)), wide]),
+            Relative(0.2)
+        );
     }
 }

@@ -15,6 +15,7 @@ mod commands;
 mod estimate;
 pub(crate) mod judgement;
 pub(crate) mod metric;
+pub mod reply_mix;
 pub(crate) mod sample;
 mod stalls;
 pub mod suite;

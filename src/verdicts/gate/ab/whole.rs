@@ -13,12 +13,12 @@ use crate::gate::warm_up;
 use cachebench_model::plan::Unit;
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure, RunMeasure};
 use cachebench_model::recording::metric::Selector;
-use cachebench_model::recording::records::{Recording, VariantRecord};
+use cachebench_model::recording::records::{PhaseRecord, Recording, VariantRecord};
 use cachebench_workload::AmountExt as _;
 
 const SEEDS_MAX: usize = 8;
 /// Standard errors beyond which chance does not explain a difference between two counts.
-const ERRORS: f64 = 4.0;
+pub(super) const ERRORS: f64 = 4.0;
 
 #[derive(Debug, Clone, Default)]
 pub struct WholeRuns {
@@ -104,16 +104,16 @@ impl WholeRuns {
         Some([before?, now?])
     }
 
-    /// The requests that a phase has sent; 0 if no run has reached it.
-    pub fn requests(&self, variant: usize, phase: usize) -> f64 {
+    /// A phase in the first run of the baseline, or else of the candidate.
+    pub fn record(&self, variant: usize, phase: usize) -> Option<&PhaseRecord> {
         let baseline = self.both.as_ref().map(|[baseline, _]| baseline);
-        let metric = AnyMetric::Phase(phase, Part::Whole, PhaseMeasure::Operations);
-        let of =
-            |run: &Recording| Selector::of(&run.plan, metric)?.value(run.variants.get(variant)?);
-        baseline
-            .or(self.candidate.as_ref())
-            .and_then(of)
-            .unwrap_or(0.0)
+        let run = baseline.or(self.candidate.as_ref())?;
+        run.variants
+            .get(variant)?
+            .repetitions
+            .first()?
+            .phases
+            .get(phase)
     }
 
     /// The hit ratio of a phase, for the table of the A/B test's metrics.

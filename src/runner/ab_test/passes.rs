@@ -1,0 +1,324 @@
+//! Measures the pairs of a generated load.
+//!
+//! A test needs more requests than most phases have. The load simply goes on for as long as it gets the replies of the whole run.
+//! Otherwise it is sent in passes of the phase's own length, and the data is restored before each, outside the timing.
+
+use std::time::{Duration, Instant};
+
+use super::AbProgress;
+use super::gauges::{Gauges, Usage};
+use super::servers::AbServers;
+use super::timed::{AbRun, SLICE_IN_MEDIANS, compared_commands, resized};
+use crate::RunError;
+use cachebench_loadgen::counters::{MeasuredKind, add_operation};
+use cachebench_loadgen::{
+    InterleavedLoad, InterleavedLoadExt as _, LoadError, SliceResult, ThreadUsage,
+};
+use cachebench_model::plan::{Load, PhaseEnd};
+use cachebench_model::recording::records::PhaseRecord;
+use cachebench_support::words::counted;
+use cachebench_verdicts::gate::ab::reply_mix::{Drift, ReplyMix};
+use cachebench_verdicts::gate::ab_decision::PAIRS_A_LAUNCH;
+
+const SETUP: &str = "setup, which gets errors when it is repeated on the baseline too";
+
+/// What is known about repeating a phase.
+pub(super) struct Passes {
+    /// The requests of the phase as it is written.
+    requests: u64,
+    /// The replies of the baseline in its whole run, and in the pairs so far.
+    whole: Option<ReplyMix>,
+    timed: ReplyMix,
+    restores: bool,
+}
+
+impl Passes {
+    pub(super) fn new(requests: u64, whole: Option<&PhaseRecord>) -> Self {
+        Self {
+            requests,
+            whole: whole.map(ReplyMix::from),
+            timed: ReplyMix::default(),
+            restores: false,
+        }
+    }
+
+    /// For a load that would wait for ever once its data has run out.
+    pub(super) fn restore_from_the_start(&mut self) {
+        self.restores = self.whole.is_some();
+    }
+
+    fn drift(&self, timed: &ReplyMix) -> Option<Drift> {
+        timed.drift_from(self.whole.as_ref()?)
+    }
+
+    pub(super) fn note(&self, test: &str) -> Option<String> {
+        if self.drift(&self.timed).is_some() {
+            return Some(format!(
+                "While `{test}` was timed, it got another share of hits, empty replies or errors than in the whole run. That happens if \
+                 they depend on the pace, or if only the start of a long phase is timed; a longer --pair times more of it."
+            ));
+        }
+        self.restores.then(|| {
+            format!(
+                "`{test}` gets other replies when it is repeated, so the data was restored after every {}, outside the timing.",
+                counted(self.requests, "request")
+            )
+        })
+    }
+}
+
+/// The requests of a phase without those that follow a reply, such as refills.
+pub(super) fn drawn_requests(load: &Load, record: Option<&PhaseRecord>) -> u64 {
+    let requests = match (load.until, record) {
+        (PhaseEnd::Count(count), _) if load.recorded.is_none() => count,
+        (_, None) => 1,
+        (_, Some(record)) if load.recorded.is_some() => record.operations,
+        (_, Some(record)) => {
+            let follows = |index| {
+                load.operations
+                    .iter()
+                    .any(|other| other.follow.is_some_and(|next| next.operation == index))
+            };
+            let drawn = load
+                .operations
+                .iter()
+                .enumerate()
+                .filter(|(index, operation)| operation.share > 0.0 && !follows(*index));
+            let (mut answered, mut share) = (0, 0.0);
+            for (_, operation) in drawn {
+                answered += record.operations_by_kind.get(&operation.name).unwrap_or(&0);
+                share += operation.share;
+            }
+            if answered > 0 {
+                (answered as f64 / share).round() as u64
+            } else {
+                record.operations
+            }
+        }
+    };
+    requests.max(1)
+}
+
+/// The connections to freshly prepared servers.
+struct Pass {
+    turns: InterleavedLoad,
+    began: Instant,
+    preparation: Duration,
+    sent: u64,
+    is_machine_busy: bool,
+}
+
+/// What each server has done in a warm-up or a pair.
+#[derive(Default)]
+struct Period {
+    played: Vec<SliceResult>,
+    usage: Vec<Usage>,
+    operations: Vec<Vec<MeasuredKind>>,
+    of_baseline: ReplyMix,
+}
+
+impl Period {
+    /// Takes the results of the latest time slices.
+    fn add(&mut self, turns: &mut InterleavedLoad, usage: Vec<Usage>) -> Result<(), LoadError> {
+        let (played, operations) = (turns.take_results()?, turns.take_operations());
+        let counts = played.first().map(|turn| turn.counts).unwrap_or_default();
+        let kinds = operations.first().into_iter().flatten();
+        self.of_baseline.add(&ReplyMix {
+            answered: kinds
+                .map(|kind| (kind.name.clone(), kind.answered))
+                .collect(),
+            replies: turns.take_replies(),
+            hits: counts.hits,
+            misses: counts.misses,
+            errors: counts.errors,
+        });
+        if self.played.is_empty() {
+            (self.usage, self.operations) = (usage, operations);
+        } else {
+            for (sum, more) in self.usage.iter_mut().zip(usage) {
+                *sum = sum.followed_by(more);
+            }
+            for (sum, more) in self
+                .operations
+                .iter_mut()
+                .flatten()
+                .zip(operations.iter().flatten())
+            {
+                add_operation(sum, more);
+            }
+        }
+        super::replay::add(&mut self.played, played);
+        Ok(())
+    }
+}
+
+impl<'a> AbRun<'a> {
+    /// Measures a number of pairs on new servers. Stops early when the whole test has `wanted` pairs, or has to begin again.
+    pub(super) fn measure_pairs(
+        &mut self,
+        sides: &mut AbServers<'a>,
+        wanted: usize,
+    ) -> Result<(), RunError> {
+        let mut pass = self.begin_pass(sides, Instant::now())?;
+        self.warm_up(&mut pass, sides)?;
+        pass.turns.include_rare_loads();
+        self.gauges.watch_threads(sides);
+        let last = wanted.min(self.pairs.len() + PAIRS_A_LAUNCH);
+        while self.pairs.len() < last {
+            let mut period = self.play_for(&mut pass, sides, self.pair_length(sides))?;
+            self.passes.timed.add(&period.of_baseline);
+            let drift = self
+                .passes
+                .drift(&period.of_baseline)
+                .or(self.passes.drift(&self.passes.timed));
+            if let Some(drift) = drift
+                && pass.sent > self.passes.requests
+            {
+                self.begin_again(drift);
+                return Ok(());
+            }
+            if compared_commands(&self.load) == 0 {
+                period.operations.clear();
+            }
+            let pair = self.samples(&period.played, &period.usage, &period.operations);
+            self.pairs
+                .push(pair.ok_or_else(|| self.fault(&LoadError::Panicked))?);
+            self.tell(AbProgress::Measured {
+                pairs: self.pairs.len(),
+                wanted,
+            });
+        }
+        self.launches += 1;
+        Ok(())
+    }
+
+    fn begin_again(&mut self, drift: Drift) {
+        if drift == Drift::NewErrors && !self.test.is_chosen_phase {
+            return self.leave_out(SETUP);
+        }
+        self.forget_pairs();
+        (self.passes.restores, self.passes.timed) = (true, ReplyMix::default());
+    }
+
+    fn pair_length(&self, sides: &AbServers<'_>) -> Duration {
+        self.contest.timing.pair / 2 * sides.0.len() as u32
+    }
+
+    fn begin_pass(&self, sides: &mut AbServers<'_>, began: Instant) -> Result<Pass, RunError> {
+        let (turns, _) = self.connect(sides)?;
+        Ok(Pass {
+            turns,
+            began,
+            preparation: began.elapsed(),
+            sent: 0,
+            is_machine_busy: false,
+        })
+    }
+
+    fn restore(&mut self, pass: &mut Pass, sides: &mut AbServers<'a>) -> Result<(), RunError> {
+        let (began, is_machine_busy) = (Instant::now(), pass.is_machine_busy);
+        pass.turns.disconnect();
+        if !sides.flush() {
+            self.look_at_allowances(sides, pass.began.elapsed())?;
+            // An external server loses the keys of the test when it is left.
+            sides.0.clear();
+            *sides = self.start()?;
+        }
+        *pass = self.begin_pass(sides, began)?;
+        if is_machine_busy {
+            self.share_the_machine(pass, sides);
+        }
+        self.gauges.watch_threads(sides);
+        Ok(())
+    }
+
+    fn share_the_machine(&self, pass: &mut Pass, sides: &mut AbServers<'_>) {
+        pass.is_machine_busy = true;
+        pass.turns.share_the_machine();
+        sides.bind_to_cores(self.launches);
+    }
+
+    /// Runs the load without recording it. Determines the length of a time slice from the latencies, and whether the machine is busy.
+    fn warm_up(&mut self, pass: &mut Pass, sides: &mut AbServers<'a>) -> Result<(), RunError> {
+        let began = (Instant::now(), ThreadUsage::now());
+        let warm = self.play_for(pass, sides, self.contest.timing.warm_up)?;
+        if self.note_competition(began) {
+            self.share_the_machine(pass, sides);
+        }
+        let medians = warm
+            .played
+            .iter()
+            .map(|turn| turn.latency.value_at_quantile(0.5));
+        let least = medians.max().unwrap_or(0).saturating_mul(SLICE_IN_MEDIANS);
+        self.slice = self.contest.timing.slice.max(Duration::from_nanos(least));
+        Ok(())
+    }
+
+    /// Gives all servers the same requests for `length`, in as many passes as that takes.
+    fn play_for(
+        &mut self,
+        pass: &mut Pass,
+        sides: &mut AbServers<'a>,
+        length: Duration,
+    ) -> Result<Period, RunError> {
+        let has_commands = compared_commands(&self.load) > 0 && !self.gauges.is_one_server;
+        let (mut period, mut left_s) = (Period::default(), length.as_secs_f64());
+        while left_s > 0.0 || period.played.is_empty() {
+            if self.left_in(pass) == 0 {
+                self.restore(pass, sides)?;
+            }
+            // Each request bears its share of the restoring, so that a test takes no longer for it. A pass gives at most the pairs
+            // of a launch.
+            let restoring = pass
+                .preparation
+                .min(self.pair_length(sides) * PAIRS_A_LAUNCH as u32);
+            let surcharge_s = if self.passes.restores {
+                restoring.as_secs_f64() / self.passes.requests as f64
+            } else {
+                0.0
+            };
+            let before = Gauges::begin(sides, has_commands);
+            left_s = self.play_slices(pass, left_s, surcharge_s)?;
+            let usage = self.gauges.read(sides, &before);
+            period
+                .add(&mut pass.turns, usage)
+                .map_err(|fault| self.fault(&fault))?;
+        }
+        Ok(period)
+    }
+
+    fn left_in(&self, pass: &Pass) -> u64 {
+        if self.passes.restores {
+            self.passes.requests - pass.sent
+        } else {
+            u64::MAX
+        }
+    }
+
+    /// Plays time slices that take the slowest server about the wanted time, until the pass or the time is over. Returns the time left.
+    fn play_slices(
+        &mut self,
+        pass: &mut Pass,
+        mut left_s: f64,
+        surcharge_s: f64,
+    ) -> Result<f64, RunError> {
+        // With a full pipeline, this many requests take as many latencies as a slice needs.
+        let in_flight = f64::from(self.load.clients.max(1)) * f64::from(self.load.pipeline.max(1));
+        let least = SLICE_IN_MEDIANS as f64 * in_flight;
+        let wanted_ns = self.contest.timing.slice.as_nanos() as f64;
+        loop {
+            let began = Instant::now();
+            let wanted = self.slice_requests.min(left_s / surcharge_s).max(least);
+            let requests = (wanted as u64).min(self.left_in(pass));
+            let took_ns = pass.turns.play_requests(requests, self.interrupt);
+            let took_ns = took_ns.map_err(|fault| self.fault(&fault))?;
+            self.gauges.note_stalls(&pass.turns.take_stalls());
+            self.slice_requests = resized(requests as f64, wanted_ns, took_ns);
+            pass.sent += requests;
+            left_s -= began.elapsed().as_secs_f64() + surcharge_s * requests as f64;
+            if left_s <= 0.0 || self.left_in(pass) == 0 {
+                return Ok(left_s);
+            }
+        }
+    }
+}
