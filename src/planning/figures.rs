@@ -8,19 +8,19 @@ use cachebench_support::input::BadInput;
 
 /// The options come before what a server has said.
 pub fn collect(given: &Given, info: Option<&Saved>) -> Result<Figures, BadInput> {
-    let counted = info.filter(|info| info.has_rates && info.reads_per_s > 0.0);
     let lifetime = info
         .map(|info| info.lifetime_reads)
         .filter(|[hits, misses]| hits + misses > 0.0);
     // MGET is one command, but several reads.
     let commands_per_s = |info: &Saved| info.commands_per_s.unwrap_or(0.0).max(info.reads_per_s);
+    let counted = info.filter(|info| info.has_rates && commands_per_s(info) > 0.0);
+    let reading = counted.filter(|info| info.reads_per_s > 0.0);
     let requests_per_s = given.requests_per_s.or(counted.map(commands_per_s));
-    let reads_per_s = given
-        .requests_per_s
-        .or(counted.map(|info| info.reads_per_s));
+    let read_share = reading.map_or(1.0, |info| info.reads_per_s / commands_per_s(info));
+    let reads_per_s = requests_per_s.map(|requests| requests * read_share);
     let hit_ratio = given
         .hit_ratio
-        .or(counted.map(|info| 1.0 - info.misses_per_s / info.reads_per_s))
+        .or(reading.map(|info| 1.0 - info.misses_per_s / info.reads_per_s))
         .or(lifetime.map(|[hits, misses]| hits / (hits + misses)));
     let maxmemory_bytes = given
         .maxmemory_bytes
@@ -206,5 +206,14 @@ mod tests {
         for bytes in [12, 65_536] {
             assert_eq!(flaw(Some(bytes), ""), Some(Flaw::ImpossibleMemory));
         }
+    }
+
+    #[test]
+    fn a_given_rate_has_the_share_of_reads_that_the_server_shows() {
+        let given = Given {
+            requests_per_s: Some(2000.0),
+            ..Given::default()
+        };
+        assert_eq!(of_info(&given, "").database_per_s.round(), 20.0);
     }
 }

@@ -82,22 +82,7 @@ fn lay_out(
     say: impl Fn(f64) -> String,
 ) -> f64 {
     let values = trend.values;
-    let mut entries = vec![Entry::new(Ink::Series(0), Swatch::Dot, "run")];
-    if !trend.changes.is_empty() {
-        entries.push(Entry::new(
-            Ink::Series(1),
-            Swatch::Bare,
-            "mean between changes",
-        ));
-    }
-    if !method_changes.is_empty() {
-        entries.push(Entry::new(
-            Ink::Series(2),
-            Swatch::Bare,
-            "measured differently from here",
-        ));
-    }
-    let top = labels::legend(canvas, 0.0, &entries);
+    let top = legend(canvas, trend, method_changes);
     let area = canvas.panel_area(top + 20.0, if canvas.is_narrow() { 220.0 } else { HEIGHT });
     let finite = values.iter().copied().filter(|value| value.is_finite());
     let largest = finite.fold(0.0, f64::max);
@@ -146,6 +131,26 @@ fn lay_out(
     levels(canvas, &panel, trend, method_changes, &say);
     draw_x_axis_name(canvas, &area, "runs, oldest first");
     area.below_axis()
+}
+
+/// Returns where the legend ends.
+fn legend(canvas: &mut Canvas, trend: &Trend<'_>, method_changes: &[usize]) -> f64 {
+    let mut entries = vec![Entry::new(Ink::Series(0), Swatch::Dot, "run")];
+    if !trend.changes.is_empty() {
+        entries.push(Entry::new(
+            Ink::Series(1),
+            Swatch::Bare,
+            "mean between changes",
+        ));
+    }
+    if !method_changes.is_empty() {
+        entries.push(Entry::new(
+            Ink::Series(2),
+            Swatch::Bare,
+            "measured differently from here",
+        ));
+    }
+    labels::legend(canvas, 0.0, &entries)
 }
 
 /// Returns the position of a recording on the horizontal axis, which counts recordings from 1.

@@ -48,6 +48,11 @@ pub struct Control {
 }
 
 impl Control {
+    /// The CPU time that the server reports.
+    pub(super) fn cpu_s(&mut self) -> Option<f64> {
+        Info::parse(&self.ask::<String>(&["INFO", "cpu"]).ok()?).cpu_s()
+    }
+
     /// Connects to the server and checks that it answers.
     ///
     /// # Errors

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::admin_connection::{Control, Info};
+use super::admin_connection::Control;
 use super::{Kind, RunningTarget};
 use cachebench_loadgen::AccessWireExt as _;
 use cachebench_model::server_counters::command_figure;
@@ -58,11 +58,11 @@ pub impl RunningTarget {
         let single = match &self.kind {
             Kind::Embedded(server) => server.cpu_s(),
             Kind::Spawned(server) if server.processes().is_some() => server.cpu_s(),
-            Kind::Spawned(_) => reported_s(&mut self.control),
-            Kind::External(..) if self.access.cluster.is_none() => reported_s(&mut self.control),
+            Kind::Spawned(_) => self.control.cpu_s(),
+            Kind::External(..) if self.access.cluster.is_none() => self.control.cpu_s(),
             Kind::External(..) => {
                 let nodes = self.access.nodes().into_iter().filter_map(|node| {
-                    let seconds = reported_s(&mut Control::open(&node).ok()?)?;
+                    let seconds = Control::open(&node).ok()?.cpu_s()?;
                     Some((node.peer.to_string(), seconds))
                 });
                 return CpuTimes(nodes.collect());
@@ -76,10 +76,6 @@ pub impl RunningTarget {
                 .collect(),
         )
     }
-}
-
-pub(super) fn reported_s(control: &mut Control) -> Option<f64> {
-    Info::parse(&control.ask::<String>(&["INFO", "cpu"]).ok()?).cpu_s()
 }
 
 #[cfg(test)]

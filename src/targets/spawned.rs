@@ -10,7 +10,7 @@ use std::time::Duration;
 use tempfile::TempDir;
 
 use super::admin_connection::Control;
-use super::cpu_times::reported_s;
+
 use super::error::TargetError;
 use super::free_port::{Port, free_port};
 use super::memcached::command_line;
@@ -148,7 +148,14 @@ impl Spawned {
         let connect = || {
             TcpStream::connect_timeout(&(Ipv4Addr::LOCALHOST, port).into(), Duration::from_secs(1))
         };
-        (0..ATTEMPTS).any(|_| wait_for_exit(|| connect().err()).is_some())
+        // If it has left one server running, waiting for each further one would only use up a time limit.
+        let has_failed_before = !UNSTOPPED
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .is_empty();
+        connect().is_err()
+            || !has_failed_before
+                && (0..ATTEMPTS).any(|_| wait_for_exit(|| connect().err()).is_some())
     }
 
     pub(super) fn access(&self) -> &Access {
@@ -171,7 +178,7 @@ impl Spawned {
     pub(super) fn cpu_s(&self) -> Option<f64> {
         match self.processes() {
             Some(tree) => Some(tree.cpu_time()?.as_secs_f64()),
-            None => reported_s(&mut Control::open(&self.access).ok()?),
+            None => Control::open(&self.access).ok()?.cpu_s(),
         }
     }
 

@@ -55,6 +55,7 @@ mod ycsb;
 
 pub use problem::ProblemsExt;
 pub use tolerance::AmountExt;
+pub use ttl::shortest as shortest_ttl;
 
 pub use check::cluster_conflicts;
 pub use csv_files::ReadFile;

@@ -156,7 +156,7 @@ pub(super) fn writes_without(load: &Load) -> Vec<&Operation> {
 }
 
 /// A lower bound of the times to live that `load` sets; `None` if it sets none.
-pub(super) fn shortest(load: &Load) -> Option<Duration> {
+pub fn shortest(load: &Load) -> Option<Duration> {
     let setting = load
         .operations
         .iter()

@@ -109,8 +109,12 @@ fn speeds_with_and_without_a_shared_core_are_not_compared() {
     };
     assert!(says("compare all/a all/b", "Speed is not comparable"));
     assert!(!says("compare all/c all/b", "Speed is not comparable"));
-    assert!(says("trend all --metric read.p50", "on the core of"));
-    assert!(!says("trend all --metric read.hit_ratio", "on the core of"));
+    let method_changes = |metric: &str| {
+        let line = format!("trend all --metric {metric} --output-format json");
+        serde_json::from_str::<serde_json::Value>(&place.must_end(0, &line).stdout).unwrap()["method_changes"].to_string()
+    };
+    assert_eq!(method_changes("read.p50"), "[1]");
+    assert_eq!(method_changes("read.hit_ratio"), "[]");
 }
 
 #[test]

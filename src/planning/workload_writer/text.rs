@@ -72,7 +72,13 @@ fn today(traffic: &Traffic<'_>) -> Map {
             "  cachebench simulate FILE --capacity 1gb,2gb  without a server, and without waiting",
         )
         .with("question", "How does the cache do under this traffic?")
-        .with("answer", vec!["today.hit_ratio", "today.latency.p99"])
+        .with(
+            "answer",
+            vec![
+                main_metric(traffic, "today"),
+                "today.latency.p99".to_owned(),
+            ],
+        )
         .and(embedded(traffic, 1.0))
 }
 
@@ -100,16 +106,16 @@ fn sale(traffic: &Traffic<'_>, prediction: Prediction<'_>) -> Map {
             "question",
             "Do the new nodes reach the predicted hit ratio in the sale?",
         )
-        .with("answer", vec![main_metric(traffic), format!("{SALE}.latency.p99")])
+        .with("answer", vec![main_metric(traffic, SALE), format!("{SALE}.latency.p99")])
 }
 
-fn main_metric(traffic: &Traffic<'_>) -> String {
+fn main_metric(traffic: &Traffic<'_>, phase: &str) -> String {
     let metric = if traffic.has_reads() {
         "hit_ratio"
     } else {
         "errors"
     };
-    format!("{SALE}.{metric}")
+    format!("{phase}.{metric}")
 }
 
 fn small_sale(traffic: &Traffic<'_>, share: f64) -> Map {
@@ -126,7 +132,7 @@ fn small_sale(traffic: &Traffic<'_>, share: f64) -> Map {
             "question",
             "Does a scaled-down cache have the predicted hit ratio in the sale?",
         )
-        .with("answer", main_metric(traffic))
+        .with("answer", main_metric(traffic, SALE))
         .and(embedded(traffic, share))
 }
 

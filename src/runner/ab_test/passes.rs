@@ -14,11 +14,13 @@ use cachebench_loadgen::counters::{MeasuredKind, add_operation};
 use cachebench_loadgen::{
     InterleavedLoad, InterleavedLoadExt as _, LoadError, SliceResult, ThreadUsage,
 };
-use cachebench_model::plan::{Load, PhaseEnd};
+use cachebench_model::OperationExt as _;
+use cachebench_model::plan::{Effect, Load, PhaseEnd};
 use cachebench_model::recording::records::PhaseRecord;
 use cachebench_support::words::counted;
 use cachebench_verdicts::gate::ab::reply_mix::{Drift, ReplyMix};
 use cachebench_verdicts::gate::ab_decision::PAIRS_A_LAUNCH;
+use cachebench_workload::shortest_ttl;
 
 const SETUP: &str = "setup, which gets errors when it is repeated on the baseline too";
 
@@ -29,7 +31,7 @@ pub(super) struct Passes {
     /// The replies of the baseline in its whole run, and in the pairs so far.
     whole: Option<ReplyMix>,
     timed: ReplyMix,
-    restores: bool,
+    pub(super) restores: bool,
 }
 
 impl Passes {
@@ -42,7 +44,6 @@ impl Passes {
         }
     }
 
-    /// For a load that would wait for ever once its data has run out.
     pub(super) fn restore_from_the_start(&mut self) {
         self.restores = self.whole.is_some();
     }
@@ -60,11 +61,21 @@ impl Passes {
         }
         self.restores.then(|| {
             format!(
-                "`{test}` gets other replies when it is repeated, so the data was restored after every {}, outside the timing.",
+                "`{test}` finds other data when it is repeated, so the data was restored after every {}, outside the timing.",
                 counted(self.requests, "request")
             )
         })
     }
+}
+
+/// Whether `load` takes elements away and adds none. Its replies need not show that: LTRIM always answers OK, and BLPOP would wait for ever.
+pub(super) fn uses_up_data(load: &Load) -> bool {
+    let removes = load
+        .operations
+        .iter()
+        .any(|operation| operation.effect == Effect::Alter)
+        && shortest_ttl(load).is_none();
+    removes && !load.writes() || load.operations.iter().any(|operation| operation.blocks())
 }
 
 /// The requests of a phase without those that follow a reply, such as refills.
@@ -319,6 +330,26 @@ impl<'a> AbRun<'a> {
             if left_s <= 0.0 || self.left_in(pass) == 0 {
                 return Ok(left_s);
             }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn trimming_without_pushing_uses_up_the_data() {
+        for (operations, expected) in [
+            ("'LTRIM {key} 1 -1'", true),
+            ("'EXPIRE {key} 60'", false),
+            ("{ lpush: 1, lpop: 1 }", false),
+        ] {
+            let plan = cachebench_workload::parse(&format!(
+                "keys: 9\nphases: [ mix: {{ count: 9, operations: {operations} }} ]"
+            ))
+            .unwrap();
+            assert_eq!(plan.loads().all(uses_up_data), expected, "{operations}");
         }
     }
 }

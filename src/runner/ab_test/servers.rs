@@ -61,6 +61,17 @@ pub(super) struct Instance<'a> {
 /// The servers that run at the same time, with the baseline first and the candidate last.
 pub(super) struct AbServers<'a>(pub(super) Vec<Instance<'a>>);
 
+/// Returns `phase` as a closed loop, if it leaves the same data at any rate.
+fn without_rate(phase: &Phase) -> Option<Phase> {
+    let mut phase = phase.clone();
+    let load = phase.load_mut()?;
+    load.pace = cachebench_model::plan::Rate::Closed;
+    (load.until.elapsed().is_none()
+        && !load.reads()
+        && cachebench_workload::shortest_ttl(load).is_none())
+    .then_some(phase)
+}
+
 impl<'a> AbServers<'a> {
     pub(super) fn start(
         [baseline, candidate]: [Side<'a>; 2],
@@ -145,6 +156,7 @@ impl<'a> AbServers<'a> {
         &mut self,
         plan: &Plan,
         (end, shortened): (usize, &BTreeMap<usize, u64>),
+        is_restoring: bool,
         interrupt: &StopFlag,
     ) -> Result<(), RunError> {
         let mut index = 0;
@@ -169,6 +181,12 @@ impl<'a> AbServers<'a> {
                         .first()
                         .zip(shortened.get(&index))
                         .map(|(phase, requests)| [with_requests(phase, *requests)]);
+                    let short = match own {
+                        [phase] if is_restoring && plan.events.is_empty() => {
+                            short.or_else(|| Some([without_rate(phase)?]))
+                        }
+                        _ => short,
+                    };
                     side.step(|run| {
                         run.together(state, index, short.as_ref().map_or(own, |short| short))
                     })?;

@@ -19,7 +19,6 @@ use crate::{RunError, StopFlag, free_memory};
 use cachebench_loadgen::InterleavedLoadExt as _;
 use cachebench_loadgen::counters::MeasuredKind;
 use cachebench_loadgen::{InterleavedLoad, Job, LoadError, SliceResult, ThreadUsage, TraceReplay};
-use cachebench_model::OperationExt as _;
 use cachebench_model::host;
 use cachebench_model::plan::{Capacity, Load, Phase, PhaseEnd, Plan, Rate, Speed};
 use cachebench_model::recording::records::{Outcome, Server};
@@ -144,7 +143,7 @@ impl<'a> AbRun<'a> {
             .as_ref()
             .and(runs.record(contest.variant, contest.phase));
         let mut passes = Passes::new(requests(contest.phase), whole);
-        if together.len() == 1 && load.operations.iter().any(|operation| operation.blocks()) {
+        if together.len() == 1 && super::passes::uses_up_data(&load) {
             passes.restore_from_the_start();
         }
         Self {
@@ -342,7 +341,12 @@ impl<'a> AbRun<'a> {
         sides: &mut AbServers<'_>,
     ) -> Result<(InterleavedLoad, Vec<TraceReplay>), RunError> {
         let (plan, first) = (self.contest.baseline, self.together.start);
-        sides.prepare(plan, (first, &self.shortened), self.interrupt)?;
+        sides.prepare(
+            plan,
+            (first, &self.shortened),
+            self.passes.restores,
+            self.interrupt,
+        )?;
         let fault = |fault| self.fault(&fault);
         // Telling the time costs commands, which would slow down only the servers that have a virtual clock.
         let is_virtual = sides.present().all(|side| side.has_virtual_clock());

@@ -94,10 +94,8 @@ pub fn program_arguments(words: &[String]) -> Vec<String> {
 }
 
 fn in_program_arguments(words: &[String]) -> impl Iterator<Item = Vec<Range<usize>>> {
-    let before = std::iter::once("").chain(words.iter().map(String::as_str));
-    let own = before
-        .zip(words)
-        .map(|(before, word)| spawned::in_word(before, word));
+    // The program can be `env`.
+    let own = spawned::in_words(words.iter().map(String::as_str), true);
     own.zip(in_arguments(words))
         .map(|(own, usual)| find::merged([own, usual].concat()))
 }

@@ -5,51 +5,56 @@ use std::ops::Range;
 use super::find::{is_secret, merged, offset};
 
 /// Besides those of passwords, these words in a name announce a secret, as in `--api-key` and `LICENSE`.
-const SECRET_WORDS: [&str; 7] = [
-    "key",
-    "secret",
-    "license",
-    "licence",
-    "credential",
-    "credentials",
-    "dsn",
-];
+const SECRET_WORDS: [&str; 6] = ["key", "header", "license", "licence", "credential", "dsn"];
 
 /// Whether the name of an option or a variable says that its value is a secret.
 pub fn names_secret(name: &str) -> bool {
     let lower = name.to_ascii_lowercase();
+    let stem = lower.trim_end_matches("-id").trim_end_matches('s');
     is_secret(name)
-        || SECRET_WORDS
-            .iter()
-            .any(|word| lower.trim_end_matches("-id").ends_with(word))
+        || lower.contains("secret")
+        || SECRET_WORDS.iter().any(|word| stem.ends_with(word))
 }
 
 /// The name and the value of a word such as `LOG_LEVEL=warn`.
 pub fn assignment(word: &str) -> Option<(&str, &str)> {
-    let is_in_name = |letter: char| letter.is_ascii_alphanumeric() || letter == '_';
+    let is_in_name = |letter: char| letter.is_ascii_alphanumeric() || matches!(letter, '_' | '.');
     word.split_once('=')
         .filter(|(name, _)| !name.is_empty() && name.chars().all(is_in_name))
 }
 
 /// The places of the secrets in a command as a shell takes it.
 pub(super) fn in_command(line: &str) -> Vec<Range<usize>> {
-    let (mut places, mut before, mut is_before_program) = (Vec::new(), "", true);
-    for word in shell_words(line) {
+    let words = Vec::from_iter(shell_words(line));
+    let found = words.iter().zip(in_words(words.iter().copied(), true));
+    found
+        .flat_map(|(word, places)| shifted(places, offset(line, word)))
+        .collect()
+}
+
+fn shifted(places: Vec<Range<usize>>, by: usize) -> impl Iterator<Item = Range<usize>> {
+    places
+        .into_iter()
+        .map(move |place| by + place.start..by + place.end)
+}
+
+/// The places of the secrets in each of the `words`. Variables can stand before a program, and after `env` and `export`.
+pub(super) fn in_words<'a>(
+    words: impl Iterator<Item = &'a str>,
+    mut is_before_program: bool,
+) -> impl Iterator<Item = Vec<Range<usize>>> {
+    let mut before = "";
+    words.map(move |word| {
         is_before_program &= assignment(word).is_some();
         let found = in_word(if is_before_program { "--env" } else { before }, word);
-        let start = offset(line, word);
-        places.extend(
-            found
-                .into_iter()
-                .map(|place| start + place.start..start + place.end),
-        );
+        is_before_program |= ["env", "export"].contains(&word) || word.ends_with([';', '&']);
         before = word;
-    }
-    places
+        found
+    })
 }
 
 /// The places of the secrets in the argument `word`, which follows `before`.
-pub(super) fn in_word(before: &str, word: &str) -> Vec<Range<usize>> {
+fn in_word(before: &str, word: &str) -> Vec<Range<usize>> {
     let is_secret_option =
         |name: &str| name.starts_with('-') && !name.contains('=') && names_secret(name);
     let option = word
@@ -59,7 +64,7 @@ pub(super) fn in_word(before: &str, word: &str) -> Vec<Range<usize>> {
     let given = word.strip_prefix("--env=").or(word.strip_prefix("-e"));
     let variable = assignment(given.unwrap_or(word)).filter(|(name, _)| {
         given.is_some()
-            || ["-e", "--env", "env"].contains(&before)
+            || ["-e", "--env"].contains(&before)
             || !name.contains(char::is_lowercase)
             || names_secret(name)
     });
@@ -75,7 +80,9 @@ pub(super) fn in_word(before: &str, word: &str) -> Vec<Range<usize>> {
         ))),
         // An argument can be a command itself, as after `sh -c`.
         None if shell_words(word).nth(1).is_some() => in_command(word),
-        None => Vec::new(),
+        None => word.split_once([';', '&']).map_or(Vec::new(), |(_, next)| {
+            shifted(in_command(next), offset(word, next)).collect()
+        }),
     }
 }
 
@@ -115,6 +122,8 @@ mod tests {
             "spawn:./server --user ann on '>«p»' +@all",
             "spawn:docker run -e licence=«k» --env=B=«k» -p {port}:6379 redis",
             "spawn:sh -c 'cd x; SERIAL=«k» ./server {port}'",
+            "spawn:env a=«k» b=«k» ./server --api-keys «k» --secret-key-base «k» --env my.var=«k»",
+            "spawn:sh -c 'cd x;serial=«k» ./server {port}'",
             "spawn:memcached -o hashpower=20 --tls-key-file a.pem",
             "  args: [--serial-key, «k», --hz, 5]",
             "  env: «{ A: k, B: k }»",
