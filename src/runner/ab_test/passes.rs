@@ -15,6 +15,7 @@ use cachebench_loadgen::{
     InterleavedLoad, InterleavedLoadExt as _, LoadError, SliceResult, ThreadUsage,
 };
 use cachebench_model::OperationExt as _;
+use cachebench_model::command_table::{Command, Flag};
 use cachebench_model::plan::{Effect, Load, PhaseEnd};
 use cachebench_model::recording::records::PhaseRecord;
 use cachebench_support::words::counted;
@@ -70,10 +71,11 @@ impl Passes {
 
 /// Whether `load` takes elements away and adds none. Its replies need not show that: LTRIM always answers OK, and BLPOP would wait for ever.
 pub(super) fn uses_up_data(load: &Load) -> bool {
+    let trims = |name| Command::named(name).is_some_and(|command| command.has(Flag::Trims));
     let removes = load
         .operations
         .iter()
-        .any(|operation| operation.effect == Effect::Alter)
+        .any(|operation| operation.effect == Effect::Alter || trims(operation.command()))
         && shortest_ttl(load).is_none();
     removes && !load.writes() || load.operations.iter().any(|operation| operation.blocks())
 }
