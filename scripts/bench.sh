@@ -26,7 +26,7 @@
 #
 # `scripts/bench.sh replay` instead measures the errors of replays against applications on three real servers, for docs/methods.md.
 # `plan` and `start` measure those of plans on Redis, in the steady state and at the start of a sale, for docs/methods.md.
-# `warm`, `half` and `watch` measure those of `simulate` for a capture, for docs/methods.md.
+# `warm`, `half`, `watch` and `ranking` measure those of `simulate` for a capture, for docs/methods.md.
 # `stalls` measures how often the cause of a stall is named, for docs/methods.md.
 #
 # Further peers are taken from PATH, or from CACHEBENCH_MEMTIER (memtier_benchmark), CACHEBENCH_CACHECANNON (its program valkey-lab),
@@ -50,6 +50,7 @@ plan) scorings=(redis:applications redis:further redis:held_out) ;;
 start) scorings=(redis:days) ;;
 warm) scorings=(redis:warm_applications) ;;
 watch) scorings=(redis:watch_applications) ;;
+ranking) scorings=(redis:mixed_types) ;;
 half) scorings=(redis:high_hits valkey:high_hits) ;;
 *) scorings=() ;;
 esac

@@ -180,7 +180,7 @@ impl SourceArgs {
     }
 
     /// Returns the plan that replays the logs or is the workload, and whether it is a workload.
-    fn requests(&self, source: &Path, files: &Files) -> anyhow::Result<Option<(Plan, bool)>> {
+    fn requests(&self, source: &Path, files: &Files) -> anyhow::Result<Option<Plan>> {
         let logs = &files.logs;
         let trace = self.trace.with_more(logs.get(1..).unwrap_or_default());
         match logs.first() {
@@ -189,9 +189,9 @@ impl SourceArgs {
             None => Ok(trace.refuse_for(source).map(|()| None)?),
             Some(path) if is_workload(path) => {
                 trace.refuse_for(path)?;
-                Ok(Some((workload_plan(path, &trace)?, true)))
+                Ok(Some(workload_plan(path, &trace)?))
             }
-            Some(path) => Ok(Some((trace.plan(path)?, false))),
+            Some(path) => Ok(Some(trace.plan(path)?)),
         }
     }
 }

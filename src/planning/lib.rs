@@ -11,5 +11,4 @@ pub mod log;
 pub mod patterns;
 mod sizes;
 pub mod stale_logs;
-mod steady_workload;
 pub mod workload_writer;

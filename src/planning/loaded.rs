@@ -2,12 +2,11 @@
 
 use super::files::Sampled;
 use super::patterns::{Groups, PatternRules};
-use super::{contents, described, figures, log, sizes, steady_workload};
+use super::{contents, described, figures, log, sizes};
 use crate::workload_writer::collections;
 use cachebench_model::plan::modes::Mode;
-use cachebench_model::plan::{Capacity, Load, MEMORY_LIKE, Operation, Plan};
+use cachebench_model::plan::{Capacity, MEMORY_LIKE, Plan};
 use cachebench_model::server_memory::ServerVersion;
-use cachebench_simulator::variants::total_capacity;
 use cachebench_sizing::SizingErrorExt as _;
 use cachebench_sizing::advice::ServerKind;
 use cachebench_sizing::fit::described::Described;
@@ -22,17 +21,16 @@ use cachebench_sizing::sample::capture::Capture;
 use cachebench_support::input::BadInput;
 use cachebench_traces::Traces;
 use cachebench_traces::reactions::SampledSizes;
-use cachebench_workload::{NO_EVICTION, POLICY, directive};
+use cachebench_workload::{POLICY, directive, eviction};
 
-/// The note that hashes, lists and other collections can need more memory than the plan assumes.
-const COLLECTIONS: &str = "The workload writes to hashes, lists or other collections. Each counted as a single value, but it can need ten \
-                           times as much memory. Run the workload on a real server, sample its keys with `cachebench capture \
-                           redis://HOST --out keys.json`, and add `--sizes keys.json`.";
+const UNKNOWN_SIZES: &str = "The workload reads collections that it never writes, so each counts as a single value. Add a `save` phase, or a \
+                             sample of the real keys with `--sizes keys.json`.";
 /// The note for a source without times.
 const ASSUMED_RATE: &str = "The source does not say how many requests there are per second, so today's rate is assumed. The load, and the memory \
  of keys with a TTL, depend on it. Give the real rate, as in `--rate 35k/s`.";
 
-const NEVER_REFILLED: &str = "The workload does not store a key after a miss, but the plan assumes that the application does.";
+const BESIDE_SAMPLE: &str = "The keys and the traffic are those of the workload. The sample gives only the sizes of keys, and today's limit, \
+                             policy and hit ratio.";
 
 /// What the user says about the sources.
 pub struct Stated {
@@ -46,10 +44,11 @@ pub struct Stated {
 /// The sources after they were read.
 pub struct Loaded {
     log: Option<Log>,
-    /// A steady workload, which takes the place of the log.
+    /// A workload without traces, which takes the place of the log.
     described: Option<Described>,
-    /// Whether the source is a workload whose missing keys stay missing.
-    is_never_refilled: bool,
+    /// What the sources leave open: sentences that come before the answer, and reasons why it is undecided.
+    caveats: Vec<String>,
+    doubts: Vec<String>,
     /// A memory in the options that no server can have.
     impossible_bytes: Option<u64>,
     sampled: Sampled,
@@ -64,14 +63,13 @@ pub struct Loaded {
 }
 
 impl Loaded {
-    /// Reads the `requests`, with whether they are a workload, and sorts all keys into patterns. Also returns warnings for the user.
+    /// Reads the requests of a `plan`, and sorts all keys into patterns. Also returns warnings for the user.
     pub fn read(
         sampled: Sampled,
         traces: &Traces,
-        requests: Option<(Plan, bool)>,
+        plan: Option<Plan>,
         stated: Stated,
     ) -> Result<(Self, Vec<String>), BadInput> {
-        let (plan, is_workload) = requests.unzip();
         let sized = sampled.capture.as_ref().or(stated.sizes.as_ref());
         let of_workload = |name| plan.as_ref().and_then(|plan| common_directive(plan, name));
         let server = stated
@@ -87,7 +85,8 @@ impl Loaded {
         let mut loaded = Self {
             log: None,
             described: None,
-            is_never_refilled: false,
+            caveats: Vec::new(),
+            doubts: Vec::new(),
             impossible_bytes: [stated.given.used_bytes, stated.given.maxmemory_bytes]
                 .into_iter()
                 .flatten()
@@ -98,65 +97,63 @@ impl Loaded {
             given: stated.given,
             server,
             rules: stated.rules,
-            requests: plan,
+            requests: plan.clone(),
         };
-        let patterns = match loaded.describe(is_workload == Some(true)) {
-            Some(patterns) => patterns,
-            None => loaded.read_log(traces, is_workload == Some(true))?,
+        let patterns = match plan {
+            Some(plan) if plan.loads().all(|load| load.recorded.is_none()) => {
+                loaded.describe(&plan)?
+            }
+            _ => loaded.read_log(traces)?,
         };
         loaded.given = completed(loaded.given, &loaded.sampled, loaded.log.as_ref(), limits);
         let warnings = loaded.rules.check(&patterns)?;
         Ok((loaded, warnings))
     }
 
-    /// Takes the classes from a workload that is steady and not beside a sample. Returns the names of its patterns.
-    fn describe(&mut self, is_workload: bool) -> Option<Vec<String>> {
-        let is_generated = |plan: &&Plan| plan.loads().all(|load| load.recorded.is_none());
-        let plan = self
-            .requests
-            .as_ref()
-            .filter(|_| is_workload && self.sampled.capture.is_none())
-            .filter(is_generated)?;
-        let notes = &mut self.sampled.notes;
-        let (described, names) = described::convert(plan, self.server, &self.rules, self.given.requests_per_s)
-            .inspect_err(|obstacle| {
-                self.is_never_refilled = *obstacle == described::STORES_NOTHING;
-                notes.push(format!(
-                    "The plan is fitted to the requests of the workload as to a trace, because {obstacle}. It can miss keys that pile up \
-                     for longer than the phases last. Check the size with `cachebench simulate`."
-                ));
-            })
-            .ok()?;
-        if plan.key_traffic.is_none()
-            && !plan.has_given_rate()
-            && self.given.requests_per_s.is_none()
-        {
-            let mut measured = plan
-                .phases
-                .iter()
-                .filter(|phase| !phase.is_warm_up)
-                .filter_map(|phase| phase.load());
-            notes.extend((!measured.any(Load::is_open_loop)).then(|| ASSUMED_RATE.to_owned()));
+    /// Takes the classes from the workload, and returns the names of its patterns.
+    fn describe(&mut self, plan: &Plan) -> Result<Vec<String>, BadInput> {
+        let converted = described::convert(plan, self.server, &self.rules, self.given.requests_per_s)
+        .ok_or_else(|| BadInput("the workload has 0 reads and stores no keys; add a phase such as `read: { on_miss: set }`".to_owned()))?;
+        if let Some(capture) = self.sampled.capture.take() {
+            let (sample, given) = (&capture.sample, &mut self.given);
+            given.hit_ratio = given.hit_ratio.or(sample.hit_ratio);
+            given.maxmemory_bytes = given.maxmemory_bytes.or(sample.maxmemory_bytes);
+            given.policy = given
+                .policy
+                .take()
+                .or(Some(sample.maxmemory_policy.clone()).filter(|name| !name.is_empty()));
+            self.sampled.notes.push(BESIDE_SAMPLE.to_owned());
+            self.sizes.get_or_insert(capture);
         }
-        notes.extend(estimates(plan));
-        let patterns: Vec<String> = described
-            .patterns
-            .iter()
-            .map(|pattern| pattern.name.clone())
-            .collect();
+        let notes = &mut self.sampled.notes;
+        notes.extend((!converted.has_rate).then(|| ASSUMED_RATE.to_owned()));
+        notes.extend(estimates(plan).chain(converted.notes));
+        self.caveats.extend(converted.caveats);
+        if converted.has_unknown_sizes && self.sizes.is_none() {
+            self.caveats.push(UNKNOWN_SIZES.to_owned());
+            self.doubts
+                .push("the sizes of the collections are unknown".to_owned());
+        }
+        let patterns = Vec::from_iter(
+            converted
+                .workload
+                .patterns
+                .iter()
+                .map(|pattern| pattern.name.clone()),
+        );
         let groups = Groups::of_patterns(patterns.clone());
         self.sizes = self
             .sizes
             .take()
-            .map(|sample| sizes::grouped(sample, &groups, &names));
-        self.described = Some(described);
-        Some(patterns)
+            .map(|sample| sizes::grouped(sample, &groups, &converted.names));
+        self.described = Some(converted.workload);
+        Ok(patterns)
     }
 
     /// Reads the requests, if there are any. Returns the names of the patterns of all sources.
-    fn read_log(&mut self, traces: &Traces, is_workload: bool) -> Result<Vec<String>, BadInput> {
+    fn read_log(&mut self, traces: &Traces) -> Result<Vec<String>, BadInput> {
         let sampled = &mut self.sampled;
-        let is_steady = is_workload && self.requests.as_mut().is_some_and(steady_workload::extend);
+
         let is_live = sampled.capture.is_some() && !sampled.is_dump;
         let source = self
             .requests
@@ -178,13 +175,9 @@ impl Loaded {
             sampled
                 .notes
                 .extend((!has_rate).then(|| ASSUMED_RATE.to_owned()));
-            let has_collections =
-                self.sampled_sizes.is_none() && plan.operations().any(Operation::writes_elements);
-            sampled
-                .notes
-                .extend(has_collections.then(|| COLLECTIONS.to_owned()));
+
             self.given.unshown = sizes::unshown(plan);
-            self.log.insert(read).is_steady = is_steady;
+            self.log = Some(read);
         }
         self.sizes = self
             .sizes
@@ -287,10 +280,8 @@ impl Loaded {
             .notes
             .sources
             .splice(place..place, self.sampled.notes.iter().cloned());
-        predictor
-            .notes
-            .caveats
-            .extend(self.is_never_refilled.then(|| NEVER_REFILLED.to_owned()));
+        predictor.notes.caveats.extend(self.caveats.iter().cloned());
+        predictor.notes.doubts.extend(self.doubts.iter().cloned());
         if let Some(bytes) = self.impossible_bytes {
             predictor.notes.caveats.push(format!("Today's memory is given as {bytes} bytes, less than an empty server needs. Add the unit, as in `12gb`."));
             predictor
@@ -318,13 +309,11 @@ impl Limits {
     fn of(plan: &Plan) -> Self {
         let maxmemory_bytes = common_maxmemory(plan);
         // A server with a limit has a policy, even if the workload names none.
-        let unnamed = maxmemory_bytes
-            .filter(|_| !plan.is_on_memcached())
-            .map(|_| NO_EVICTION);
-        let policies = plan
-            .variants
-            .iter()
-            .map(|variant| directive(plan, variant, POLICY).or(unnamed));
+        let has_default = maxmemory_bytes.is_some() && !plan.is_on_memcached();
+        let policies = plan.variants.iter().map(|variant| {
+            directive(plan, variant, POLICY)
+                .or(has_default.then(|| eviction::policy(plan, variant)))
+        });
         Self {
             maxmemory_bytes,
             policy: common(policies).map(str::to_owned),
@@ -344,12 +333,12 @@ fn common_directive<'a>(plan: &'a Plan, name: &str) -> Option<&'a str> {
 /// The memory limit of a workload, if it is in bytes and all variants have the same.
 fn common_maxmemory(plan: &Plan) -> Option<u64> {
     let variants = plan.variants.iter().enumerate();
-    common(variants.map(
-        |(index, variant)| match total_capacity(plan.of_variant(index), variant) {
+    common(variants.map(|(index, variant)| {
+        match eviction::total_limit(plan.of_variant(index), variant) {
             Ok(Capacity::Bytes(bytes)) => Some(bytes),
             _ => None,
-        },
-    ))
+        }
+    }))
 }
 
 fn common<T: Copy + PartialEq>(mut values: impl Iterator<Item = Option<T>>) -> Option<T> {

@@ -142,17 +142,19 @@ impl PatternRules {
         options
     }
 
-    /// Whether an option matches some of the `names`, but not their whole `pattern`.
-    pub(crate) fn splits(&self, pattern: &str, names: &[Vec<u8>]) -> bool {
-        let mut others = self
-            .0
-            .iter()
-            .filter(|(_, given, _)| !covers(given, pattern));
-        others.any(|(_, given, _)| {
-            names
-                .iter()
-                .any(|name| glob::matches(given.as_bytes(), name))
-        })
+    /// Divides a `pattern` where options match only some of its `names`. Returns the pattern of each part with its share.
+    pub(crate) fn parts(&self, pattern: &str, names: &[Vec<u8>]) -> BTreeMap<String, f64> {
+        let mut counts = BTreeMap::<&str, f64>::new();
+        for name in names {
+            let mut given = self.0.iter().map(|(_, given, _)| given.as_str());
+            let within = given
+                .find(|given| !covers(given, pattern) && glob::matches(given.as_bytes(), name));
+            *counts.entry(within.unwrap_or(pattern)).or_default() += 1.0;
+        }
+        counts
+            .into_iter()
+            .map(|(part, count)| (part.to_owned(), count / names.len() as f64))
+            .collect()
     }
 
     /// Checks that each option has matched one of the `patterns`. Only `--growth` may be left without effect, because the question

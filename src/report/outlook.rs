@@ -343,6 +343,9 @@ impl<'a> Prediction<'a> {
         let (size, [(best, better), (rival, worse)]) = *clear.or(all.first())?;
         let size = self.of_size(size).next()?.size_name();
         let [better, worse] = [better, worse].map(|hit_ratio| words::hit_ratio(hit_ratio.value));
+        if let Some(reason) = &self.outlook.unranked {
+            return Some(reason.clone());
+        }
         Some(match clear {
             _ if self.outlook.caveat.is_some() => {
                 "These sources cannot tell which policy is better.".to_owned()
@@ -588,6 +591,7 @@ mod tests {
             }
         };
         Outlook {
+            unranked: None,
             has_model: true,
             policy: Some("allkeys-lru".to_owned()),
             maxmemory_bytes: Some(100 << 20),

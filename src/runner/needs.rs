@@ -228,14 +228,10 @@ fn server_bytes(plan: &Plan, keys: Keys) -> Option<f64> {
 }
 
 fn maxmemory(plan: &Plan, variant: &Variant) -> Option<u64> {
-    if let Capacity::Bytes(bytes) = plan.capacity {
-        return Some(bytes);
+    match workload::eviction::written_limit(plan, variant) {
+        Capacity::Bytes(bytes) => Some(bytes),
+        Capacity::Keys(_) | Capacity::AsConfigured => None,
     }
-    let mut directives = variant.directives.iter().chain(&plan.directives);
-    let directive = directives.find(|directive| directive.name == "maxmemory")?;
-    let bytes = directive.value.parse().ok();
-    let bytes = bytes.or_else(|| workload::bytes(&directive.value).ok());
-    bytes.filter(|bytes| *bytes > 0)
 }
 
 /// Each thread records the accesses to all keys, and the score sorts copies of them in several orders.

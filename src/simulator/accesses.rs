@@ -3,10 +3,9 @@
 use super::error::SimulateError;
 use super::executor::{Executor, Unlimited};
 use super::key_sampling::KeySampling;
-use super::operations::KeyForms;
 use super::plan_requests::PlanRequests;
 use super::plan_steps::PlanSteps;
-use super::reading::has_log;
+use super::reading::{executes, has_log};
 use super::request::{KEEP, Kind, Request};
 use super::value_sizes::ValueSizes;
 use cachebench_model::plan::Plan;
@@ -63,8 +62,7 @@ pub fn for_each_chunk(
 ) -> Result<(), SimulateError> {
     let mut sizes = ValueSizes::new(plan, Some(server), true);
     sizes.keeps_unknown = true;
-    // Only the command itself tells the name of a key with a random number.
-    if has_log(plan) || plan.key_traffic.is_none() && KeyForms::of(plan).are_random() {
+    if executes(plan, true) {
         return execute_all(plan, traces, sizes, classes, accept);
     }
     let mut requests = PlanRequests::new(plan, traces, sizes);

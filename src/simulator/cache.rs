@@ -9,7 +9,7 @@ use super::executor::{Change, Holder};
 use super::late_writes::LateWrites;
 use super::lifetimes::{Cycle, Lifetimes};
 use super::memcached::{Room, Slabs};
-use super::request::{AHEAD, KEEP, Kind, NEVER, Request};
+use super::request::{AHEAD, Accesses, KEEP, Kind, NEVER, Request};
 use super::server_policy::ServerPolicy;
 use super::setting::{CacheSize, Policy};
 use super::steps::Writes;
@@ -89,7 +89,11 @@ impl<P: SimulatedEviction> Run for P {
                 self.prefetch(later.key);
             }
             match room {
-                Some(room) if request.kind == Kind::ReadAndFill && !cache.has_ttls => {
+                Some(room)
+                    if request.kind == Kind::ReadAndFill
+                        && request.accesses == Accesses::ONE_COMMAND
+                        && !cache.has_ttls =>
+                {
                     cache.read_and_fill(self, request, room);
                 }
                 _ => cache.process(self, request),
@@ -277,6 +281,13 @@ impl SimulatedCache {
         let keys = 0..accesses.keys().len() as u32;
         let present = keys.map(|key| Some(self.has(key)));
         Some((accesses, present.collect()))
+    }
+
+    /// The number and the memory of each key that takes memory, if the size of the cache is in bytes.
+    pub(super) fn stored(&self) -> impl Iterator<Item = (u32, u32)> {
+        (0..)
+            .zip(self.cache.bytes.iter().copied())
+            .filter(|(key, _)| self.policy.has(*key))
     }
 
     pub(super) fn run(&mut self, requests: &[Request]) {
@@ -570,7 +581,7 @@ impl Cache {
 
     #[inline(always)]
     fn access(&mut self, policy: &mut impl SimulatedEviction, request: &Request) {
-        policy.on_access(request.key);
+        (0..request.accesses.of_existing_key()).for_each(|_| policy.on_access(request.key));
         if let Some(slabs) = &mut self.slabs {
             slabs.read(request.key, self.now_ms);
         }
@@ -605,6 +616,9 @@ impl Cache {
             self.make_room(policy, 0);
         }
         self.note_peak();
+        if request.accesses.of_new_key() > 0 && policy.contains(request.key) {
+            (0..request.accesses.of_new_key()).for_each(|_| policy.on_access(request.key));
+        }
     }
 
     #[inline]
@@ -790,6 +804,7 @@ mod tests {
                 kind,
                 class: 0,
                 batch: 0,
+                accesses: crate::request::Accesses::ONE_COMMAND,
             }]);
         }
         (0..3).find(|key| !cache.policy.has(*key))

@@ -1,5 +1,6 @@
 //! All caches of a simulation, which process the same requests on several threads.
 
+use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 use std::thread::{self, available_parallelism};
 
@@ -15,10 +16,12 @@ use super::optimal::OptimalCaches;
 use super::plan_requests::{self, PlanRequests};
 use super::request::Request;
 use super::timelines::Timelines;
+use super::unmodelled::LazyFreeing;
 use super::value_sizes::ValueSizes;
 use super::variants::expire_cycle;
 use super::{CacheSetting, CacheSize, Counts, OnProgress, Policy, Processed, SimulateError, Turn};
-use cachebench_model::plan::{Plan, Space};
+use cachebench_model::ServerMemoryExt as _;
+use cachebench_model::plan::{Operation, Plan, Space};
 use cachebench_traces::Traces;
 use cachebench_traces::trace::TraceError;
 
@@ -152,10 +155,16 @@ pub(super) fn run(
         requests.expiry = None;
     }
     let mut turns = Vec::new();
+    let reserved = Vec::from_iter(
+        bytes_for_commands(plan, &requests.sizes).map(|bytes| sampling.share_of(bytes)),
+    );
     while let Some(phase) = requests.next_turn().map_err(SimulateError::Trace)? {
         for cache in caches.iter_mut() {
             match cache {
-                Simulated::One(_, cache) => cache.enter(phase, requests.began_ms()),
+                Simulated::One(_, cache) => {
+                    cache.enter(phase, requests.began_ms());
+                    cache.reserve(reserved[phase]);
+                }
                 Simulated::Lru(_, curve) => curve.enter(phase, requests.began_ms()),
                 Simulated::Optimal(..) => {}
             }
@@ -171,13 +180,47 @@ pub(super) fn run(
         });
     }
     Ok(Some(Processed {
+        warnings: lazy_freeing(plan, &requests, caches),
         turns,
         end_ms: requests.end_ms(),
         keys: requests.keys(),
         sizes: requests.sizes,
         coverage: Vec::new(),
-        warnings: Vec::new(),
     }))
+}
+
+/// For each phase, the memory of a server's statistics of the commands up to it.
+fn bytes_for_commands(plan: &Plan, sizes: &ValueSizes) -> impl Iterator<Item = u64> {
+    let mut commands = BTreeSet::new();
+    plan.phases.iter().map(move |phase| {
+        let generated = phase.load().filter(|load| load.recorded.is_none());
+        commands.extend(
+            generated
+                .into_iter()
+                .flat_map(|load| &load.operations)
+                .map(Operation::command),
+        );
+        sizes
+            .server
+            .map_or(0, |server| server.bytes_for_commands(commands.len() as u64))
+    })
+}
+
+fn lazy_freeing(plan: &Plan, requests: &PlanRequests<'_>, caches: &[Simulated]) -> Vec<String> {
+    let warning = |cache: &Simulated| match cache {
+        Simulated::One(index, cache) if cache.counts().evicted > 0 => {
+            let directives =
+                [&plan.directives[..], &plan.variants.get(*index)?.directives].concat();
+            let mut freeing = LazyFreeing::of(requests.sizes.server, &directives);
+            requests
+                .effects
+                .created()
+                .for_each(|key| freeing.note_eviction(|| Some(key)));
+            freeing.warning().map(str::to_owned)
+        }
+        _ => None,
+    };
+    Vec::from_iter(caches.iter().find_map(warning))
 }
 
 fn must_part(requests: &PlanRequests<'_>, caches: &[Simulated]) -> bool {

@@ -1,6 +1,6 @@
 //! Executes steps for one cache, and tells the cache what they do to its keys.
 
-use super::request::{AHEAD, KEEP, Kind, NEVER, Request, ttl};
+use super::request::{AHEAD, Accesses, KEEP, Kind, NEVER, Request, ttl};
 use super::steps::{CommandStep, Reads, Role, Step, Steps, UNNAMED, Writes};
 use super::unmodelled::LazyFreeing;
 use cachebench_model::plan::{Directive, FollowUpCondition};
@@ -17,7 +17,7 @@ pub(super) trait Holder {
     /// Whether a read would find the key.
     fn has(&self, key: u32) -> bool;
 
-    fn advance_to(&mut self, now_ms: u64);
+    fn advance_to(&mut self, _now_ms: u64) {}
 
     /// Starts to load what it knows of a key into the processor's cache.
     fn prefetch(&self, _key: u32) {}
@@ -26,10 +26,14 @@ pub(super) trait Holder {
     fn apply(&mut self, request: &Request, change: Change);
 
     /// Evicts keys before a command whose arguments take this memory. Returns whether the cache is still above its size.
-    fn lacks_memory(&mut self, argument_bytes: u32) -> bool;
+    fn lacks_memory(&mut self, _argument_bytes: u32) -> bool {
+        false
+    }
 
     /// Returns a key that was evicted, and was not returned yet.
-    fn take_evicted(&mut self) -> Option<u32>;
+    fn take_evicted(&mut self) -> Option<u32> {
+        None
+    }
 
     /// Does `work` without counting its writes as requests.
     fn uncounted(&mut self, work: impl FnOnce(&mut Self)) {
@@ -76,6 +80,8 @@ pub(super) struct Executor {
     /// Whether a script has written a key that its call does not name. The cache does not know such keys.
     pub(super) has_unknown_keys: bool,
     pub(super) lazy_freeing: LazyFreeing,
+    /// The number of error replies.
+    pub(super) errors: u64,
 }
 
 impl Executor {
@@ -88,6 +94,7 @@ impl Executor {
             outcomes: Vec::new(),
             of_logs: Vec::new(),
             has_unknown_keys: false,
+            errors: 0,
             lazy_freeing,
         }
     }
@@ -175,13 +182,7 @@ impl Executor {
         holder.advance_to(at_ms);
         self.store.advance_to(at_ms, &steps.keys);
         if !self.store.events.is_empty() {
-            let role = Role {
-                reads: Reads::None,
-                writes: Writes::OnlyTtl,
-                requested: None,
-                no_field: None,
-            };
-            self.pass_on_events(holder, (at_ms, 0), role, steps);
+            self.pass_on_events(holder, (at_ms, 0), Role::UNCOUNTED, steps);
         }
     }
 
@@ -336,6 +337,7 @@ impl Executor {
             }
             _ => {}
         }
+        self.errors += u64::from(is_error);
         self.outcomes.extend(is_error.then_some(Outcome::Failed));
         self.pass_on_events(holder, (step.at_ms, step.batch), step.role, steps);
     }
@@ -439,6 +441,7 @@ fn request((at_ms, batch): (u64, u8), key: u32, kind: Kind) -> Request {
         kind,
         class: 0,
         batch,
+        accesses: Accesses::ONE_COMMAND,
     }
 }
 
@@ -500,15 +503,5 @@ impl Holder for Unlimited {
         if request.kind != Kind::ReadAndFill {
             self.requests.push(Request { kind, ..*request });
         }
-    }
-
-    fn advance_to(&mut self, _: u64) {}
-
-    fn lacks_memory(&mut self, _: u32) -> bool {
-        false
-    }
-
-    fn take_evicted(&mut self) -> Option<u32> {
-        None
     }
 }

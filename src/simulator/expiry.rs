@@ -2,7 +2,7 @@
 //!
 //! A cache that evicts writes keys again at other times, so it has deadlines of its own: see `lifetimes.rs`.
 
-use super::request::{KEEP, Kind, NEVER, Request};
+use super::request::{Accesses, KEEP, Kind, NEVER, Request};
 use cachebench_traces::execution::Deadlines;
 
 /// When the keys of a simulation expire.
@@ -26,6 +26,7 @@ impl Expiry {
                     kind: Kind::Expire,
                     class: 0,
                     batch: 0,
+                    accesses: Accesses::ONE_COMMAND,
                 });
             }
             self.note(&request);
@@ -61,6 +62,7 @@ mod tests {
             kind,
             class: 0,
             batch: 0,
+            accesses: crate::request::Accesses::ONE_COMMAND,
         }
     }
 

@@ -1,23 +1,30 @@
 //! Converts the generated requests of a phase to steps. The commands are those that a run sends.
 
-use super::request::{KEEP, Kind, Request};
+use std::rc::Rc;
+
+use super::key_forms::named_keys;
+use super::key_sampling::KeySampling;
+use super::request::{Accesses, KEEP, Kind, Request};
 use super::steps::{Reads, Role, Step, Steps, Writes};
 use super::timing::GeneratedClock;
 use super::value_sizes::ValueSizes;
 use cachebench_model::command_table::Command;
-use cachebench_model::plan::{Effect, FollowUpCondition, Load, Operation};
+use cachebench_model::plan::{Effect, FollowUpCondition, Operation};
 use cachebench_traces::execution::Executable;
 use cachebench_traffic::belady::Use;
 use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
 use cachebench_traffic::phase::regenerated_commands::RegeneratedCommands;
+use cachebench_traffic::rng::mix;
 use cachebench_traffic::{KeyNames, ValueGenerator};
 use cachebench_workload::commands::effect_of;
 
 /// The requests of a phase without a trace.
-pub(super) struct GeneratedSteps<'a> {
-    load: &'a Load,
+pub(super) struct GeneratedSteps {
+    operations: Rc<[Operation]>,
     commands: RegeneratedCommands,
     pub(super) clock: GeneratedClock,
+    /// The requests for other keys are left out, whichever keys their commands name.
+    pub(super) requested: KeySampling,
     names: KeyNames,
     values: ValueGenerator,
     /// Buffers for the keys of a request, and for an encoded command.
@@ -34,12 +41,13 @@ struct Sent<'k> {
     is_after_miss: bool,
 }
 
-impl<'a> GeneratedSteps<'a> {
-    pub(super) fn new(traffic: &PhaseTraffic<'a>, clock: GeneratedClock) -> Self {
+impl GeneratedSteps {
+    pub(super) fn new(traffic: &PhaseTraffic<'_>, clock: GeneratedClock) -> Self {
         Self {
-            load: traffic.load,
+            operations: traffic.load.operations.as_slice().into(),
             commands: RegeneratedCommands::new(traffic),
             clock,
+            requested: KeySampling::new(1.0),
             names: KeyNames::new(traffic.keys),
             values: ValueGenerator::of(traffic.keys, traffic.values, traffic.seed),
             keys: Vec::new(),
@@ -51,19 +59,54 @@ impl<'a> GeneratedSteps<'a> {
     pub(super) fn read(&mut self, steps: &mut Steps, sizes: &ValueSizes) {
         let mut keys = std::mem::take(&mut self.keys);
         while !steps.is_full() && self.clock.next().is_some() {
-            let sent = Sent {
-                operation: self.commands.draw(&mut keys),
-                keys: &keys,
-                is_after_miss: false,
-            };
-            self.add(sent, steps, sizes);
+            let operation = self.commands.draw(&mut keys);
+            if !self.requested.is_exact() {
+                keys.retain(|key| self.requested.contains(mix(*key)));
+            }
+            if !keys.is_empty() {
+                self.add_request(operation, &keys, steps, sizes);
+            }
         }
         self.keys = keys;
     }
 
+    pub(super) fn add_request(
+        &mut self,
+        operation: usize,
+        keys: &[u64],
+        steps: &mut Steps,
+        sizes: &ValueSizes,
+    ) {
+        self.add(
+            Sent {
+                operation,
+                keys,
+                is_after_miss: false,
+            },
+            steps,
+            sizes,
+        );
+    }
+
+    /// The names of the keys in the command of an operation for `key`. An unknown command is taken to use that key itself.
+    pub(super) fn key_names(&mut self, operation: usize, key: u64) -> Vec<Vec<u8>> {
+        self.encoded.clear();
+        let names = named_keys(
+            &self
+                .commands
+                .words(operation, &[key], false, &mut self.encoded),
+        );
+        if names.is_empty() {
+            vec![self.name(key)]
+        } else {
+            names
+        }
+    }
+
     /// Adds a request, and those that may follow its reply.
     fn add(&mut self, sent: Sent<'_>, steps: &mut Steps, sizes: &ValueSizes) {
-        let Some(operation) = self.load.operations.get(sent.operation) else {
+        let operations = Rc::clone(&self.operations);
+        let Some(operation) = operations.get(sent.operation) else {
             return;
         };
         let used = used(operation.effect);
@@ -109,7 +152,7 @@ impl<'a> GeneratedSteps<'a> {
     /// Adds a request that the embedded server cannot execute, as what the workload says that it does to a whole key. Returns
     /// whether it was added.
     fn add_by_effect(
-        &self,
+        &mut self,
         operation: &Operation,
         sent: Sent<'_>,
         steps: &mut Steps,
@@ -118,7 +161,7 @@ impl<'a> GeneratedSteps<'a> {
         let (Some(used), Some(requested)) = (used(operation.effect), sent.keys.first()) else {
             return false;
         };
-        let name = self.name(*requested);
+        let name = self.key_names(sent.operation, *requested).swap_remove(0);
         let Some(key) = steps.simulated(0, &name) else {
             return false;
         };
@@ -132,6 +175,7 @@ impl<'a> GeneratedSteps<'a> {
             kind: Kind::of(Some(used), false, false),
             class: 0,
             batch: self.clock.progress.batch(),
+            accesses: Accesses::ONE_COMMAND,
         };
         steps.list.push(Step::String(request, length as u32));
         true

@@ -361,6 +361,7 @@ mod tests {
             kind: Kind::ReadAndFill,
             class: 0,
             batch: 0,
+            accesses: crate::request::Accesses::ONE_COMMAND,
         }
     }
 

@@ -55,14 +55,6 @@ pub(super) fn is_memcached(plan: &Plan, setting: CacheSetting) -> bool {
         )
 }
 
-/// Reads the option `memory-limit`, in which a number without a unit means megabytes.
-pub(super) fn limit_bytes(text: &str) -> Result<u64, String> {
-    (text.parse::<u64>()).map_or_else(
-        |_| workload::bytes(text),
-        |pages| Ok(pages.saturating_mul(PAGE_BYTES)),
-    )
-}
-
 impl Slabs {
     /// The size in `setting` is that for this `share` of the keys.
     pub(super) fn of(

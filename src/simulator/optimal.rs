@@ -105,6 +105,7 @@ mod tests {
                 kind: Kind::ReadAndFill,
                 class: 0,
                 batch: 0,
+                accesses: crate::request::Accesses::ONE_COMMAND,
             };
             caches.run(&keys.map(read));
             caches.end_phase();
@@ -118,6 +119,7 @@ mod tests {
             kind: Kind::Read,
             class: 0,
             batch: 0,
+            accesses: crate::request::Accesses::ONE_COMMAND,
         };
         caches.run(&[missing, missing]);
         caches.end_phase();

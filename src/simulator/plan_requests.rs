@@ -1,21 +1,20 @@
 //! Generates or reads the requests of a plan whose commands need not be executed, phase by phase.
 
-use std::ops::ControlFlow;
+use std::ops::{ControlFlow, Range};
 
 use super::accesses::Classify;
 use super::expiry::Expiry;
+use super::key_effects::{KeyEffects, space_ranges};
+use super::key_forms::KeyForms;
 use super::key_sampling::KeySampling;
-use super::operations::{KeyForms, NewTtl, Step, steps_of_traffic};
 use super::read_ahead;
-use super::request::{KEEP, Kind, NEVER, Request, ttl};
-use super::timing::{GeneratedClock, Progress, ReplayClock, closed_loop_rate};
+use super::request::{Accesses, KEEP, Kind, NEVER, Request, ttl};
+use super::timing::{GeneratedClock, Progress, ReplayClock, closed_loop_rate_of};
 use super::trace_keys::TraceKeys;
 use super::turns::{self, Turns};
 use super::value_sizes::ValueSizes;
 use cachebench_model::OperationExt as _;
-use cachebench_model::plan::{
-    Effect, FollowUpCondition, KeyTraffic, Load, Plan, RecordedTrace, Ttl,
-};
+use cachebench_model::plan::{Effect, FollowUpCondition, Load, Plan, RecordedTrace, Ttl};
 use cachebench_traces::KeyUseExt as _;
 use cachebench_traces::Traces;
 use cachebench_traces::key_uses;
@@ -46,19 +45,20 @@ pub(super) struct PlanRequests<'a> {
     pub(super) sizes: ValueSizes,
     names: KeyNames,
     forms: KeyForms,
+    pub(super) effects: KeyEffects,
     values: ValueGenerator,
     classes: Option<Classify<'a>>,
     name: Vec<u8>,
-    turns: Turns<'a, Source<'a>>,
+    turns: Turns<'a, Source>,
     births: Births,
 }
 
-enum Source<'a> {
+enum Source {
     Trace(Box<TraceSource>),
-    Generated(Box<GeneratedSource<'a>>),
+    Generated(Box<GeneratedSource>),
 }
 
-impl turns::Source for Source<'_> {
+impl turns::Source for Source {
     fn progress(&mut self) -> &mut Progress {
         match self {
             Self::Trace(source) => &mut source.replay.clock.progress,
@@ -78,15 +78,32 @@ struct Replay {
     fills: bool,
 }
 
-struct GeneratedSource<'a> {
+struct GeneratedSource {
     requests: RegeneratedRequests,
-    /// For each operation, what it does to each of its keys.
+    /// For each operation, its requests for the keys of all key spaces.
     steps: Vec<Vec<Step>>,
     /// For each operation, whether its reads and those of its followers count in the byte miss ratio.
     weighs: Vec<bool>,
-    load: &'a Load,
     stream: Stream,
     clock: GeneratedClock,
+}
+
+/// A request that a cache gets if an operation requests one of some keys.
+struct Step {
+    requested: Range<u64>,
+    /// The number of its key is `first + stride * requested`.
+    first: u64,
+    stride: u64,
+    shape: usize,
+    kind: Kind,
+    ttl: NewTtl,
+    accesses: Accesses,
+}
+
+enum NewTtl {
+    /// As in [`Request::ttl_ms`].
+    Fixed(u32),
+    Drawn(TtlDistribution),
 }
 
 impl<'a> PlanRequests<'a> {
@@ -101,6 +118,7 @@ impl<'a> PlanRequests<'a> {
             sampling: KeySampling::new(1.0),
             expiry: Some(Expiry::default()),
             has_ttl: false,
+            effects: KeyEffects::of(plan, sizes.server),
             sizes,
             names: KeyNames::new(&plan.keys),
             forms: KeyForms::of(plan),
@@ -188,7 +206,7 @@ impl<'a> PlanRequests<'a> {
         load: &Load,
         recorded: &RecordedTrace,
         began_ms: u64,
-    ) -> Result<Source<'a>, String> {
+    ) -> Result<Source, String> {
         Ok(Source::Trace(Box::new(TraceSource {
             trace: read_ahead::open(recorded, self.traces)?,
             replay: Replay {
@@ -198,31 +216,44 @@ impl<'a> PlanRequests<'a> {
         })))
     }
 
-    fn generated(&self, load: &'a Load, index: usize, began_ms: u64) -> Source<'a> {
-        let of_keys = self.plan.key_traffic.as_ref();
-        let of_keys = of_keys.filter(|traffic| traffic.requests_before(index).is_some());
-        let rate = of_keys.filter(|_| !self.plan.has_given_rate());
-        let rate = rate.map_or_else(|| closed_loop_rate(self.plan), KeyTraffic::rate);
-        let rate = self
-            .plan
-            .key_fill(index)
-            .map_or(rate, |fill| fill.nominal_rate);
+    fn generated(&self, load: &'a Load, index: usize, began_ms: u64) -> Source {
+        let rate = closed_loop_rate_of(self.plan, index);
         let traffic = PhaseTraffic::of(self.plan, load, index, 0, 1).after(&self.births);
         let clock = GeneratedClock::new(load, rate, traffic.arrivals(), began_ms);
         Source::Generated(Box::new(GeneratedSource {
             requests: RegeneratedRequests::of(&traffic, &[clock.progress.left]),
-            steps: match of_keys {
-                Some(of_keys) => steps_of_traffic(of_keys, load.operations.len()),
-                None => self.forms.steps(load),
-            },
+            steps: (0..load.operations.len())
+                .map(|operation| self.steps(index, operation))
+                .collect(),
             weighs: (0..load.operations.len())
                 .map(|first| reads_whole_values(load, first))
                 .collect(),
-            load,
-
             stream: Stream::of_numbers(self.plan.seed, 0, index as u64, 0),
             clock,
         }))
+    }
+
+    fn steps(&self, phase: usize, operation: usize) -> Vec<Step> {
+        let mut all = Vec::new();
+        for (space, requested) in space_ranges(self.plan).into_iter().enumerate() {
+            for effect in self.effects.of_request(phase, operation, space) {
+                let form = &self.effects.shapes[effect.shape].form;
+                all.extend(effect.steps().into_iter().flatten().map(|step| Step {
+                    requested: requested.clone(),
+                    first: form.first,
+                    stride: (!form.is_constant()).into(),
+                    shape: effect.shape,
+                    kind: step.kind,
+                    ttl: match step.ttl {
+                        None => NewTtl::Fixed(KEEP),
+                        Some(Ttl::None) => NewTtl::Fixed(NEVER),
+                        Some(ttl) => NewTtl::Drawn(TtlDistribution::new(ttl)),
+                    },
+                    accesses: step.accesses,
+                }));
+            }
+        }
+        all
     }
 
     /// Replaces `chunk` by the next requests of the turn. The result is empty at the end of the turn.
@@ -306,16 +337,20 @@ impl<'a> PlanRequests<'a> {
         }
     }
 
-    fn generate(&mut self, source: &mut GeneratedSource<'a>, chunk: &mut Vec<Request>) {
+    fn generate(&mut self, source: &mut GeneratedSource, chunk: &mut Vec<Request>) {
         while chunk.len() < CHUNK
             && (!source.requests.begins_request() || source.clock.next().is_some())
             && let Some((requested, _)) = source.requests.next()
         {
             let (at_ms, batch) = (source.clock.progress.now_ms, source.clock.progress.batch());
             let steps = source.steps.get(source.requests.operation());
-            for step in steps.into_iter().flatten() {
+            for step in steps
+                .into_iter()
+                .flatten()
+                .filter(|step| step.requested.contains(&requested))
+            {
                 self.sampling.count(step.kind.used());
-                let key = step.key(requested);
+                let key = step.first + step.stride * requested;
                 let is_sampled = self.sampling.is_exact() || {
                     let hash = self.hash(key);
                     self.sampling.contains(hash)
@@ -323,52 +358,29 @@ impl<'a> PlanRequests<'a> {
                 if !is_sampled {
                     continue;
                 }
-                let of_space = source
-                    .load
-                    .options
-                    .ttl_of(requested, &self.plan.keys.spaces);
-                let ttl_ms = match (step.ttl, of_space.unwrap_or(source.load.ttl)) {
-                    (NewTtl::Kept, _) => None,
-                    (NewTtl::Fixed(ttl_ms), _) => Some(ttl_ms),
-                    (NewTtl::Between(min, max), _) => Some(
-                        TtlDistribution::new(Ttl::Uniform { min, max }).draw_ms(&mut source.stream),
-                    ),
-                    (NewTtl::OfPhase, Ttl::None) => Some(0),
-                    (NewTtl::OfPhase, ttl) => {
-                        Some(TtlDistribution::new(ttl).draw_ms(&mut source.stream))
-                    }
+                let ttl_ms = match &step.ttl {
+                    NewTtl::Fixed(ttl_ms) => *ttl_ms,
+                    NewTtl::Drawn(ttls) => ttl(Some(ttls.draw_ms(&mut source.stream))),
                 };
-                let has_ttl = ttl_ms.is_some_and(|ttl_ms| ttl_ms > 0);
+                let has_ttl = !matches!(ttl_ms, NEVER | KEEP);
                 self.has_ttl |= has_ttl;
                 let value_bytes = self.values.length(requested) as u32;
                 let weighs = source.weighs.get(source.requests.operation()) == Some(&true);
                 chunk.push(Request {
                     at_ms,
                     key: key as u32,
-                    bytes: self.generated_bytes(requested, value_bytes.into(), has_ttl),
+                    bytes: self
+                        .effects
+                        .bytes(step.shape, requested, value_bytes.into(), has_ttl),
                     value_bytes: if weighs { value_bytes } else { 0 },
-                    ttl_ms: ttl(ttl_ms),
+                    ttl_ms,
                     kind: step.kind,
                     class: self.class(Key::Id(key)),
                     batch,
+                    accesses: step.accesses,
                 });
             }
         }
-    }
-
-    /// Returns the memory of a generated key with its value.
-    fn generated_bytes(&self, key: u64, value_bytes: u64, has_ttl: bool) -> u32 {
-        let name_bytes = self.names.length(key) as u64;
-        if let Some(space) = self
-            .plan
-            .key_traffic
-            .as_ref()
-            .and_then(|traffic| traffic.space_of(key))
-        {
-            let bytes = space.data_bytes(value_bytes);
-            return self.sizes.key_bytes(name_bytes, bytes, has_ttl);
-        }
-        self.sizes.key_bytes(name_bytes, value_bytes, has_ttl)
     }
 }
 
@@ -473,6 +485,7 @@ impl Conversion<'_, '_> {
             kind,
             class: requests.class(one.key),
             batch: self.replay.clock.progress.batch(),
+            accesses: Accesses::ONE_COMMAND,
         });
     }
 }

@@ -11,7 +11,7 @@ use super::plan_requests::fills;
 use super::read_ahead;
 use super::recorded_steps::{Defaults, RecordedSteps};
 use super::steps::{SharedKeys, Steps};
-use super::timing::{GeneratedClock, Progress, ReplayClock, closed_loop_rate};
+use super::timing::{GeneratedClock, Progress, ReplayClock, closed_loop_rate_of};
 use super::turns::{self, Turns};
 use super::value_sizes::ValueSizes;
 use cachebench_model::plan::{PhaseEnd, Plan};
@@ -19,7 +19,7 @@ use cachebench_traces::Traces;
 use cachebench_traces::reactions::Script;
 use cachebench_traces::trace::replayed::{Commands, Coverage};
 use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
-use cachebench_traffic::{KeyNames, ValueGenerator};
+use cachebench_traffic::{Births, KeyNames, ValueGenerator};
 
 /// The steps of a plan in virtual time.
 pub(super) struct PlanSteps<'a> {
@@ -28,17 +28,20 @@ pub(super) struct PlanSteps<'a> {
     pub(super) defaults: Defaults,
     /// Whether a replay begins by writing the keys that existed before its log.
     pub(super) has_initial_keys: bool,
-    turns: Turns<'a, Source<'a>>,
+    turns: Turns<'a, Source>,
+    births: Births,
+    /// See [`GeneratedSteps::requested`].
+    pub(super) requested: KeySampling,
     /// What was done with the records of the trace of each phase that has ended.
     pub(super) coverage: Vec<(usize, Coverage)>,
 }
 
-enum Source<'a> {
+enum Source {
     Recorded(Box<RecordedSteps>),
-    Generated(Box<GeneratedSteps<'a>>),
+    Generated(Box<GeneratedSteps>),
 }
 
-impl turns::Source for Source<'_> {
+impl turns::Source for Source {
     fn progress(&mut self) -> &mut Progress {
         match self {
             Self::Recorded(source) => &mut source.clock.progress,
@@ -71,6 +74,8 @@ impl<'a> PlanSteps<'a> {
             },
             has_initial_keys: true,
             turns: Turns::new(plan),
+            births: Births::default(),
+            requested: KeySampling::new(1.0),
             coverage: Vec::new(),
         }
     }
@@ -119,12 +124,16 @@ impl<'a> PlanSteps<'a> {
         let (plan, traces) = (self.plan, self.traces);
         let phase = self.turns.next(|index, load, began_ms| {
             let Some(recorded) = &load.recorded else {
-                let traffic = PhaseTraffic::of(plan, load, index, 0, 1);
-                let clock =
-                    GeneratedClock::new(load, closed_loop_rate(plan), traffic.arrivals(), began_ms);
-                return Ok(Source::Generated(Box::new(GeneratedSteps::new(
-                    &traffic, clock,
-                ))));
+                let traffic = PhaseTraffic::of(plan, load, index, 0, 1).after(&self.births);
+                let clock = GeneratedClock::new(
+                    load,
+                    closed_loop_rate_of(plan, index),
+                    traffic.arrivals(),
+                    began_ms,
+                );
+                let mut steps = GeneratedSteps::new(&traffic, clock);
+                steps.requested = self.requested;
+                return Ok(Source::Generated(Box::new(steps)));
             };
             let reactions = traces.reactions(load).map_err(SimulateError::Trace)?;
             // A phase that ends early must count the records up to its end.

@@ -1,7 +1,7 @@
 //! Converts the records of a trace to steps.
 
 use super::command_shape::{Meaning, Shape, Translation};
-use super::request::{KEEP, Kind, Request, ttl};
+use super::request::{Accesses, KEEP, Kind, Request, ttl};
 use super::steps::{Role, Step, Steps};
 use super::timing::ReplayClock;
 use super::value_sizes::ValueSizes;
@@ -353,6 +353,7 @@ impl Conversion<'_> {
             kind: string.kind,
             class: 0,
             batch: self.clock.progress.batch(),
+            accesses: Accesses::ONE_COMMAND,
         };
         if !matches!(string.kind, Kind::Read | Kind::Delete) {
             let sizes = &mut self.defaults.sizes;

@@ -31,6 +31,30 @@ pub struct Request {
     /// The same number for successive reads that are in flight together. If one of them misses, the write that follows comes too late
     /// for the others.
     pub(super) batch: u8,
+    pub(super) accesses: Accesses,
+}
+
+/// How often the commands of a request access its key, which is what LFU counts. Both numbers share the last free byte of a request.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Accesses(u8);
+
+impl Accesses {
+    pub const ONE_COMMAND: Self = Self(1);
+
+    pub(super) fn new(of_existing_key: u32, of_new_key: u32) -> Self {
+        Self((of_new_key.min(15) << 4 | of_existing_key.min(15)) as u8)
+    }
+
+    #[inline(always)]
+    pub fn of_existing_key(self) -> u32 {
+        (self.0 & 15).into()
+    }
+
+    /// The command that creates the key is no access.
+    #[inline(always)]
+    pub fn of_new_key(self) -> u32 {
+        (self.0 >> 4).into()
+    }
 }
 
 /// The value of `ttl_ms` for a request after which the key never expires.

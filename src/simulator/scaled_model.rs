@@ -4,9 +4,11 @@ use eviction::PolicyParameters;
 
 use super::cache::SimulatedCache;
 use super::executor::Holder as _;
-use super::request::{Kind, Request, ttl};
+use super::request::{Accesses, Kind, Request, ttl};
 use super::setting::{CacheSize, Policy};
+use cachebench_sizing::model::Commands;
 use cachebench_sizing::scaled_traffic::ScaledTraffic;
+use cachebench_traffic::rng::mix;
 
 /// Returns the misses of each pattern, or `None` for a policy that must know the future.
 pub fn misses(traffic: &ScaledTraffic, policy: &str) -> Option<Vec<u32>> {
@@ -19,7 +21,13 @@ pub fn misses(traffic: &ScaledTraffic, policy: &str) -> Option<Vec<u32>> {
     };
     let mut cache = SimulatedCache::new(policy, size, &PolicyParameters::default(), 1);
     let mut misses = vec![0; traffic.patterns];
-    for touch in &traffic.touches {
+    for (turn, touch) in (0..).zip(&traffic.touches) {
+        let commands = traffic
+            .commands
+            .get(usize::from(touch.pattern))
+            .unwrap_or(&Commands::ONE);
+        // A mean of 1.3 commands is a second one in three touches of ten.
+        let rounded = |mean: f64| (mean.max(1.0) + f64::from(mix(turn) as u8) / 256.0) as u32;
         cache.advance_to(touch.at_ms);
         let is_stored = cache.has(touch.key);
         if let Some(pattern) = touch.counts_for {
@@ -40,6 +48,7 @@ pub fn misses(traffic: &ScaledTraffic, policy: &str) -> Option<Vec<u32>> {
             kind,
             class: 0,
             batch: 0,
+            accesses: Accesses::new(rounded(commands.per_hit), rounded(commands.per_store) - 1),
         }]);
     }
     Some(misses)

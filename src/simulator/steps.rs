@@ -73,6 +73,15 @@ pub(super) struct Role {
     pub(super) no_field: Option<NoField>,
 }
 
+impl Role {
+    pub(super) const UNCOUNTED: Self = Self {
+        reads: Reads::None,
+        writes: Writes::OnlyTtl,
+        requested: None,
+        no_field: None,
+    };
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Reads {
     None,

@@ -21,6 +21,17 @@ pub fn closed_loop_rate(plan: &Plan) -> f64 {
     }
 }
 
+/// The [`closed_loop_rate`] of the phase with this index. Key spaces with traffic of their own have their rates.
+pub(super) fn closed_loop_rate_of(plan: &Plan, phase: usize) -> f64 {
+    match (plan.key_fill(phase), &plan.key_traffic) {
+        (Some(fill), _) => fill.nominal_rate,
+        (None, Some(traffic)) if plan.is_traffic_phase(phase) && !plan.has_given_rate() => {
+            traffic.rate()
+        }
+        _ => closed_loop_rate(plan),
+    }
+}
+
 /// Returns the number of requests of `load`. It is unknown for a trace and for a rate that changes.
 pub(super) fn planned_requests(plan: &Plan, load: &Load) -> Option<u64> {
     let rate = match load.pace {
@@ -62,7 +73,7 @@ pub(super) struct Progress {
 }
 
 impl Progress {
-    fn new(began_ms: u64, left: u64, in_flight: u64) -> Self {
+    pub(super) fn new(began_ms: u64, left: u64, in_flight: u64) -> Self {
         Self {
             now_ms: began_ms,
             next_ms: began_ms,

@@ -6,7 +6,6 @@ use super::caches::Simulated;
 use super::generated_steps::is_executed;
 use super::memcached::is_memcached;
 use super::passes::closed_loop_rates;
-use super::reading::has_inexact_phase;
 use super::variants::asks_for_memory;
 use super::{CacheSetting, CacheSize, Counts, bytes_of, empty_bytes};
 use cachebench_model::ClockKindExt as _;
@@ -41,7 +40,7 @@ pub(super) fn recording(
     let (remarks, mut warnings) = (look.warnings(), Vec::new());
     let mut plan = look.add_to(plan.clone());
     warnings.extend(about_workload(&plan));
-    warnings.extend(left_out(&plan, bytes_of(settings).1));
+    warnings.extend(left_out(&plan));
     warnings.extend(rejected(&plan, phases));
     plan.change_all(|own| own.expect.retain(|one| !is_about_speed(one)));
     let variants = plan.variants.iter().zip(settings).enumerate();
@@ -175,7 +174,7 @@ fn rejected(plan: &Plan, phases: &[Vec<Counts>]) -> Option<String> {
 }
 
 /// Returns a warning for the commands that a simulation does not execute, and for the expectations that it does not check.
-fn left_out(plan: &Plan, is_in_bytes: bool) -> impl Iterator<Item = String> {
+fn left_out(plan: &Plan) -> impl Iterator<Item = String> {
     let generated = plan.loads().filter(|load| load.recorded.is_none());
     let mut operations = generated.flat_map(|load| &load.operations);
     [
@@ -183,11 +182,6 @@ fn left_out(plan: &Plan, is_in_bytes: bool) -> impl Iterator<Item = String> {
             operations.any(|one| !is_executed(one)),
             "commands that the embedded server cannot execute, such as those of modules, EVALSHA and FCALL, were simulated as reads, \
              writes or deletions of a whole value, as their `effect` says; use `cachebench run` if they do more",
-        ),
-        (
-            plan.key_traffic.is_some() && has_inexact_phase(plan, is_in_bytes),
-            "beside a `traffic` phase, the `operations` of other phases were simulated as reads, writes or deletions of a whole value; \
-             use `cachebench run` if they do more",
         ),
         (
             plan.expect.iter().any(|one| one.variants.is_empty()),

@@ -143,6 +143,7 @@ mod tests {
             kind: Kind::Read,
             class: 0,
             batch: 0,
+            accesses: crate::request::Accesses::ONE_COMMAND,
         };
         let mut requests = [7, 0, 7, 900, 1 << 40, 900, 3, 0, 1 << 40].map(request);
         keys.complete(&mut requests);

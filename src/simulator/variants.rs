@@ -6,10 +6,10 @@ use eviction::{PolicyParameters, SimulatedPolicy};
 
 use super::accesses::count_sampled_keys;
 use super::error::SimulateError;
+use super::key_forms::KeyForms;
 use super::key_sampling::KeySampling;
 use super::lifetimes::Cycle;
 use super::memcached;
-use super::operations::KeyForms;
 use super::plan_steps::PlanSteps;
 use super::reading::has_log;
 use super::setting::{CacheSetting, CacheSize, Policy, UNLIMITED_BYTES};
@@ -201,44 +201,30 @@ pub fn of_workload(
         .collect()
 }
 
-/// The memory limit of all masters of a variant together.
-///
-/// # Errors
-///
-/// When the value of `maxmemory`, or of memcached's `memory-limit`, is not a size.
-pub fn total_capacity(plan: &Plan, variant: &Variant) -> Result<Capacity, SimulateError> {
-    let directive = |name: &str| directive(plan, variant, name);
-    let limit = directive("maxmemory")
-        .map(workload::bytes)
-        .or_else(|| directive("memory-limit").map(memcached::limit_bytes))
-        .transpose()
-        .map_err(SimulateError::Directive)?
-        .filter(|bytes| *bytes > 0)
-        .map(|bytes| bytes.saturating_mul(plan.masters_of(Some(variant))));
-    Ok(limit.map_or(plan.capacity, Capacity::Bytes))
-}
-
 fn of_variant(
     plan: &Plan,
     variant: &Variant,
     server: Option<ServerMemory>,
 ) -> Result<CacheSetting, SimulateError> {
-    let directive = |name: &str| directive(plan, variant, name);
-    let capacity = total_capacity(plan, variant)?;
-    let name = directive(POLICY).unwrap_or(match plan.is_on_memcached() {
-        true => LRU.name(),
-        false => "noeviction",
-    });
+    let capacity =
+        workload::eviction::total_limit(plan, variant).map_err(SimulateError::Directive)?;
     Ok(CacheSetting {
-        policy: Policy::named(name).map_err(SimulateError::Directive)?,
+        policy: Policy::named(workload::eviction::policy(plan, variant))
+            .map_err(SimulateError::Directive)?,
         size: size(capacity, server_of(plan, variant, server)),
-        parameters: PolicyParameters {
-            samples: number(directive("maxmemory-samples"), 5),
-            lfu_log_factor: number(directive("lfu-log-factor"), 10),
-            lfu_decay_time_min: number(directive("lfu-decay-time"), 1),
-            lru_clock_resolution_ms: number(directive("lru-clock-resolution"), 1000),
-        },
+        parameters: parameters(plan, variant),
     })
+}
+
+/// The directives that tune the eviction policy of a variant.
+pub fn parameters(plan: &Plan, variant: &Variant) -> PolicyParameters {
+    let directive = |name: &str| directive(plan, variant, name);
+    PolicyParameters {
+        samples: number(directive("maxmemory-samples"), 5),
+        lfu_log_factor: number(directive("lfu-log-factor"), 10),
+        lfu_decay_time_min: number(directive("lfu-decay-time"), 1),
+        lru_clock_resolution_ms: number(directive("lru-clock-resolution"), 1000),
+    }
 }
 
 /// Returns the server whose memory counts in a variant: that of its directive `memory-like`, or else `server`.

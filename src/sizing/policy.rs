@@ -13,6 +13,23 @@ impl Policy {
         Self("volatile-lru".to_owned())
     }
 
+    /// LRU among the keys that this policy may evict.
+    pub(crate) fn lru(&self) -> Self {
+        if self.evicts_only_with_ttl() {
+            Self::keys_with_ttl()
+        } else {
+            Self::all_keys()
+        }
+    }
+
+    pub(crate) fn lfu_among(names: &[String]) -> Option<Self> {
+        names
+            .iter()
+            .find(|name| name.ends_with("-lfu"))
+            .cloned()
+            .map(Self)
+    }
+
     /// A cache that evicts nothing has LRU's misses at the sizes at which it accepts all writes.
     pub(crate) fn replayed(&self) -> Self {
         if self.evicts_nothing() {

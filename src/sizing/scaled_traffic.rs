@@ -5,7 +5,7 @@
 use rand::rngs::Xoshiro256PlusPlus as Random;
 use rand::{RngExt as _, SeedableRng as _};
 
-use super::model::{Class, Pattern};
+use super::model::{Class, Commands, Pattern};
 use super::policy::Policy;
 
 /// The same model always gives the same answer.
@@ -27,6 +27,8 @@ const HOT_TOUCHES: [f64; 2] = [30.0, 4.0];
 pub struct Touch {
     pub at_ms: u64,
     pub key: u32,
+    /// Its place in [`ScaledTraffic::commands`].
+    pub pattern: u16,
     pub bytes: u32,
     /// 0 for none.
     pub ttl_ms: u64,
@@ -42,6 +44,7 @@ pub struct Touch {
 pub struct ScaledTraffic {
     pub touches: Vec<Touch>,
     pub patterns: usize,
+    pub commands: Vec<Commands>,
     pub cache_bytes: u64,
 }
 
@@ -52,6 +55,7 @@ pub(crate) fn can_simulate(replay: Replay, policy: &Policy) -> bool {
     let no_traffic = ScaledTraffic {
         touches: Vec::new(),
         patterns: 0,
+        commands: Vec::new(),
         cache_bytes: 1,
     };
     replay(&no_traffic, &policy.0).is_some()
@@ -103,6 +107,7 @@ impl ScaledTraffic {
             Touch {
                 at_ms: (1000.0 * f64::from(turn) / all_per_s) as u64,
                 key: *key,
+                pattern: index as u16,
                 bytes: sizes[index][*key as usize % sizes[index].len()],
                 ttl_ms: if expires {
                     (1000.0 * usage.ttl_s).ceil() as u64
@@ -121,6 +126,10 @@ impl ScaledTraffic {
         let traffic = Self {
             touches,
             patterns: patterns.len(),
+            commands: patterns
+                .iter()
+                .map(|pattern| pattern.usage.commands)
+                .collect(),
             cache_bytes: cache_bytes as u64,
         };
         (traffic, cached_keys * counted_s / age_s)

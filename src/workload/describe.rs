@@ -428,7 +428,7 @@ fn policy(plan: &Plan) -> Option<String> {
     }
     let mut chosen = Vec::new();
     for variant in &plan.variants {
-        let policy = warnings::directive(plan, variant, POLICY);
+        let policy = crate::eviction::directive(plan, variant, POLICY);
         chosen.extend(policy.filter(|policy| !chosen.contains(policy)));
     }
     Some(match plan.target {

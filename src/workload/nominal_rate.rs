@@ -7,10 +7,10 @@
 //! If keys can expire, all sizes get the slow rate. Otherwise a larger cache would see more requests
 //! within a TTL, and have more hits even if nothing is evicted.
 
-use super::warnings::directive;
-use super::{quantity, ttl};
+use super::eviction::written_limit;
+use super::ttl;
 use cachebench_model::plan::{
-    Action, Capacity, Operation, Phase, Plan, Rate, SizeDistribution, Values, Variant,
+    Action, Capacity, Operation, Phase, Plan, Rate, SizeDistribution, Values,
 };
 
 /// The rate for caches of up to [`SMALL_KEYS`] keys, which it fills in well under the minute after which LFU counters decay.
@@ -25,13 +25,19 @@ const KEY_BYTES: f64 = 64.0;
 pub fn assumed(plan: &Plan) -> f64 {
     for_caches(
         plan,
-        plan.variants.iter().map(|variant| limit(plan, variant)),
+        plan.variants
+            .iter()
+            .map(|variant| written_limit(plan, variant)),
     )
 }
 
 /// The rate of the virtual clock in the variant with this index. It is the same as if the variant ran alone.
 pub fn of_variant(plan: &Plan, index: usize) -> Option<f64> {
-    let limits = Vec::from_iter(plan.variants.iter().map(|variant| limit(plan, variant)));
+    let limits = Vec::from_iter(
+        plan.variants
+            .iter()
+            .map(|variant| written_limit(plan, variant)),
+    );
     of_cache(plan, &limits, index)
 }
 
@@ -43,13 +49,6 @@ pub fn of_cache(plan: &Plan, limits: &[Capacity], index: usize) -> Option<f64> {
     match is_assumed {
         true => Some(for_caches(plan, limits.get(index).copied().into_iter())),
         false => plan.nominal_rate,
-    }
-}
-
-pub fn limit(plan: &Plan, variant: &Variant) -> Capacity {
-    match directive(plan, variant, "maxmemory").map(quantity::bytes) {
-        Some(Ok(bytes)) if bytes > 0 => Capacity::Bytes(bytes),
-        _ => plan.capacity,
     }
 }
 

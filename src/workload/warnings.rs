@@ -5,13 +5,14 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use super::directives::NO_EVICTION;
+use super::eviction::{self, directive};
 use super::{commands, ttl};
 use cachebench_model::command_table::{Command, Flag};
 use cachebench_model::plan::Expectation;
 use cachebench_model::plan::metric::{AnyMetric, Topic};
 use cachebench_model::plan::{
-    Action, Capacity, ClockKind, Directive, GeneratedValues, Load, Operation, Phase, Plan,
-    SizeDistribution, Target, TraceFormat, Values, Variant,
+    Action, Capacity, ClockKind, GeneratedValues, Load, Operation, Phase, Plan, SizeDistribution,
+    Target, TraceFormat, Values, Variant,
 };
 use cachebench_model::{GeneratedValuesExt as _, OperationExt as _};
 use cachebench_support::words;
@@ -121,17 +122,6 @@ fn unknown_commands(plan: &Plan) -> BTreeSet<String> {
     unknown.map(warning).collect()
 }
 
-/// The value of the server directive `name` in a variant.
-pub fn directive<'a>(plan: &'a Plan, variant: &'a Variant, name: &str) -> Option<&'a str> {
-    let named = |directive: &&Directive| directive.name == name;
-    variant
-        .directives
-        .iter()
-        .chain(&plan.directives)
-        .find(named)
-        .map(|directive| directive.value.as_str())
-}
-
 /// The RDB files that the servers load at their start, if these exist.
 pub fn snapshots(plan: &Plan) -> impl Iterator<Item = PathBuf> {
     plan.variants.iter().filter_map(|variant| {
@@ -142,9 +132,7 @@ pub fn snapshots(plan: &Plan) -> impl Iterator<Item = PathBuf> {
 }
 
 fn lru_without_ticks(plan: &Plan) -> Option<String> {
-    let is_sampled_lru = |variant: &Variant| {
-        directive(plan, variant, "maxmemory-policy").is_some_and(|policy| policy.ends_with("-lru"))
-    };
+    let is_sampled_lru = |variant: &Variant| eviction::policy(plan, variant).ends_with("-lru");
     let loads = plan
         .phases
         .iter()
@@ -179,7 +167,7 @@ fn lru_without_ticks(plan: &Plan) -> Option<String> {
 }
 
 pub(super) fn is_limited(plan: &Plan, variant: &Variant) -> bool {
-    plan.capacity != Capacity::AsConfigured || directive(plan, variant, "maxmemory").is_some()
+    eviction::written_limit(plan, variant) != Capacity::AsConfigured
 }
 
 fn nothing_is_evicted(plan: &Plan) -> Option<String> {
@@ -197,9 +185,7 @@ fn nothing_is_evicted(plan: &Plan) -> Option<String> {
         return Some("the server has no memory limit, so it evicts no keys; write capacity: { keys: 6000 } or capacity: { bytes: \
             2mb }".to_owned());
     }
-    let evicts = |variant: &Variant| {
-        directive(plan, variant, "maxmemory-policy").is_some_and(|policy| policy != NO_EVICTION)
-    };
+    let evicts = |variant: &Variant| eviction::policy(plan, variant) != NO_EVICTION;
     if is_ours && plan.survival.probe && !plan.variants.iter().any(evicts) {
         return Some("no variant has an eviction policy, so the server evicts no keys; write one, as in compare: { \
             maxmemory-policy: [allkeys-lru] }".to_owned());

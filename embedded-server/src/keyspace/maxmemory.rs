@@ -8,6 +8,7 @@ use super::dict::Dict;
 use super::expire::REMOVAL_COST;
 use super::hash_table::Spot;
 use super::{Keyspace, RemovalReason};
+use eviction::{AccessHistory, MetadataKind};
 use eviction::{Candidate, EvictionPolicy, KeyRef, KeyScope, KeySource, Rng};
 
 /// The error for a command that needs memory while `maxmemory` is exceeded and no key can be evicted.
@@ -161,14 +162,27 @@ impl Keyspace {
     }
 
     /// Gives every key new access metadata after a change of the eviction policy, using the access history that the
-    /// `old` policy returns.
-    pub(super) fn convert_access_metadata(&mut self, old: &dyn EvictionPolicy) {
+    /// `old` policy returns. Between LRU and LFU, Redis converts nothing: the `new` policy reads the same 24 bits as its own.
+    pub(super) fn convert_access_metadata(&mut self, old: &dyn EvictionPolicy, new: MetadataKind) {
+        let misread_tick_ms = match (old.metadata_kind(), new) {
+            (MetadataKind::LruClock(_), MetadataKind::LfuCounter) => return,
+            (MetadataKind::LfuCounter, MetadataKind::LruClock(tick_ms)) => Some(u64::from(tick_ms)),
+            _ => None,
+        };
+        let history = |metadata: u32| match misread_tick_ms {
+            // Our LRU clock has 32 bits, so it would wrap around elsewhere.
+            Some(tick_ms) => AccessHistory {
+                idle_ms: self.evictor.history(metadata).idle_ms % (tick_ms << 24),
+                frequency: None,
+            },
+            None => old.history(metadata),
+        };
         // The keys with the longest idle time come first, since `allkeys-lru-exact` imports keys fastest in this order.
         let mut keys = Vec::with_capacity(self.dicts.iter().map(Dict::len).sum());
         for (number, dict) in self.dicts.iter().enumerate() {
             dict.for_each(|entry| {
                 keys.push((
-                    old.history(entry.access()),
+                    history(entry.access()),
                     Self::key_ref(number, dict.hash(entry.key())),
                 ))
             });

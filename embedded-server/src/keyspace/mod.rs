@@ -199,7 +199,8 @@ impl Keyspace {
             .evictor
             .reconfigure(settings.policy, settings.policy_parameters())
         {
-            self.convert_access_metadata(&*old);
+            let new = settings.policy.create(&settings.policy_parameters());
+            self.convert_access_metadata(&*old, new.metadata_kind());
         }
         self.notes_modifications = settings.policy.needs_modifications() || self.journal.is_some();
         self.settings = settings;

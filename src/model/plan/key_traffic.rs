@@ -185,21 +185,6 @@ impl SpaceTraffic {
             max: max.max(min),
         })
     }
-
-    /// The bytes that a key takes without its name if each of its values has `value` bytes. A collection counts as one listpack.
-    pub fn data_bytes(&self, value: u64) -> u64 {
-        // A listpack stores a length before and after each text. A hash adds `field0` to each value, a set `0:`, and a sorted set also
-        // a score.
-        let overhead = match self.key_type {
-            KeyType::String => return value,
-            KeyType::Counter => return 0,
-            KeyType::Hash => 10,
-            KeyType::List => 2,
-            KeyType::Set => 4,
-            KeyType::Zset => 6,
-        };
-        u64::from(self.elements) * (value + overhead)
-    }
 }
 
 impl KeyClass {

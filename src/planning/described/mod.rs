@@ -1,289 +1,162 @@
-//! Converts the key spaces of a steady workload into the classes of the model, without generating a request.
+//! Converts the busiest measured phase of a workload into the classes of the model. Nothing is fitted.
 
+mod key_patterns;
+mod leftovers;
 mod ranks;
+mod simulated;
+mod stages;
 mod streams;
 #[cfg(test)]
 mod tests;
+mod usage;
+
+use std::rc::Rc;
 
 use crate::patterns::PatternRules;
-use crate::workload_writer::collections::Collection;
-use cachebench_model::plan::{KeyRequest, KeyType, Members, Plan, Template, Ttl};
+use cachebench_model::plan::Plan;
 use cachebench_model::server_memory::ServerVersion;
-use cachebench_sizing::fit::described::{Described, DescribedPattern};
-use cachebench_sizing::key_growth::KeyGrowth;
-use cachebench_sizing::model::{Class, Usage};
-use cachebench_traffic::ttl::TtlDistribution;
-use cachebench_traffic::{KeyNames, ValueGenerator};
-pub(crate) use streams::{Obstacle, STORES_NOTHING};
-use streams::{Requests, Stream};
+use cachebench_model::stats::format;
+use cachebench_simulator::key_effects::KeyEffects;
+use cachebench_simulator::variants::parameters;
+use cachebench_sizing::fit::described::Described;
+use cachebench_sizing::fit::simulation::Simulation;
+use simulated::WorkloadSimulator;
+use stages::Stage;
+use streams::{Stream, Streams};
 
-/// So many keys of a stream stand for its sizes, and so many draws for its TTL.
-const DRAWS: u64 = 10_000;
-/// The protocol adds about so many bytes to a GET with its reply.
-const PROTOCOL_BYTES: f64 = 30.0;
+const NEVER_REFILLED: &str = "The workload does not store a key after a miss, but the plan assumes that the application does.";
+const USUAL_PARAMETERS: &str = "The plan assumes the default `maxmemory-samples`, `lfu-log-factor` and `lfu-decay-time`, and not those of the \
+                                workload. `cachebench simulate` follows them.";
 
-/// Returns the traffic of `plan`, with some names of the keys of each of its patterns. `given_per_s` is the rate of a closed loop.
+pub(crate) struct Converted {
+    pub(crate) workload: Described,
+    /// Some names of the keys of each pattern.
+    pub(crate) names: Vec<Vec<u8>>,
+    pub(crate) has_rate: bool,
+    /// Whether it reads collections that it never writes.
+    pub(crate) has_unknown_sizes: bool,
+    /// What must be said before the answer, and what else the user should know.
+    pub(crate) caveats: Vec<String>,
+    pub(crate) notes: Vec<String>,
+}
+
+/// Returns `None` if no phase reads or writes a key. `given_per_s` is the rate of a closed loop.
 pub(crate) fn convert(
     plan: &Plan,
     server: ServerVersion,
     rules: &PatternRules,
     given_per_s: Option<f64>,
-) -> Result<(Described, Vec<Vec<u8>>), Obstacle> {
-    let (streams, seconds) = streams::steady(plan, given_per_s)?;
-    let mut groups: Vec<Vec<&Stream>> = Vec::new();
-    for stream in streams.iter().filter(|stream| !classes(stream).is_empty()) {
-        let is_alike = |group: &&mut Vec<&Stream>| {
-            pattern_name(plan, group[0]) == pattern_name(plan, stream)
-                && (group[0].ttl, group[0].is_saved) == (stream.ttl, stream.is_saved)
-                && have_same_mix(group[0], stream)
-        };
-        match groups.iter_mut().find(is_alike) {
-            Some(group) => group.push(stream),
-            None => groups.push(vec![stream]),
-        }
-    }
-    let key_names = KeyNames::new(&plan.keys);
-    let mut all_names = Vec::new();
-    let mut patterns = Vec::new();
-    for group in groups {
-        let names: Vec<Vec<u8>> = some_keys(group[0], 100)
-            .map(|key| {
-                let mut name = Vec::new();
-                key_names.append(key, &mut name);
-                name
-            })
-            .collect();
-        let name_bytes = names
-            .iter()
-            .map(Vec::len)
-            .sum::<usize>()
-            .div_ceil(names.len());
-        let pattern = pattern(plan, &group, server, rules, name_bytes);
-        if rules.splits(&pattern.name, &names) {
-            return Err("an option names only some keys of a key space");
-        }
-        all_names.extend(names);
-        patterns.push(pattern);
-    }
-    if patterns.iter().all(|pattern| pattern.reads_per_s() == 0.0) {
-        // No hit ratio tells how many of the keys are worth their memory.
-        patterns
+) -> Option<Converted> {
+    let mut effects = KeyEffects::of(plan, Some(server.memory()));
+    let mut stages = stages::of(plan, given_per_s);
+    let is_used = |stream: &Stream| !usage::classes(stream).is_empty();
+    stages.retain(|stage| Streams::of(plan, &effects, stage).all.iter().any(is_used));
+    let busiest = stages::busiest(plan, &stages)?;
+    let mut streams = Streams::of(plan, &effects, &stages[busiest]);
+    streams.all.retain(is_used);
+    streams.note(
+        effects.omissions.growth,
+        "the size of a key depends on the commands that it has got",
+    );
+    streams.note(
+        effects.omissions.conditions,
+        "what its commands do depends on values or on other keys",
+    );
+    let is_split = streams
+        .all
+        .iter()
+        .any(|stream| key_patterns::is_split_unevenly(plan, &mut effects, stream, rules));
+    streams.note(is_split, "an option names only some keys of a key space");
+
+    let expiring_s = leftovers::add(&mut streams, plan, &effects, &stages.concat());
+    let mut caveats = Vec::from_iter(expiring_s.map(|ttl_s| {
+        format!("Keys that the workload reads expire after {}, and nothing stores them again. The plan holds only until then.", format::long_seconds(ttl_s))
+    }));
+    if plan.existing_keys.is_some() || streams.all.iter().all(|stream| stream.store().is_none()) {
+        for stream in streams
+            .all
             .iter_mut()
-            .for_each(|pattern| pattern.options.is_kept = true);
+            .filter(|stream| stream.store().is_none())
+        {
+            stream.refill();
+            // A simulation would show an empty cache.
+            (streams.obstacle, stream.is_saved) = (None, stream.is_sequence());
+            caveats = vec![NEVER_REFILLED.to_owned()];
+        }
     }
-    Ok((Described { patterns, seconds }, all_names))
-}
-
-fn pattern(
-    plan: &Plan,
-    group: &[&Stream],
-    server: ServerVersion,
-    rules: &PatternRules,
-    name_bytes: usize,
-) -> DescribedPattern {
-    let stream = group[0];
-    let name = pattern_name(plan, stream);
-    let mut options = rules.of(&name);
-    options.is_kept |= group.iter().copied().any(Stream::must_fit);
-    if options.growth == KeyGrowth::Unknown {
-        let (growth, reason) = growth(group);
-        options.growth = growth;
-        options.growth_reason = Some(reason);
-    }
-    let values = ValueGenerator::of(&plan.keys, &plan.values, plan.seed);
-    let mut lengths: Vec<u64> = some_keys(stream, DRAWS)
-        .map(|key| values.length(key) as u64)
-        .collect();
-    lengths.sort_unstable();
-    let mean_length = lengths.iter().sum::<u64>() as f64 / lengths.len() as f64;
-    let values_per_key = if stream.key_type == KeyType::Counter {
-        0
-    } else {
-        stream.elements.max(1)
-    };
-    DescribedPattern {
-        options,
-        usage: usage(group),
-        saved_keys: group
-            .iter()
-            .filter(|stream| stream.is_saved)
-            .map(|stream| stream.keys.end - stream.keys.start)
-            .sum(),
-        classes: group.iter().copied().flat_map(classes).collect(),
-        value_type: if stream.key_type.is_collection() {
-            stream.key_type.name()
-        } else {
-            "string"
-        },
-        name_bytes: name_bytes as u32,
-        key_bytes: key_bytes(stream, &lengths, name_bytes, server),
-        network_bytes: PROTOCOL_BYTES + name_bytes as f64 + mean_length * f64::from(values_per_key),
-        name,
-    }
-}
-
-fn growth(group: &[&Stream]) -> (KeyGrowth, &'static str) {
-    if group
+    let scans = streams
+        .all
         .iter()
-        .all(|stream| matches!(stream.members, Members::Passing { .. }))
-    {
-        (
-            KeyGrowth::PerVisitor,
-            "the workload keeps creating new ones",
+        .any(|stream| stream.is_sequence() && stream.reads() && !stream.is_saved);
+    let is_simulated = scans || streams.obstacle.is_some();
+    let (patterns, names) = key_patterns::of(plan, &mut effects, &streams, rules, is_simulated);
+    let simulator = is_simulated
+        .then(|| {
+            WorkloadSimulator::new(
+                plan,
+                &stages[..=busiest],
+                &effects,
+                &streams,
+                &patterns,
+                server.memory(),
+            )
+        })
+        .flatten();
+    let is_tuned = !is_simulated
+        && plan
+            .variants
+            .iter()
+            .any(|variant| parameters(plan, variant) != Default::default());
+    Some(Converted {
+        workload: Described {
+            patterns,
+            seconds: stages
+                .iter()
+                .map(|stage| {
+                    stage
+                        .iter()
+                        .map(|sender| sender.seconds)
+                        .fold(0.0, f64::max)
+                })
+                .sum(),
+            simulation: simulator.map(|simulator| Simulation {
+                simulator: Rc::new(simulator),
+                obstacle: streams.obstacle,
+            }),
+        },
+        names,
+        has_rate: stages[busiest].iter().any(|sender| sender.has_rate),
+        has_unknown_sizes: streams.all.iter().any(|stream| {
+            stream.store().is_some() && effects.shapes[stream.shape].has_unknown_size
+        }),
+        caveats,
+        notes: choice(plan, &stages, busiest)
+            .into_iter()
+            .chain(is_tuned.then(|| USUAL_PARAMETERS.to_owned()))
+            .collect(),
+    })
+}
+
+/// Says which traffic the plan is for, if the workload measures other traffic too.
+fn choice(plan: &Plan, stages: &[Stage<'_>], busiest: usize) -> Option<String> {
+    let stage = &stages[busiest];
+    let measured = stages
+        .iter()
+        .flatten()
+        .filter(|sender| !sender.loads() && !plan.phases[sender.phase].is_warm_up);
+    let has_ramp = stage
+        .iter()
+        .any(|sender| matches!(sender.load.pace, cachebench_model::plan::Rate::Profile(_)));
+    let names = Vec::from_iter(
+        stage
+            .iter()
+            .map(|sender| format!("`{}`", plan.phases[sender.phase].name)),
+    );
+    (has_ramp || measured.count() > stage.len()).then(|| {
+        format!(
+            "Today's traffic is that of {} at its highest rate, {} requests/s. Of other phases, only the keys that they store count.",
+            names.join(" with "),
+            format::estimated_count(stages::per_s(stage))
         )
-    } else {
-        (KeyGrowth::Same, "the workload gives them a fixed `count`")
-    }
-}
-
-fn pattern_name(plan: &Plan, stream: &Stream) -> String {
-    let space = plan
-        .keys
-        .spaces
-        .iter()
-        .find(|space| space.keys.contains(&stream.keys.start));
-    let Template { before, after, .. } = space.map_or(&plan.keys.name, |space| &space.spelt);
-    format!("{before}*{after}")
-}
-
-/// At most `count` evenly spread keys.
-fn some_keys(stream: &Stream, count: u64) -> impl Iterator<Item = u64> {
-    let all = stream.keys.end - stream.keys.start;
-    stream
-        .keys
-        .clone()
-        .step_by(all.div_ceil(count).max(1) as usize)
-}
-
-/// The memory of equally likely keys, whose values have these ascending `lengths`.
-fn key_bytes(
-    stream: &Stream,
-    lengths: &[u64],
-    name_bytes: usize,
-    server: ServerVersion,
-) -> Vec<f64> {
-    let has_ttl = stream.ttl != Ttl::None;
-    if stream.key_type == KeyType::String {
-        return lengths
-            .iter()
-            .map(|length| {
-                server
-                    .memory()
-                    .key_bytes(name_bytes as u64, *length, has_ttl) as f64
-            })
-            .collect();
-    }
-    // Each collection is written to a server, so few and short ones stand for all.
-    let parts = lengths.chunks(lengths.len().div_ceil(16));
-    let bytes = parts.map(|part| {
-        let element_bytes = part.iter().sum::<u64>() / part.len() as u64;
-        let elements = stream
-            .elements
-            .min(((1 << 20) / element_bytes.max(1000)) as u32)
-            .max(1);
-        let collection = Collection {
-            key_type: stream.key_type,
-            elements,
-            element_bytes,
-            name_bytes,
-            has_ttl,
-        };
-        collection.memory(server) as f64 * f64::from(stream.elements.max(1)) / f64::from(elements)
-    });
-    bytes.collect()
-}
-
-fn touches_per_s<'a>(requests: impl IntoIterator<Item = &'a Requests>) -> f64 {
-    let touches = requests
-        .into_iter()
-        .filter(|requests| requests.kind != KeyRequest::Delete);
-    touches.map(|requests| requests.per_s).sum()
-}
-
-fn classes(stream: &Stream) -> Vec<Class> {
-    let (later, births) = (touches_per_s(&stream.later), touches_per_s(&stream.first));
-    match &stream.members {
-        _ if later + births == 0.0 => Vec::new(),
-        Members::Passing { alive } => {
-            // A key without a lifetime gets no second request, so any length of its life gives the same cache.
-            let keys = if *alive > 0.0 { *alive } else { births };
-            vec![Class {
-                keys,
-                touches_per_s: later / keys,
-                deaths_per_s: births / keys,
-            }]
-        }
-        Members::Lasting { order, .. } => {
-            let bins = ranks::bins(order, stream.keys.end - stream.keys.start).into_iter();
-            bins.map(|bin| Class {
-                keys: bin.keys,
-                touches_per_s: later * bin.share / bin.keys,
-                deaths_per_s: 0.0,
-            })
-            .collect()
-        }
-    }
-}
-
-fn have_same_mix(stream: &Stream, other: &Stream) -> bool {
-    let shares = |stream| {
-        let usage = usage(&[stream]);
-        [usage.reads, usage.stores, usage.renews, usage.deletes]
-    };
-    shares(stream)
-        .into_iter()
-        .zip(shares(other))
-        .all(|(own, other)| (own - other).abs() < 0.01)
-}
-
-fn usage(group: &[&Stream]) -> Usage {
-    let later: Vec<Requests> = group
-        .iter()
-        .flat_map(|stream| &stream.later)
-        .copied()
-        .collect();
-    let first: Vec<Requests> = group
-        .iter()
-        .flat_map(|stream| &stream.first)
-        .copied()
-        .collect();
-    let share = |all: &[Requests], counts: fn(&Requests) -> bool| {
-        let counted: f64 = all
-            .iter()
-            .filter(|requests| counts(requests))
-            .map(|requests| requests.per_s)
-            .sum();
-        counted / touches_per_s(all).max(f64::MIN_POSITIVE)
-    };
-    let first = if first.is_empty() { &later } else { &first };
-    Usage {
-        ttl_s: if group[0].is_saved {
-            f64::INFINITY
-        } else {
-            mean_ttl_s(group[0].ttl)
-        },
-        reads: share(&later, Requests::reads),
-        first_reads: share(first, Requests::reads),
-        stores: share(&later, Requests::stores),
-        first_stores: share(first, Requests::stores),
-        renews: share(&later, |requests| {
-            requests.slides || matches!(requests.kind, KeyRequest::Write | KeyRequest::Modify)
-        }),
-        updates: share(&later, |requests| {
-            requests.stores() && requests.kind != KeyRequest::Read
-        }),
-        deletes: share(&later, |requests| requests.kind == KeyRequest::Delete),
-        stale_s: f64::INFINITY,
-    }
-}
-
-/// Each write draws a new TTL, so a key expires as often as with their mean.
-fn mean_ttl_s(ttl: Ttl) -> f64 {
-    if ttl == Ttl::None {
-        return f64::INFINITY;
-    }
-    let generator = TtlDistribution::new(ttl);
-    let mut random = cachebench_traffic::Stream::new(1, 0, 0, 0);
-    let all_ms: u64 = (0..DRAWS).map(|_| generator.draw_ms(&mut random)).sum();
-    all_ms as f64 / 1000.0 / DRAWS as f64
+    })
 }

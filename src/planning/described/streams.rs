@@ -1,399 +1,288 @@
-//! Reads from the phases of a workload which keys get which requests per second, if that stays the same.
+//! Reads from the phases of a stage which keys get which requests per second.
 
 use std::ops::Range;
 
-use cachebench_model::OperationExt as _;
-use cachebench_model::plan::{
-    FollowUpCondition, KeyChoice, KeyDistribution, KeyRequest, KeyTraffic, KeyType, Load, Members,
-    Operation, Phase, Plan, Rate, Ttl,
-};
-use cachebench_simulator::closed_loop_rate;
+use super::stages::Sender;
+use cachebench_model::plan::{KeyChoice, KeyDistribution, KeyTraffic, Load, Members, Plan, Ttl};
+use cachebench_simulator::key_effects::{KeyEffect, KeyEffects, space_ranges};
 
-/// Why the traffic cannot be read from the workload, as the end of a sentence.
-pub(crate) type Obstacle = &'static str;
+/// Why the formulas do not hold for the traffic, as the end of a sentence.
+pub(super) type Obstacle = &'static str;
 
-pub(crate) const STORES_NOTHING: Obstacle = "its measured requests store no keys";
+const DRAWN_TWICE: Obstacle = "the same keys are drawn in different ways";
 
-/// The rate of saved keys that get no further requests. With none at all, the model would leave them out.
-const UNUSED_PER_S: f64 = 1e-9;
-
-/// Requests of one kind.
+/// Requests with one effect.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Requests {
-    pub(super) kind: KeyRequest,
-    pub(super) slides: bool,
+    pub(super) effect: KeyEffect,
     pub(super) per_s: f64,
 }
 
-/// The requests for a range of keys within one key space.
+/// The requests for a range of keys with one shape.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Stream {
+    pub(super) shape: usize,
     pub(super) keys: Range<u64>,
     pub(super) members: Members,
-    pub(super) ttl: Ttl,
-    pub(super) key_type: KeyType,
-    pub(super) elements: u32,
     /// Those for living keys, and the first ones of new keys.
     pub(super) later: Vec<Requests>,
     pub(super) first: Vec<Requests>,
-    /// Whether a `save` has written all of the keys at once, so that their number does not follow from a rate.
+    /// How many of the keys other phases store.
+    pub(super) loaded: f64,
+    /// Whether they stay, although this traffic would not store them.
     pub(super) is_saved: bool,
 }
 
-impl Requests {
-    pub(super) fn reads(&self) -> bool {
-        matches!(
-            self.kind,
-            KeyRequest::Read | KeyRequest::Lookup | KeyRequest::Modify
-        )
-    }
-
-    pub(super) fn stores(&self) -> bool {
-        !matches!(self.kind, KeyRequest::Lookup | KeyRequest::Delete)
-    }
-}
+pub(super) const UNIFORM: Members = Members::Lasting {
+    order: KeyDistribution::Uniform,
+    scattered: false,
+};
+const SEQUENTIAL: Members = Members::Lasting {
+    order: KeyDistribution::Sequential,
+    scattered: false,
+};
 
 impl Stream {
-    fn stores(&self) -> bool {
-        self.later.iter().chain(&self.first).any(Requests::stores)
+    pub(super) fn new(keys: Range<u64>, members: Members, requests: Requests) -> Self {
+        Self {
+            shape: requests.effect.shape,
+            keys,
+            members,
+            later: vec![requests],
+            first: Vec::new(),
+            loaded: 0.0,
+            is_saved: false,
+        }
     }
 
-    /// Keys that are read in a sequence, or that nothing stores again, hit only if all of them fit.
-    pub(super) fn must_fit(&self) -> bool {
-        self.is_scanned() || self.is_saved && self.later.iter().any(Requests::reads)
+    pub(super) fn effects(&self) -> impl Iterator<Item = KeyEffect> {
+        self.later
+            .iter()
+            .chain(&self.first)
+            .map(|requests| requests.effect)
     }
 
-    fn is_scanned(&self) -> bool {
+    /// The effect of the most frequent requests that store a missing key.
+    pub(super) fn store(&self) -> Option<KeyEffect> {
+        let storing = self
+            .later
+            .iter()
+            .chain(&self.first)
+            .filter(|requests| requests.effect.creates.is_some());
+        Some(storing.max_by(|a, b| a.per_s.total_cmp(&b.per_s))?.effect)
+    }
+
+    pub(super) fn ttl(&self) -> Ttl {
+        self.store()
+            .and_then(|effect| effect.creates)
+            .unwrap_or_default()
+    }
+
+    pub(super) fn reads(&self) -> bool {
+        self.effects().any(|effect| effect.reads > 0)
+    }
+
+    pub(super) fn count(&self) -> u64 {
+        self.keys.end - self.keys.start
+    }
+
+    pub(super) fn is_sequence(&self) -> bool {
         matches!(
             self.members,
             Members::Lasting {
                 order: KeyDistribution::Sequential,
                 ..
             }
-        ) && self.later.iter().any(Requests::reads)
+        )
     }
 
-    fn overlap(&self, keys: &Range<u64>) -> u64 {
-        self.keys
-            .end
-            .min(keys.end)
-            .saturating_sub(self.keys.start.max(keys.start))
-    }
-}
-
-/// Returns the steady streams, and the seconds that the phases last. `given_per_s` is the rate of a closed loop.
-pub(super) fn steady(
-    plan: &Plan,
-    given_per_s: Option<f64>,
-) -> Result<(Vec<Stream>, f64), Obstacle> {
-    if plan.application.is_some() || plan.existing_keys.is_some() {
-        return Err("its requests depend on a server");
-    }
-    let only_saves = plan.loads().all(Load::saves_each_key);
-    let (mut measured, mut earlier) = (Vec::new(), Vec::new());
-    let mut seconds = 0.0;
-    let numbered: Vec<(usize, &Phase)> = plan.phases.iter().enumerate().collect();
-    for together in numbered.chunk_by(|_, (_, next)| next.beside) {
-        let mut streams = Vec::new();
-        let loads = together
-            .iter()
-            .filter_map(|(index, phase)| Some((*index, phase.load()?)));
-        let loads: Vec<_> = loads
-            .filter(|(index, load)| load.fan_out.is_none() && plan.key_fill(*index).is_none())
-            .collect();
-        let Some((_, first)) = loads.first() else {
-            continue;
-        };
-        let mut length_s = 0.0_f64;
-        for (index, load) in &loads {
-            let traffic = plan
-                .key_traffic
-                .as_ref()
-                .filter(|traffic| traffic.requests_before(*index).is_some());
-            let per_s = match load.pace {
-                Rate::Constant(per_s) | Rate::Poisson(per_s) => per_s,
-                Rate::Closed if loads.len() > 1 => return Err("a parallel phase has no rate"),
-                Rate::Closed => traffic
-                    .map(KeyTraffic::rate)
-                    .or(given_per_s)
-                    .unwrap_or_else(|| closed_loop_rate(plan)),
-                Rate::Profile(_) => return Err("its rate changes"),
-            };
-            let ends_s = [
-                load.until.count().map(|count| count as f64 / per_s),
-                load.until.elapsed().map(|time| time.as_secs_f64()),
-            ];
-            let own_s = ends_s.into_iter().flatten().fold(f64::INFINITY, f64::min);
-            if length_s > 0.0 && (own_s / length_s - 1.0).abs() > 0.01 {
-                return Err("its parallel phases differ in length");
-            }
-            length_s = own_s;
-            match traffic {
-                Some(traffic) => streams.extend(of_traffic(traffic, per_s)),
-                None => add_load(&mut streams, plan, load, per_s)?,
-            }
-        }
-        seconds += length_s;
-        let is_warm_up = together.iter().all(|(_, phase)| phase.is_warm_up);
-        if only_saves {
-            measured.extend(streams);
-        } else if is_warm_up || first.saves_each_key() && measured.is_empty() {
-            earlier.extend(streams);
-        } else if measured.is_empty() || measured == streams {
-            measured = streams;
-        } else {
-            return Err("its phases send different traffic");
-        }
-    }
-    for early in earlier.iter().filter(|early| early.stores()) {
-        add_earlier(&mut measured, early)?;
-    }
-    check(&measured)?;
-    Ok((measured, seconds))
-}
-
-/// Adds the keys of an `early` phase, unless the measured traffic writes them in the same way, or does so after they have expired.
-fn add_earlier(measured: &mut Vec<Stream>, early: &Stream) -> Result<(), Obstacle> {
-    let renewing = measured
-        .iter()
-        .filter(|stream| stream.stores() && (stream.ttl == early.ttl || early.ttl != Ttl::None));
-    if renewing
-        .map(|stream| stream.overlap(&early.keys))
-        .sum::<u64>()
-        == early.keys.end - early.keys.start
-    {
-        return Ok(());
-    }
-    let unlike = "an earlier phase leaves keys that its traffic would not write in that way";
-    if !early.is_saved {
-        return Err(unlike);
-    }
-    let mut used = Vec::new();
-    for stream in measured
-        .iter_mut()
-        .filter(|stream| stream.overlap(&early.keys) > 0)
-    {
-        let is_within = early.keys.start <= stream.keys.start && stream.keys.end <= early.keys.end;
-        let lasts = is_within && early.ttl == Ttl::None && stream.ttl == Ttl::None;
-        if lasts
-            && stream
-                .later
-                .iter()
-                .all(|requests| requests.kind == KeyRequest::Lookup)
+    /// Lets each read store its key after a miss.
+    pub(super) fn refill(&mut self) {
+        for requests in self
+            .later
+            .iter_mut()
+            .chain(&mut self.first)
+            .filter(|requests| requests.effect.reads > 0)
         {
-            // As long as all keys fit, it makes no difference that a miss would be refilled.
-            stream
-                .later
-                .iter_mut()
-                .for_each(|requests| requests.kind = KeyRequest::Read);
-            stream.is_saved = true;
-        } else if !lasts || !stream.stores() {
-            return Err(if stream.stores() {
-                unlike
-            } else {
-                STORES_NOTHING
-            });
+            (requests.effect.creates, requests.effect.is_refill) = (Some(Ttl::None), true);
         }
-        used.push(stream.keys.clone());
     }
-    used.push(early.keys.end..early.keys.end);
-    used.sort_by_key(|keys| keys.start);
-    let mut start = early.keys.start;
-    for keys in used {
-        let write = Requests {
-            kind: KeyRequest::Write,
-            slides: false,
-            per_s: UNUSED_PER_S,
-        };
-        measured.extend((start < keys.start).then(|| Stream {
-            keys: start..keys.start,
-            later: vec![write],
-            ..early.clone()
-        }));
-        start = keys.end;
-    }
-    Ok(())
-}
 
-fn check(measured: &[Stream]) -> Result<(), Obstacle> {
-    let overlaps = |(place, stream): (usize, &Stream)| {
-        measured[..place]
-            .iter()
-            .any(|other| other.overlap(&stream.keys) > 0)
-    };
-    if !measured.iter().any(Stream::stores) {
-        Err(STORES_NOTHING)
-    } else if measured
-        .iter()
-        .any(|stream| stream.is_scanned() && stream.ttl != Ttl::None)
-    {
-        Err("it reads keys with a TTL in a sequence")
-    } else if measured.iter().enumerate().any(overlaps) {
-        Err("the same keys are drawn in different ways")
-    } else {
-        Ok(())
-    }
-}
-
-fn of_traffic(traffic: &KeyTraffic, per_s: f64) -> impl Iterator<Item = Stream> {
-    let factor = per_s / traffic.rate();
-    let requests = move |rates: &[(u16, f64)]| {
-        let of = |(operation, per_s): &(u16, f64)| {
-            let meaning = traffic
-                .meanings
-                .iter()
-                .find(|meaning| meaning.operation == *operation)?;
-            Some(Requests {
-                kind: meaning.request,
-                slides: meaning.slides,
-                per_s: per_s * factor,
+    fn obstacle(&self) -> Option<Obstacle> {
+        let mut ttls = self
+            .effects()
+            .flat_map(|effect| [effect.creates, effect.new_ttl])
+            .flatten();
+        if self.store().is_some() && ttls.any(|ttl| ttl != self.ttl()) {
+            return Some("its commands give the same keys different TTLs");
+        }
+        self.effects()
+            .any(|effect| {
+                effect.reads > 0 && (effect.deletes || effect.accesses.of_existing_key() == 0)
             })
-        };
-        rates.iter().filter_map(of).collect()
-    };
-    traffic.spaces.iter().flat_map(move |space| {
-        space.classes.iter().map(move |class| Stream {
-            keys: class.keys.clone(),
-            members: class.members.clone(),
-            ttl: space.ttl,
-            key_type: space.key_type,
-            elements: space.elements,
-            later: requests(&class.later),
-            first: requests(&class.first),
-            is_saved: false,
-        })
-    })
+            .then_some("some of its reads do not keep their keys in the cache")
+    }
 }
 
-fn add_load(
-    streams: &mut Vec<Stream>,
-    plan: &Plan,
-    load: &Load,
-    per_s: f64,
-) -> Result<(), Obstacle> {
-    if load.recorded.is_some() || load.cycle.is_some() || !load.options.chosen_by_key.is_empty() {
-        return Err("its requests are not drawn one by one from plain operations");
-    }
-    let mut writes = load.operations.iter().filter(|operation| is_set(operation));
-    let expires = writes.clone().any(Operation::expires);
-    if writes.any(|write| write.expires() != expires) {
-        return Err("only some of its writes set a TTL");
-    }
-    let members = Members::Lasting {
-        order: load.order.clone(),
-        scattered: load.scattered,
-    };
-    for operation in load
-        .operations
-        .iter()
-        .filter(|operation| operation.share > 0.0)
-    {
-        let kind = kind(load, operation)
-            .ok_or("it has other commands than GET, MGET, SET, MSET and DEL of drawn keys")?;
-        for (keys, share) in ranges(plan, load, operation)? {
-            let space = plan
-                .keys
-                .spaces
-                .iter()
-                .position(|space| space.keys.contains(&keys.start));
-            let ttl = space
-                .and_then(|space| load.options.space_ttls.get(space))
-                .unwrap_or(&load.ttl);
-            let ttl = if expires { *ttl } else { Ttl::None };
-            let requests = Requests {
-                kind,
-                slides: false,
-                per_s: per_s * operation.share * share * f64::from(operation.keys()),
-            };
-            // A phase that only reads has no TTL of its own.
-            let has_same_ttl =
-                |stream: &Stream| stream.ttl == ttl || !requests.stores() || !stream.stores();
-            match streams.iter_mut().find(|stream| {
-                stream.keys == keys && stream.members == members && has_same_ttl(stream)
-            }) {
-                Some(stream) => {
-                    stream.ttl = if requests.stores() { ttl } else { stream.ttl };
-                    stream.later.push(requests);
+/// The streams of a stage. With an obstacle, they are only the nearest traffic that has a formula.
+#[derive(Default)]
+pub(super) struct Streams {
+    pub(super) all: Vec<Stream>,
+    pub(super) obstacle: Option<Obstacle>,
+}
+
+impl Streams {
+    pub(super) fn of(plan: &Plan, effects: &KeyEffects, senders: &[Sender<'_>]) -> Self {
+        let mut streams = Self::default();
+        for sender in senders {
+            let mut own = Self::default();
+            match &plan.key_traffic {
+                Some(traffic) if plan.is_traffic_phase(sender.phase) => {
+                    own.add_traffic(traffic, effects, sender)
                 }
-                None => streams.push(Stream {
-                    keys,
-                    members: members.clone(),
-                    ttl,
-                    key_type: KeyType::String,
-                    elements: 1,
-                    later: vec![requests],
-                    first: Vec::new(),
-                    is_saved: load.saves_each_key(),
-                }),
+                _ => own.add_load(plan, effects, sender),
+            }
+            streams.obstacle = streams.obstacle.or(own.obstacle);
+            for stream in own.all {
+                // Two sequences do not add up to a faster one.
+                let (is_sequence, before) = (stream.is_sequence(), streams.all.len());
+                streams.add(stream);
+                streams.note(is_sequence && streams.all.len() == before, DRAWN_TWICE);
+            }
+        }
+        streams.obstacle = streams
+            .obstacle
+            .or(streams.all.iter().find_map(Stream::obstacle));
+        streams
+    }
+
+    pub(super) fn note(&mut self, applies: bool, obstacle: Obstacle) {
+        self.obstacle = self.obstacle.or(applies.then_some(obstacle));
+    }
+
+    fn add(&mut self, mut stream: Stream) {
+        let overlaps = |other: &&mut Stream| {
+            other.shape == stream.shape && !common(&other.keys, &stream.keys).is_empty()
+        };
+        let Some(other) = self.all.iter_mut().find(overlaps) else {
+            return self.all.push(stream);
+        };
+        let differs = other.keys != stream.keys || other.members != stream.members;
+        if (stream.count(), stream.reads()) > (other.count(), other.reads()) {
+            std::mem::swap(other, &mut stream);
+        }
+        other.later.extend(stream.later);
+        other.first.extend(stream.first);
+        self.note(differs, DRAWN_TWICE);
+    }
+
+    fn add_traffic(&mut self, traffic: &KeyTraffic, effects: &KeyEffects, sender: &Sender<'_>) {
+        let factor = sender.per_s / traffic.rate();
+        for (space, own) in traffic.spaces.iter().enumerate() {
+            for class in &own.classes {
+                let [later, first] = [&class.later, &class.first].map(|rates| {
+                    Vec::from_iter(rates.iter().filter_map(|(operation, per_s)| {
+                        let effect = *effects
+                            .of_request(sender.phase, usize::from(*operation), space)
+                            .first()?;
+                        Some(Requests {
+                            effect,
+                            per_s: per_s * factor,
+                        })
+                    }))
+                });
+                if let Some(any) = later.first().or(first.first()).copied() {
+                    self.all.push(Stream {
+                        later,
+                        first,
+                        ..Stream::new(class.keys.clone(), class.members.clone(), any)
+                    });
+                }
             }
         }
     }
-    Ok(())
-}
 
-fn is_set(operation: &Operation) -> bool {
-    operation.keeps_value() || operation.words == Operation::set(true).words
-}
-
-fn kind(load: &Load, operation: &Operation) -> Option<KeyRequest> {
-    let next = operation
-        .follow
-        .map(|follow| (follow.when, &load.operations[follow.operation]));
-    match next {
-        _ if operation.key == KeyChoice::New => None,
-        None if operation.reads_whole_values() => Some(KeyRequest::Lookup),
-        None if is_set(operation) => Some(KeyRequest::Write),
-        None if operation.words == Operation::del().words => Some(KeyRequest::Delete),
-        Some((when, next))
-            if operation.reads_whole_values() && is_set(next) && next.follow.is_none() =>
-        {
-            Some(match when {
-                FollowUpCondition::Miss => KeyRequest::Read,
-                FollowUpCondition::Always => KeyRequest::Modify,
-            })
-        }
-        _ => None,
-    }
-}
-
-/// The ranges from which an operation draws its keys, each with its share of the requests.
-fn ranges(
-    plan: &Plan,
-    load: &Load,
-    operation: &Operation,
-) -> Result<Vec<(Range<u64>, f64)>, Obstacle> {
-    let spaces = &plan.keys.spaces;
-    let weighted = load.weighted_spaces(&plan.keys);
-    let mut ranges: Vec<_> = match operation.space.and_then(|index| spaces.get(index)) {
-        Some(space) => vec![(space.keys.clone(), 1.0)],
-        None if spaces.is_empty() => vec![(load.keys.clone(), 1.0)],
-        None if !weighted.is_empty() => weighted
+    fn add_load(&mut self, plan: &Plan, effects: &KeyEffects, sender: &Sender<'_>) {
+        let load = sender.load;
+        let is_ordered = load.cycle.as_ref().is_some_and(|cycle| {
+            !cycle.separate.is_empty() || load.order == KeyDistribution::Sequential
+        });
+        self.note(
+            is_ordered,
+            "its `cycle` decides which keys get which commands",
+        );
+        for (index, operation) in load
+            .operations
             .iter()
-            .map(|space| (space.keys.clone(), space.weight))
-            .collect(),
-        None => {
-            let parts = spaces.iter().map(|space| {
-                space.keys.start.max(load.keys.start)..space.keys.end.min(load.keys.end)
-            });
-            let parts: Vec<_> = parts
-                .filter(|keys| !keys.is_empty())
-                .map(|keys| (keys.clone(), (keys.end - keys.start) as f64))
-                .collect();
-            if parts.len() > 1
-                && !matches!(
-                    load.order,
-                    KeyDistribution::Sequential | KeyDistribution::Uniform
-                )
+            .enumerate()
+            .filter(|(_, operation)| operation.share > 0.0)
+        {
+            let is_insert = operation.key == KeyChoice::New;
+            self.note(is_insert, "it inserts keys with `key: new`");
+            let members = if is_insert {
+                SEQUENTIAL
+            } else {
+                Members::Lasting {
+                    order: load.order.clone(),
+                    scattered: load.scattered,
+                }
+            };
+            for (space, (keys, share)) in self
+                .ranges(plan, load, index)
+                .into_iter()
+                .enumerate()
+                .filter(|(_, (_, share))| *share > 0.0)
             {
-                return Err("one distribution spans several key spaces");
+                for effect in effects.of_request(sender.phase, index, space) {
+                    let requests = Requests {
+                        effect: *effect,
+                        per_s: sender.per_s * operation.share * share * f64::from(operation.keys()),
+                    };
+                    self.add(match effects.shapes[effect.shape].form.is_constant() {
+                        true => Stream::new(0..1, UNIFORM, requests),
+                        false => Stream::new(keys.clone(), members.clone(), requests),
+                    });
+                }
             }
-            parts
         }
-    };
-    let all: f64 = ranges.iter().map(|(_, weight)| weight).sum();
-    ranges.retain(|(_, weight)| *weight > 0.0);
-    Ok(ranges
-        .into_iter()
-        .map(|(keys, weight)| (keys, weight / all))
-        .collect())
+    }
+
+    /// For each key space, the keys that the operation with this index draws from it, and their share of its requests.
+    fn ranges(&mut self, plan: &Plan, load: &Load, index: usize) -> Vec<(Range<u64>, f64)> {
+        let (operation, spaces) = (&load.operations[index], space_ranges(plan));
+        let is_chosen_by_key = load
+            .options
+            .chosen_by_key
+            .iter()
+            .flatten()
+            .any(|own| *own == index);
+        let (drawn, weighted) = match operation.space {
+            _ if operation.key == KeyChoice::New => (plan.keys.behind(&load.keys), &[][..]),
+            Some(space) if !is_chosen_by_key => (spaces[space].clone(), &[][..]),
+            _ => (load.keys.clone(), load.weighted_spaces(&plan.keys)),
+        };
+        let parts = Vec::from_iter(spaces.iter().map(|keys| common(keys, &drawn)));
+        let is_even = matches!(
+            load.order,
+            KeyDistribution::Sequential | KeyDistribution::Uniform
+        );
+        let spans = weighted.is_empty() && parts.iter().filter(|keys| !keys.is_empty()).count() > 1;
+        self.note(
+            spans && !is_even,
+            "one distribution spans several key spaces",
+        );
+        let weight = |space: usize| match (operation.space, weighted.get(space)) {
+            (Some(own), _) if own != space => 0.0,
+            (None, Some(weighted)) => weighted.weight,
+            _ => parts[space].end.saturating_sub(parts[space].start) as f64,
+        };
+        let all: f64 = (0..parts.len()).map(weight).sum();
+        (0..parts.len())
+            .map(|space| (parts[space].clone(), weight(space) / all))
+            .collect()
+    }
+}
+
+fn common(keys: &Range<u64>, other: &Range<u64>) -> Range<u64> {
+    keys.start.max(other.start)..keys.end.min(other.end)
 }

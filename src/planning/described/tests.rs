@@ -1,14 +1,11 @@
-//! Compares the model of a workload with formulas, and with a simulation of the same workload.
-
-use rand::rngs::Xoshiro256PlusPlus as Random;
-use rand::{RngExt as _, SeedableRng as _};
+//! Compares the model of a workload with formulas.
 
 use crate::files::Sampled;
 use crate::loaded::{Loaded, Stated};
 use crate::patterns::PatternRules;
-use cachebench_model::plan::{Capacity, Plan};
+use cachebench_model::plan::Plan;
 use cachebench_model::server_memory::ServerVersion;
-use cachebench_simulator::{Policy, simulate, variants};
+
 use cachebench_sizing::details::Verdict;
 use cachebench_sizing::fit::evidence::Given;
 use cachebench_sizing::order::plan::{PlanRequest, Planned, Wishes, plan_with};
@@ -27,14 +24,9 @@ fn loaded(plan: Plan, given: Given) -> Loaded {
         rules: PatternRules::default(),
         given,
     };
-    Loaded::read(
-        Sampled::default(),
-        &Traces::default(),
-        Some((plan, true)),
-        stated,
-    )
-    .unwrap()
-    .0
+    Loaded::read(Sampled::default(), &Traces::default(), Some(plan), stated)
+        .unwrap()
+        .0
 }
 
 fn planned(
@@ -158,8 +150,8 @@ fn random_eviction_loses_living_sessions_where_lru_loses_none() {
 }
 
 #[test]
-fn keys_that_are_read_in_a_sequence_must_all_fit() {
-    let yaml = "keys: 200k\nvalues: 900b\nphases: [ save, mix: { operations: { get: 9, set: 1 }, rate: 2k/s, for: 1m } ]";
+fn a_sequence_that_is_too_long_to_simulate_must_fit() {
+    let yaml = "keys: 200M\nvalues: 900b\nphases: [ save, mix: { operations: { get: 9, set: 1 }, rate: 2k/s, for: 1m } ]";
     let answer = planned_for(
         cachebench_workload::parse(yaml).unwrap(),
         Given::default(),
@@ -168,7 +160,7 @@ fn keys_that_are_read_in_a_sequence_must_all_fit() {
     )
     .answer;
     assert_near(answer.basis.requests_per_s, 2000.0, 0.01);
-    assert_near(answer.needed_cache_bytes.unwrap(), 200_000.0 * 1114.0, 0.05);
+    assert_near(answer.needed_cache_bytes.unwrap(), 200e6 * 1114.0, 0.05);
 }
 
 #[test]
@@ -226,11 +218,11 @@ fn the_memory_limit_of_a_workload_is_that_of_todays_server() {
 }
 
 #[test]
-fn a_limit_without_a_policy_evicts_nothing_also_if_the_workload_is_fitted() {
+fn a_limit_without_a_policy_evicts_nothing() {
     let yaml = "capacity: 8mb\nkeys: 2000\nphases: [ read: { name: a, on_miss: set, rate: 100/s, for: 1m }, \
                 read: { name: b, on_miss: set, rate: 200/s, for: 1m } ]";
     let loaded = loaded(cachebench_workload::parse(yaml).unwrap(), Given::default());
-    assert!(!loaded.is_described());
+
     assert_eq!(loaded.given.maxmemory_bytes, Some(8 << 20));
     assert_eq!(loaded.given.policy.as_deref(), Some("noeviction"));
 }
@@ -246,72 +238,6 @@ fn saved_keys_that_expire_leave_the_steady_state_to_the_later_traffic() {
 }
 
 #[test]
-fn changing_traffic_is_fitted() {
-    let plan = cachebench_workload::parse(
-        "keys: 1000\nphases: [ read: { count: 9k, on_miss: set }, mix: { count: 9k, operations: { set: 1 } } ]",
-    );
-    assert!(!loaded(plan.unwrap(), Given::default()).is_described());
-}
-
-fn drawn_spaces(random: &mut Random) -> String {
-    let distribution =
-        ["uniform", "{ zipfian: 0.7 }", "{ zipfian: 1.1 }"][random.random_range(0..3)];
-    let ttl =
-        ["", ", ttl: 20s", ", ttl: 60s", ", ttl: 30s, sliding: true"][random.random_range(0..4)];
-    let mut spaces = format!(
-        "pages: {{ count: {}, rate: {}/s, distribution: {distribution}, values: {}b{ttl} }}",
-        random.random_range(20_000..60_000),
-        random.random_range(500..1500),
-        random.random_range(500..3000)
-    );
-    if random.random_bool(0.6) {
-        spaces += &format!(
-            ", logins: {{ new: {}/s, lifetime: {}s, rate: 300/s, values: 2kb, ttl: {}s, sliding: true }}",
-            random.random_range(20..80),
-            random.random_range(5..30),
-            random.random_range(20..90)
-        );
-    }
-    spaces
-}
-
-#[test]
-fn drawn_workloads_have_the_misses_of_their_simulation() {
-    let mut random = Random::seed_from_u64(1);
-    let (server, traces) = (ServerVersion::USUAL.memory(), Traces::default());
-    for _ in 0..12 {
-        let spaces = drawn_spaces(&mut random);
-        let loaded = loaded(workload(&spaces, "traffic: { for: 1m }"), Given::default());
-        let outlook = loaded
-            .fit(1.0, |_, predictor| {
-                predictor.outlook(&["allkeys-lru".to_owned()], &|_| ())
-            })
-            .unwrap();
-        let curve = &outlook.curves[0];
-        let share: f64 = random.random_range(0.2..0.8);
-        let all_bytes = curve.curve.points.last().unwrap().memory_bytes;
-        let bytes = (share * all_bytes).min(16.0 * MIB);
-
-        let mut plan = workload(
-            &spaces,
-            "traffic: { name: warm, for: 3m }, traffic: { for: 1m }",
-        );
-        let size = variants::size(Capacity::Bytes(bytes as u64), Some(server));
-        let policy = Policy::named("allkeys-lru").unwrap();
-        let settings =
-            variants::choose(&mut plan, &traces, Some(server), &[policy], &[size], 1.0).unwrap();
-        let recording = simulate(&plan, &traces, &settings, 1.0, Vec::new()).unwrap();
-        let phase = recording.variants[0].repetitions[0].phases.last().unwrap();
-        let truth = phase.misses as f64 / (phase.hits + phase.misses) as f64;
-        let said = 1.0 - curve.hit_ratio(bytes).unwrap().value;
-        assert!(
-            (said / truth - 1.0).abs() < 0.1,
-            "{said} for {truth} with {bytes} bytes: {spaces}"
-        );
-    }
-}
-
-#[test]
 fn keys_that_are_written_once_pile_up_for_their_ttl() {
     let spaces = "pages: { count: 100, rate: 20/s }, payments: { new: 20/s, ttl: 30m }";
     let patterns = planned(spaces, Given::default(), 3.0, None)
@@ -322,4 +248,73 @@ fn keys_that_are_written_once_pile_up_for_their_ttl() {
         .find(|pattern| pattern.pattern == "payments:*")
         .unwrap();
     assert_near(payments.sale.keys.unwrap(), 60.0 * 1800.0, 0.1);
+}
+
+fn plan_of(yaml: &str) -> Planned {
+    planned_for(
+        cachebench_workload::parse(yaml).unwrap(),
+        Given::default(),
+        1.0,
+        Some(500.0),
+    )
+}
+
+#[test]
+fn todays_traffic_is_the_peak_of_the_busiest_measured_phase() {
+    let planned = plan_of(
+        "keys: 1000\nphases: [ save: { rate: 9k/s }, read: { name: warm, warm_up: true, rate: 5k/s, for: 1m }, \
+         read: { name: ramp, keys: uniform, rate: { from: 100/s, to: 900/s, over: 2m }, for: 1m }, read: { rate: 400/s, for: 1h } ]",
+    );
+    assert_near(planned.answer.basis.requests_per_s, 500.0, 0.001);
+    assert!(
+        planned
+            .answer
+            .notes
+            .iter()
+            .any(|note| note.contains("that of `ramp`"))
+    );
+}
+
+#[test]
+fn a_hash_has_all_its_fields_whichever_commands_write_them() {
+    for (keys, operations) in [
+        ("type: hash, elements: 20", "operations: get, on_miss: set"),
+        (
+            "",
+            "operations: 'HGETALL user:{i}', on_miss: 'HSET user:{i} {fields:20}'",
+        ),
+    ] {
+        let planned = plan_of(&format!(
+            "keys: {{ count: 100k, {keys} }}\nvalues: 50b\nphases: [ mix: {{ {operations}, keys: uniform, rate: 1k/s, for: 1m }} ]"
+        ));
+        // A listpack of 20 times 61 bytes gets 1,280 from jemalloc.
+        assert_near(planned.answer.basis.mean_key_bytes, 1340.0, 0.03);
+    }
+}
+
+#[test]
+fn saved_keys_must_fit_without_eviction_although_they_expire() {
+    let planned = plan_of(
+        "policy: noeviction\nkeys: { count: 2M, ttl: 2h }\nvalues: 900b\nphases: [ save, read: { keys: zipfian, on_miss: set, rate: 80/s, for: 5m } ]",
+    );
+    assert_near(
+        planned.answer.needed_cache_bytes.unwrap(),
+        2e6 * 1140.0,
+        0.08,
+    );
+}
+
+#[test]
+fn lists_that_are_trimmed_are_simulated_and_those_that_grow_are_undecided() {
+    let lists = |then: &str| {
+        plan_of(&format!(
+            "keys: 100\nvalues: 1000b\nphases: [ mix: {{ operations: {{ lpush: {{ then: '{then}' }} }}, keys: uniform, rate: 100/s, for: 1s }} ]"
+        ))
+    };
+    let trimmed = lists("LTRIM {key} 0 9");
+    assert_eq!(trimmed.details.verdict, Some(Verdict::Enough));
+    assert_near(trimmed.answer.basis.mean_key_bytes, 10.0 * 1050.0, 0.1);
+    let growing = lists("LLEN {key}").details;
+    assert_eq!(growing.verdict, Some(Verdict::Undecided));
+    assert!(growing.caveat.unwrap().contains("still grows"));
 }

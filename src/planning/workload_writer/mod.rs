@@ -254,7 +254,7 @@ mod tests {
             rules: Default::default(),
             given: Default::default(),
         };
-        let requests = Some((workload::parse(source).unwrap(), true));
+        let requests = Some(workload::parse(source).unwrap());
         let (loaded, _) =
             Loaded::read(Default::default(), &Default::default(), requests, stated).unwrap();
         let predictor = loaded.fit(1.0, |_, predictor| predictor).unwrap();

@@ -6,6 +6,7 @@ use super::fitted::{Fitted, FittedPattern, Population};
 use super::key_shape::Measured;
 use super::network::Network;
 use super::reading::Reading;
+use super::simulation::{Simulation, SteadyCache};
 use super::source_notes::Notes;
 use super::today::Today;
 use super::uncertainty::Uncertainty;
@@ -30,6 +31,7 @@ pub struct Described {
     pub patterns: Vec<DescribedPattern>,
     /// The length of its phases.
     pub seconds: f64,
+    pub simulation: Option<Simulation>,
 }
 
 #[derive(Debug, Clone)]
@@ -40,6 +42,8 @@ pub struct DescribedPattern {
     pub classes: Vec<Class>,
     /// The keys that are there whatever the classes say, because the workload has saved them at its start.
     pub saved_keys: u64,
+    /// Those that it stores at one time, even if they expire or are deleted later.
+    pub loaded_keys: f64,
     pub value_type: &'static str,
     pub name_bytes: u32,
     /// The memory of equally likely keys without the hash tables, in ascending order.
@@ -83,6 +87,7 @@ impl DescribedPattern {
             name: self.name.clone(),
             options: self.options,
             keys_today: self.saved_keys as f64,
+            loaded_keys: self.loaded_keys,
             bytes_today: shape.memory_bytes,
             shape,
             population: Population {
@@ -151,6 +156,32 @@ impl Described {
 }
 
 impl Fitted {
+    /// Takes the sizes of keys from a simulated cache, unless a sample shows them. Returns for each pattern its size divided by the simulated one.
+    pub(crate) fn resize(&mut self, sources: &Sources<'_>, cache: &SteadyCache) -> Vec<f64> {
+        let (mut factors, mut keys, mut bytes) = (Vec::new(), 0.0, 0.0);
+        for (pattern, simulated) in self.patterns.iter_mut().zip(&cache.patterns) {
+            let shape = &mut pattern.shape;
+            let mean = if simulated.keys > 0.0 {
+                simulated.bytes / simulated.keys
+            } else {
+                shape.memory_bytes
+            };
+            if sampled_shape(sources, &pattern.name).is_none() {
+                shape.value_bytes.iter_mut().for_each(|size| {
+                    *size = (f64::from(*size) + mean - shape.memory_bytes).max(1.0) as u32
+                });
+                (shape.memory_bytes, pattern.bytes_today) = (mean, mean);
+            }
+            factors.push(shape.memory_bytes / mean);
+            keys += simulated.keys;
+            bytes += simulated.keys * shape.memory_bytes;
+        }
+        if keys > 0.0 {
+            (self.basis.keys, self.basis.mean_key_bytes) = (keys as u64, bytes / keys);
+        }
+        factors
+    }
+
     pub(crate) fn of_workload(
         sources: &Sources<'_>,
         workload: &Described,

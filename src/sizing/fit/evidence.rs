@@ -11,7 +11,7 @@ use crate::key_growth::KeyGrowth;
 use crate::log::sampled_ttls::{Aged, SampledTtls};
 use crate::log::{Log, Logged};
 use crate::model::rows::PRECISION;
-use crate::model::{Shape, Usage};
+use crate::model::{Commands, Shape, Usage};
 use crate::policy::Policy;
 use crate::sample::calibration::Calibration;
 use crate::sample::capture::{Capture, KeyKind};
@@ -340,6 +340,11 @@ impl<'a> Known<'a> {
             sizes_from: SizesFrom::OtherKeys,
         };
         known.measure(sources, keys);
+        let logged_commands = logged.and_then(|logged| logged.habits.commands());
+        known.usage.commands = logged_commands.unwrap_or(Commands::implied(
+            &known.shape.value_type,
+            !known.has_no_ttl(),
+        ));
         known.by_use = known.by_use(sources, keys);
         known
     }

@@ -60,6 +60,8 @@ pub(crate) struct FittedPattern {
     /// Its keys on today's server and the mean memory of each there; 0 keys without a sample.
     pub(crate) keys_today: f64,
     pub(crate) bytes_today: f64,
+    /// The keys that a workload stores at one time, whatever its steady traffic needs.
+    pub(crate) loaded_keys: f64,
     /// Its reads and misses per second during the recording, where they are known.
     pub(crate) reads_per_s: Option<f64>,
     pub(crate) misses_per_s: Option<f64>,
@@ -474,6 +476,7 @@ impl FittedPattern {
         let (logged, grid) = (reader.log.zip(known.logged), &attempt.observed[place].grid);
         let (pauses, periodic) = with_pauses(reader, known, grid, &keys).unwrap_or_default();
         Self {
+            loaded_keys: 0.0,
             pauses,
             periodic,
             name: known.name.clone(),

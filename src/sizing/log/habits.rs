@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::costs::Costs;
 use crate::chance::{ENOUGH, is_more};
-use crate::model::Usage;
+use crate::model::{Commands, Usage};
 use cachebench_model::reactions::{Found, Touch};
 
 /// A log without replies shows up to this share of the misses as hits, whose refills then seem to restart a TTL.
@@ -117,9 +117,34 @@ pub(crate) struct Habits {
     pub(crate) removal_ages: Vec<f64>,
     /// The touches that depend on lookups of other keys, by the pattern of those.
     pub(crate) causes: BTreeMap<u8, f64>,
+    /// The touches of stored keys, and those that can have stored one, each with the sum of their commands.
+    hit_commands: [f64; 2],
+    store_commands: [f64; 2],
 }
 
 impl Habits {
+    pub(super) fn count_commands(&mut self, found: Found, all: u8, since_write: u8) {
+        let add =
+            |[touches, sum]: [f64; 2], commands: u8| [touches + 1.0, sum + f64::from(commands)];
+        if found != Found::Missing {
+            self.hit_commands = add(self.hit_commands, all);
+        }
+        if since_write > 0 && matches!(found, Found::Missing | Found::Unread) {
+            self.store_commands = add(self.store_commands, since_write);
+        }
+    }
+
+    /// Returns `None` if the log stores no key.
+    pub(crate) fn commands(&self) -> Option<Commands> {
+        let [per_hit, per_store] = [self.hit_commands, self.store_commands]
+            .map(|[touches, sum]| (touches > 0.0).then(|| sum / touches));
+        Some(Commands {
+            per_hit: per_hit.unwrap_or(1.0),
+            per_store: per_store?,
+            is_guess: false,
+        })
+    }
+
     pub(crate) fn count(&mut self, touch: Touch, is_first: bool) {
         self.all.count(touch);
         if !is_first {

@@ -87,6 +87,9 @@ pub struct Key {
     pub(crate) first: reactions::Touch,
     /// The last touch, which further writes may still join.
     open: Option<reactions::Touch>,
+    /// Its commands so far, and those from its first write on.
+    commands: u8,
+    commands_since_write: u8,
     last_ms: u64,
     /// When the key was last written, or first read after it was removed. Only valid with `is_stored`.
     written_ms: u64,
@@ -214,6 +217,7 @@ impl Key {
     fn close(&mut self, habits: &mut Habits) {
         if let Some(touch) = self.open.take() {
             habits.count(touch, self.touches == 1);
+            habits.count_commands(touch.found, self.commands, self.commands_since_write);
             if self.touches == 1 {
                 self.first = touch;
             }
@@ -251,7 +255,14 @@ impl Key {
         self.values_moved = self
             .values_moved
             .saturating_add(context.returns_value.into());
+        // The second use of a key by one command has no bytes of its own.
+        let is_command = one.context.is_none_or(|context| context.network_bytes > 0);
+        let writes = matches!(one.action, Action::Write | Action::Add);
         let Some(touch) = context.touch else {
+            self.commands = self.commands.saturating_add(is_command.into());
+            self.commands_since_write = self
+                .commands_since_write
+                .saturating_add((is_command && (writes || self.commands_since_write > 0)).into());
             return false;
         };
         if touch.found == Found::Absent {
@@ -262,6 +273,7 @@ impl Key {
             *habits.causes.entry(cause).or_default() += 1.0;
         }
         self.close(habits);
+        (self.commands, self.commands_since_write) = (1, writes.into());
         (self.open, self.touches) = (Some(touch), self.touches.saturating_add(1));
         true
     }

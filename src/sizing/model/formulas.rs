@@ -3,7 +3,7 @@
 //! An LRU cache evicts every key after about the same idle time, here called its *age* (H. Che et al., "Hierarchical web caching
 //! systems: modeling, design and experimental results", IEEE JSAC 20:7, 2002). For a given age, keys do not affect each other.
 
-use super::{Class, Pattern, Usage};
+use super::{Class, Pattern, Usage, sequence};
 
 /// A real server evicts the oldest of a few random keys. These are the shares of its evictions at five successive [`ages`].
 const EVICTION_SPREAD: [f64; 5] = [0.42, 0.30, 0.16, 0.08, 0.04];
@@ -219,6 +219,21 @@ impl Cached {
     }
 
     pub(crate) fn effect(&self) -> Effect {
+        if let Some(jitter) = self.usage.sequence_jitter {
+            let [keys, absent] =
+                sequence::stored_and_absent(self.rates.touches, self.usage, jitter, self.stay.age);
+            let stored_per_s = self.usage.stores * self.rates.touches * absent;
+            let evicted_per_s =
+                stored_per_s * f64::from(self.stay.age < self.usage.ttl_s.min(1.0 / self.events));
+            return Effect {
+                keys,
+                misses_per_s: self.usage.reads * self.rates.touches * absent,
+                evicted_per_s,
+                expired_per_s: (stored_per_s - evicted_per_s)
+                    * f64::from(self.usage.ttl_s.is_finite()),
+                lost_per_s: evicted_per_s * f64::from(self.usage.ttl_s * self.events >= 1.0),
+            };
+        }
         let pieces = pieces(0.0, f64::INFINITY, self.stay.age.min(self.usage.ttl_s));
         let keys = pieces.map(|(begin, end)| {
             self.lasting_per_s(0.5 * (begin + end)) * self.untouched_s(begin, end)

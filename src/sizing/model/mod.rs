@@ -16,6 +16,7 @@ mod least_squares;
 pub(super) mod members;
 mod population;
 pub(super) mod rows;
+mod sequence;
 mod start;
 
-pub use population::{Class, Model, Pattern, Shape, Usage};
+pub use population::{Class, Commands, Model, Pattern, Shape, Usage};

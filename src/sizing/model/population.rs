@@ -80,6 +80,45 @@ pub struct Usage {
     pub deletes: f64,
     /// The age in seconds above which a hit is refilled too; infinite if there is none. Only those hits restart the TTL then.
     pub stale_s: f64,
+    /// Present if the keys are touched one after another, and not at random: the share by which their TTLs vary in both directions.
+    pub sequence_jitter: Option<f64>,
+    pub commands: Commands,
+}
+
+/// The mean number of commands that a touch sends for its key. LFU counts each of them.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct Commands {
+    /// If the cache has the key.
+    pub per_hit: f64,
+    /// From the one that stores a missing key on.
+    pub per_store: f64,
+    /// Whether storing may just as well take a second command.
+    pub is_guess: bool,
+}
+
+impl Commands {
+    pub const ONE: Self = Self {
+        per_hit: 1.0,
+        per_store: 1.0,
+        is_guess: false,
+    };
+    pub(crate) const TWO_TO_STORE: Self = Self {
+        per_store: 2.0,
+        ..Self::ONE
+    };
+
+    /// What the reply to TYPE implies. A collection gets its TTL from a command of its own, and a string may.
+    pub(crate) fn implied(value_type: &str, has_ttl: bool) -> Self {
+        let is_collection = !matches!(value_type, "string" | "");
+        if is_collection && has_ttl {
+            Self::TWO_TO_STORE
+        } else {
+            Self {
+                is_guess: is_collection || has_ttl,
+                ..Self::ONE
+            }
+        }
+    }
 }
 
 impl Default for Usage {
@@ -99,6 +138,8 @@ impl Usage {
         renews: 0.0,
         updates: 0.0,
         deletes: 0.0,
+        sequence_jitter: None,
+        commands: Commands::ONE,
         stale_s: f64::INFINITY,
     };
 

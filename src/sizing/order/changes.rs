@@ -36,7 +36,10 @@ pub(crate) fn changes(
     let mut scenarios = single_changes(&unchanged, asked);
     scenarios.push(asked.clone());
     let asked_for = scenarios.len();
-    scenarios.extend(longer_ttls(situation, &first));
+    // A simulation has the TTLs of its workload.
+    if situation.predictor.simulated.is_none() {
+        scenarios.extend(longer_ttls(situation, &first));
+    }
     scenarios.extend(other_policy(situation, &first));
     let mut outcomes = vec![first];
     for (place, scenario) in scenarios.iter().enumerate() {

@@ -257,11 +257,13 @@ impl Predictor {
                 kept_s = kept_s.or(Some(0.0));
             } else if pattern.options.is_kept || scenario.policy.evicts_nothing() {
                 // Other policies than LRU evict young keys too, so they spare a key only if they evict none.
-                let spared_s =
-                    match scenario.policy.differs_from_lru() || scenario.policy.evicts_nothing() {
-                        true => f64::INFINITY,
-                        false => KEPT_TTLS * grid.longest_ttl_s(),
-                    };
+                let spared_s = match scenario.policy.differs_from_lru()
+                    || scenario.policy.evicts_nothing()
+                    || pattern.loaded_keys > 0.0
+                {
+                    true => f64::INFINITY,
+                    false => KEPT_TTLS * grid.longest_ttl_s(),
+                };
                 kept_s = Some(spared_s.max(kept_s.unwrap_or(0.0)));
             }
             forecast.patterns.push(rows);
@@ -273,21 +275,27 @@ impl Predictor {
 
     /// Adjusts LRU's misses for the eviction policy, and derives the database load, the expired keys and the memory.
     fn complete(&self, forecast: &mut Forecast, oldest_s: f64, kept_s: Option<f64>) {
-        if forecast.scenario.policy.differs_from_lru() {
+        let simulated_least = self.apply_simulation(forecast);
+        if simulated_least.is_none() && forecast.scenario.policy.differs_from_lru() {
             self.apply_policy(forecast);
         }
         for (place, rows) in forecast.patterns.iter_mut().enumerate() {
             *rows = self.with_costs(&forecast.scenario, place, std::mem::take(rows));
         }
-        self.add_expired(forecast);
-        (0..self.fitted.patterns.len())
-            .for_each(|place| self.add_memory(forecast, place, oldest_s));
+        if simulated_least.is_none() {
+            self.add_expired(forecast);
+            (0..self.fitted.patterns.len())
+                .for_each(|place| self.add_memory(forecast, place, oldest_s));
+        }
         // While long TTLs have not ended, the server looks less hard for expired keys. A cache must get past that state.
         for row in 1..forecast.memory.len() {
             let memory = &mut forecast.memory;
             memory[row] = Members::of(|member| memory[row][member].max(memory[row - 1][member]));
         }
         self.add_least(forecast, kept_s);
+        for least in [&mut forecast.least_bytes, &mut forecast.least_at_best_bytes] {
+            *least = least.max(simulated_least.unwrap_or(0.0));
+        }
     }
 
     /// Finds the memory that evicts no key up to the age `kept_s`.
@@ -497,6 +505,10 @@ impl Predictor {
             (last.evicted_per_s, last.lost_per_s) = (Members::ZERO, Members::ZERO);
             if grid.ttls.iter().all(|(ttl_s, _)| ttl_s.is_infinite()) {
                 last.keys = Members::of(|member| last.keys[member].max(pattern.keys_today));
+            }
+            let stays = grid.longest_ttl_s().is_infinite() && grid.usage.deletes == 0.0;
+            if stays || pattern.options.is_kept || scenario.policy.evicts_nothing() {
+                last.keys = Members::of(|member| last.keys[member].max(pattern.loaded_keys));
             }
         }
         match self.fitted.reading.is_exact {

@@ -38,11 +38,7 @@ impl Evictable {
         age_s: f64,
         replay: Replay,
     ) -> Option<ExtraMisses> {
-        let lru = if policy.evicts_only_with_ttl() {
-            Policy::keys_with_ttl()
-        } else {
-            Policy::all_keys()
-        };
+        let lru = policy.lru();
         let compare = |patterns: &[Pattern]| {
             let (traffic, keys) = ScaledTraffic::draw(patterns, age_s);
             let (usual, own) = (replay(&traffic, &lru.0)?, replay(&traffic, &policy.0)?);

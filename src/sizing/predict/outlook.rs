@@ -35,6 +35,8 @@ pub struct Outlook {
     /// The share of the keys' memory that has no TTL, if a volatile policy is in use or compared, and that share matters.
     pub unevictable_share: Option<f64>,
     pub curves: Vec<PolicyCurve>,
+    /// Says why no policy can be named as the best, although the curves may suggest one.
+    pub unranked: Option<String>,
     /// What must be said first, and what else the user should know.
     pub caveat: Option<String>,
     pub notes: Vec<String>,

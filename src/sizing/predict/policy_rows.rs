@@ -63,13 +63,22 @@ impl Predictor {
     }
 
     /// The usual idle time at which the cache of a row evicts.
-    fn idle_s(&self, forecast: &Forecast, row: usize) -> f64 {
+    pub(super) fn idle_s(&self, forecast: &Forecast, row: usize) -> f64 {
         let older = if self.fitted.reading.is_exact {
             1.0
         } else {
             sampled_eviction_age()
         };
         forecast.ages[row] * older
+    }
+
+    pub(super) fn evictable(&self, forecast: &Forecast, places: &[usize]) -> Evictable {
+        let parts = places.iter().flat_map(|place| {
+            let parts = self.patterns_of(forecast, *place, &Members::mean);
+            parts.into_iter().map(move |part| (*place, part))
+        });
+        let (places, patterns) = parts.unzip();
+        Evictable { places, patterns }
     }
 
     /// Scenarios with about the same traffic and the same TTLs share their trials.
@@ -80,12 +89,7 @@ impl Predictor {
         rows: impl Iterator<Item = usize>,
     ) -> Vec<(usize, ExtraMisses)> {
         let scenario = &forecast.scenario;
-        let parts = places.iter().flat_map(|place| {
-            let parts = self.patterns_of(forecast, *place, &Members::mean);
-            parts.into_iter().map(move |part| (*place, part))
-        });
-        let (places, patterns) = parts.unzip();
-        let evictable = Evictable { places, patterns };
+        let evictable = self.evictable(forecast, places);
         let mut known = self.policy_trials.borrow_mut();
         let trial = |row: usize| {
             let doublings = scenario.factor.log2().round() as i32;

@@ -8,6 +8,7 @@ use super::anchor::Anchor;
 use super::forecast::{Forecast, Tables};
 use super::other_policy::ExtraMisses;
 use super::reference::Reference;
+use super::simulated_rows::Simulated;
 use crate::SizingErrorExt as _;
 use crate::advice::{FullMemcached, ServerKind};
 use crate::error::SizingError;
@@ -32,6 +33,7 @@ pub struct Predictor {
     /// Present if today's server evicts.
     pub(crate) turnover: Option<Turnover>,
     pub(crate) replay: Replay,
+    pub(crate) simulated: Option<Simulated>,
     pub notes: Notes,
     pub(super) tables: RefCell<Tables>,
     /// The references that were computed so far, by policy.
@@ -94,12 +96,15 @@ impl Predictor {
         traffic_factor: f64,
     ) -> Result<Self, SizingError> {
         SizingError::check_traffic_factor(traffic_factor)?;
-        let first = Self::of_model(
+        let mut first = Self::of_model(
             Fitted::of_workload(sources, workload, traffic_factor),
             sources.replay,
         );
-        let curve = first.curve(&first.forecast(&first.scenario_of_today(1.0)));
         let mut notes = Notes::default();
+        if let Some(simulation) = &workload.simulation {
+            first.simulate(sources, simulation, traffic_factor, &mut notes);
+        }
+        let curve = first.curve(&first.forecast(&first.scenario_of_today(1.0)));
         let fitted = first
             .fitted
             .checked_against(&sources.given, &curve, &mut notes);
@@ -116,6 +121,7 @@ impl Predictor {
             watched: None,
             anchor: None,
             turnover: None,
+            simulated: None,
             replay,
             notes: Notes::default(),
             tables: RefCell::default(),

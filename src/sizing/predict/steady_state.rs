@@ -276,6 +276,7 @@ impl Predictor {
                 masters: self.fitted.masters.round() as u64,
                 curves: policies.iter().enumerate().map(curve).collect(),
                 caveat: None,
+                unranked: self.deciding_guess(policies),
                 turnover: self.turnover,
                 watch: self.observation(policies, maxmemory),
                 unevictable_share: self.unevictable_share(policies),

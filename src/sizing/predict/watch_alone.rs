@@ -75,6 +75,8 @@ pub fn outlook(sources: &Sources<'_>, policies: &[String], reason: &str) -> Opti
             unobserved,
         )),
         has_model: false,
+        unranked: Policy::lfu_among(asked.unwrap_or(&usual))
+            .and_then(|lfu| watched.deciding_guess(&lfu)),
         unevictable_share: lasting.filter(|_| is_volatile),
         policy: Some(today.0),
         curves,

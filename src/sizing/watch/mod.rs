@@ -5,6 +5,7 @@
 //! these at other sizes and under other policies.
 
 pub mod census;
+pub(crate) mod commands;
 mod miss_costs;
 pub(crate) mod observed;
 mod traffic;

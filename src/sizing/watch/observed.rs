@@ -10,6 +10,7 @@ use super::miss_costs::{MissCosts, misses_per_refill};
 use super::traffic::{self, PATTERNS};
 use crate::answer::Estimate;
 use crate::miss_curve::combined;
+use crate::model::Commands;
 use crate::policy::Policy;
 use crate::sample::watch::record::AccessSource;
 use crate::scaled_traffic::{Replay, ScaledTraffic};
@@ -73,6 +74,7 @@ impl Observed {
         census: &Census<'_>,
         policy: Policy,
         costs: MissCosts,
+        commands: &[Commands],
         assumed: Option<[f64; 2]>,
         replay: Replay,
     ) -> Option<Self> {
@@ -81,7 +83,11 @@ impl Observed {
             .iter()
             .max_by_key(|counted| counted.segment.polls.len())?;
         let parts = segments.iter().map(|counted| Part {
-            traffic: traffic::of(counted).into(),
+            traffic: ScaledTraffic {
+                commands: commands.to_vec(),
+                ..traffic::of(counted)
+            }
+            .into(),
             today_bytes: counted.today_bytes,
             share: counted.segment.share,
         });
@@ -305,6 +311,25 @@ impl Observed {
                 .for_each(|(_, misses)| *misses = combined(*misses, *today, f64::max));
         }
         points
+    }
+
+    /// The misses in the second half of the watch, if its touches had these `commands`.
+    pub(super) fn late_misses(
+        &self,
+        policy: &Policy,
+        multiple: f64,
+        commands: &[Commands],
+    ) -> Option<f64> {
+        let use_commands = |commands: &[Commands]| {
+            self.parts
+                .iter()
+                .for_each(|part| part.traffic.borrow_mut().commands = commands.to_vec())
+        };
+        let usual = self.parts.first()?.traffic.borrow().commands.clone();
+        use_commands(commands);
+        let misses = self.misses(policy, multiple);
+        use_commands(&usual);
+        misses.map(|misses| misses[misses.len() / 2..].iter().sum())
     }
 
     /// Compares a policy with today's, whose misses at this size are `base`.

@@ -96,6 +96,7 @@ impl Builder<'_> {
         let mut touch = Touch {
             at_ms: (1000.0 * (at_s - self.origin_s)) as u64,
             key: key.number,
+            pattern: key.pattern.into(),
             bytes: key.bytes,
             ttl_ms: (1000.0 * key.ttl_s).ceil() as u64,
             counts_for: Some(key.pattern.into()),
@@ -287,6 +288,7 @@ impl Builder<'_> {
             touches: self.touches,
             patterns: periods * PATTERNS,
             cache_bytes: 0,
+            commands: Vec::new(),
         }
     }
 }

@@ -1,10 +1,12 @@
 //! All that a watch has observed.
 
 use super::census::Census;
+use super::commands;
 use super::miss_costs::MissCosts;
 use super::observed::Observed;
 use crate::chance::FIGURE_ERROR_MAX;
 use crate::log::Log;
+use crate::model::Commands;
 use crate::policy::Policy;
 use crate::sample::capture::Capture;
 use crate::sample::watch::length::Turnover;
@@ -20,6 +22,8 @@ const LOOKUPS_MIN: f64 = 1000.0;
 #[derive(Debug)]
 pub(crate) struct Watched {
     pub(crate) observed: Observed,
+    patterns: Vec<String>,
+    commands: Vec<Commands>,
     pub(crate) seconds: f64,
     pub(crate) evicts: bool,
     /// See [`Census::observed_multiple`].
@@ -65,9 +69,12 @@ impl Watched {
         let rates = minutes
             .iter()
             .map(|(_, lookups)| lookups.count() / lookups.seconds);
+        let commands = commands::of(watch, capture, log);
         Ok(Self {
-            observed: Observed::new(census, policy.replayed(), costs, assumed, replay)
+            observed: Observed::new(census, policy.replayed(), costs, &commands, assumed, replay)
                 .ok_or("no lookups")?,
+            patterns: watch.patterns.clone(),
+            commands,
             seconds: watch.seconds(),
             evicts: census.evicts,
             reach,
@@ -79,6 +86,19 @@ impl Watched {
             own_bytes: watch.own_bytes as f64,
             periods: watch.periods(periods.clamp(2, PERIODS)),
             busiest_lookups_per_s: rates.fold(0.0, f64::max),
+        })
+    }
+
+    /// See [`commands::deciding_guess`].
+    pub(crate) fn deciding_guess(&self, lfu: &Policy) -> Option<String> {
+        // Policies differ only in a cache that evicts.
+        let multiple = if self.evicts { 1.0 } else { 0.5 };
+        let misses = |policy: &Policy, commands: &[Commands]| {
+            self.observed.late_misses(policy, multiple, commands)
+        };
+        let of_lru = misses(&lfu.lru(), &self.commands)?;
+        commands::deciding_guess(&self.patterns, &self.commands, |commands| {
+            Some(misses(lfu, commands)? / of_lru - 1.0)
         })
     }
 

@@ -35,7 +35,10 @@ impl RegeneratedCommands {
     /// Draws the next request. Returns the index of its operation, and replaces `keys` by the numbers of its keys.
     pub fn draw(&mut self, keys: &mut Vec<u64>) -> usize {
         let source = &mut self.source;
-        let (operation, first) = source.request(&self.rules);
+        let (operation, first) = match &mut source.classes {
+            Some(classes) => classes.draw(&mut source.stream),
+            None => source.request(&self.rules),
+        };
         let operation = usize::from(operation);
         keys.clear();
         if let Some(rule) = self.rules.get(operation).copied() {

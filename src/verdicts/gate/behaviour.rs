@@ -359,7 +359,10 @@ fn rates_by_size(old: Measured<'_>) -> Option<(f64, f64)> {
                 .filter(|_| is_simulated);
             (
                 &variant.label,
-                keys.map_or_else(|| nominal_rate::limit(plan, variant), Capacity::Keys),
+                keys.map_or_else(
+                    || cachebench_workload::eviction::written_limit(plan, variant),
+                    Capacity::Keys,
+                ),
             )
         });
     let own = limits

@@ -61,7 +61,6 @@ later | flood | flood: { keys: 50..100, warm_up: true }
 later | replay | replay: { file: trace.txt, format: ids, limit: 30 }
 later | fan_out | fan_out: { count: 10 }";
 
-/// `plan` takes no fewer requests.
 const COUNT: &str = "count: 1000";
 const RUN: &str = "run workload.yaml --quiet --out out --target";
 
@@ -250,35 +249,7 @@ fn a_simulation_counts_the_reads_of_a_run() {
     });
 }
 
-#[test]
-fn a_plan_counts_the_keys_that_a_run_requests() {
-    for_each(2, 1, |case| {
-        let (ending, _) =
-            case.logged("plan workload.yaml --traffic 2x --out out --output-format json");
-        if case.is_taken(&ending) {
-            let commands: u64 = case.phases.iter().map(|one| one.operations).sum();
-            let requested: usize = case.sent[..commands as usize].iter().map(keys).sum();
-            // The writes after misses depend on the cache, so they are no part of the traffic.
-            let fills = case.phases.iter().filter(|one| one.name == "fill");
-            let fills: u64 = fills.map(|one| one.misses).sum();
-            let answer: serde_json::Value = serde_json::from_str(&ending.stdout).unwrap();
-            assert_eq!(answer["basis"]["observations"], requested as u64 - fills);
-        }
-    });
-}
 
-#[test]
-fn refills_beside_random_names_are_no_part_of_the_planned_traffic() {
-    let place = Place::with(
-        "keys: 120\nphases:
-  - mix: { count: 1000, operations: { other: { send: 'GET {key}:{number:0..3}' } } }
-  - read: { keys: 100..120, count: 40, on_miss: set }",
-    );
-    let line = "plan workload.yaml --traffic 2x --out out --output-format json";
-    let ending = Ending::of(&mut place.command(line));
-    let answer: serde_json::Value = serde_json::from_str(&ending.stdout).unwrap();
-    assert_eq!(answer["basis"]["observations"], 1040);
-}
 
 #[test]
 fn parts_send_together_what_a_run_sends() {

@@ -25,7 +25,7 @@ const EVEN: Decision = As("Poisson arrivals are evenly spaced");
 const IN_FLIGHT: Decision = As(
     "in a closed loop, concurrent reads of a key all miss until it is written; logs keep their order",
 );
-const WHOLE_KEYS: Decision = As("as reads, writes and deletions of whole keys");
+const IF_NO_FORMULA: Decision = As("simulated where no formula holds");
 const NO_SERVER: Decision = Same("no server is contacted");
 const NO_SPEED: Decision = Same("there are no connections and no latencies");
 const ONLY_TRAFFIC: Decision = Same("only the traffic is taken from the workload");
@@ -78,7 +78,7 @@ const SIZES: Decision = No(
     "because only a run reads it; write the sizes instead, as in values: { histogram: { file: sizes.csv } }",
 );
 const APART: Decision = No(
-    "because the commands of a log are executed, and those of `traffic` are not; write two workloads",
+    "because each of them describes the whole traffic; write two workloads",
 );
 const SENT_AGAIN: Decision =
     Warns("is ignored, so no request is sent again; to measure that, use `cachebench run`");
@@ -97,8 +97,7 @@ const ONE_KEY: Decision = No(
 pub(super) const TITLES: Setting = row(
     "`name`, `question`, `answer`, `warm_up`",
     At::Target,
-    [Yes, Yes, ONLY_TRAFFIC, Yes, Yes, Yes, Yes],
-);
+    [Yes, Yes, As("a warm-up counts only with the keys that it stores"), Yes, Yes, Yes, Yes]);
 pub(super) const SEED: Setting = row("`seed`", At::Target, [Yes, Yes, Yes, Yes, Yes, Yes, Yes]);
 pub(super) const TARGET: Setting = row(
     "`target`",
@@ -267,11 +266,7 @@ pub(super) const CONFIG_SET: Setting = row(
 );
 pub(super) const CAPACITY_BYTES: Setting = row(
     "`capacity` in bytes",
-    At::Capacity,
-    [
-        Yes,
-        Yes,
-        ONLY_TRAFFIC,
+    At::Capacity, [Yes, Yes, As("it is today's `maxmemory`, unless `compare` varies it"),
         BY_FIRST,
         Yes,
         Yes,
@@ -538,7 +533,7 @@ pub(super) const LENGTH: Setting = row(
     [
         SLICES,
         Yes,
-        As("a single steady phase goes on until nearly all keys were requested"),
+        As("the busiest measured phase goes on until the cache is steady"),
         Yes,
         As("`for` is the length of the last trial, and `count` is refused"),
         Yes,
@@ -745,7 +740,7 @@ pub(super) const FURTHER_KEYS: Setting = row(
 pub(super) const COMMANDS: Setting = row(
     "`operations` other than `get` and `set`",
     At::Phases,
-    [Yes, Yes, WHOLE_KEYS, Yes, Yes, ONLY_PAGES, Yes],
+    [Yes, Yes, IF_NO_FORMULA, Yes, Yes, ONLY_PAGES, Yes],
 );
 pub(super) const REDIS_COMMANDS: Setting = row(
     "`operations` that only Redis has",
@@ -753,7 +748,7 @@ pub(super) const REDIS_COMMANDS: Setting = row(
     [
         Yes,
         Yes,
-        WHOLE_KEYS,
+        IF_NO_FORMULA,
         Yes,
         Yes,
         Above,
@@ -763,6 +758,8 @@ pub(super) const REDIS_COMMANDS: Setting = row(
         ),
     ],
 );
+const SAME_SETTINGS: Decision = Warns("is not followed, so the settings of the server stay as they were; use `cachebench run`, or `compare` the settings");
+pub(super) const CONFIG_COMMAND: Setting = row("CONFIG SET in `operations`", At::Phases, [Yes, SAME_SETTINGS, SAME_SETTINGS, Yes, Yes, Above, Above]);
 pub(super) const FOLLOWERS: Setting = row(
     "`on_miss` or `then`",
     At::Phases,

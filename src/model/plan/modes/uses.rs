@@ -240,6 +240,10 @@ impl Uses {
         let in_full = || format!("`{name}` ({})", constant_words(operation));
         let is_of_redis = !is_transaction && !is_of_memcached(operation);
         self.add_operation(&row::REDIS_COMMANDS, is_of_redis.then(in_full));
+        let sets_config = constant_words(operation)
+            .to_ascii_uppercase()
+            .starts_with("CONFIG SET");
+        self.add_operation(&row::CONFIG_COMMAND, sets_config.then(in_full));
         self.add(&row::FOLLOWERS, follow.is_some() && !joins_next);
         self.add(&row::NEW_KEYS, *key == KeyChoice::New);
         self.with(&row::TRANSACTIONS, is_transaction, watches);

@@ -1,0 +1,258 @@
+//! Lets the measured phases of a workload go on in the simulator until the cache is steady.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use embedded_server::text::glob;
+
+use super::stages::{self, Stage};
+use super::streams::Streams;
+use super::usage::Ttls;
+use cachebench_capture::names::as_glob;
+use cachebench_model::plan::{Action, PhaseEnd, Plan, Rate};
+use cachebench_model::server_memory::ServerMemory;
+use cachebench_model::stats::format;
+use cachebench_simulator::key_effects::KeyEffects;
+use cachebench_simulator::steady_state::LongRun;
+use cachebench_sizing::fit::described::DescribedPattern;
+use cachebench_sizing::fit::simulation::{Simulator, SteadyCache, Unsettled};
+
+/// The sizes of the caches as shares of the unlimited one. Skewed traffic needs the small ones, and a sequence the large ones.
+const SIZES: [f64; 9] = [0.03, 0.1, 0.2, 0.35, 0.5, 0.65, 0.8, 0.9, 0.97];
+/// The first attempt has at least so many requests for each key and in all, and lasts so many TTLs.
+const REQUESTS_PER_KEY: f64 = 30.0;
+const REQUESTS_MIN: f64 = 20_000.0;
+const TTLS: f64 = 4.0;
+/// A cache is steady if its memory changes by less than this share in the second half.
+const STEADY: f64 = 0.03;
+/// The work of a few seconds: the requests that are drawn, and those of them that each cache gets if it executes them, and if not.
+const DRAWN_MAX: f64 = 50e6;
+const EXECUTED_MAX: f64 = 400e3;
+const SIMULATED_MAX: f64 = 1e6;
+/// Executing so many bytes of values takes about as long as one more command.
+const BYTES_PER_COMMAND: f64 = 2000.0;
+/// With a smaller sample of the keys, the misses would be off by more than a few percent.
+const SAMPLED_KEYS_MIN: f64 = 2000.0;
+
+type Caches = Result<Vec<SteadyCache>, Unsettled>;
+
+#[derive(Debug)]
+pub(super) struct WorkloadSimulator {
+    /// It ends with the measured phases.
+    plan: Plan,
+    /// The indices of these phases, with their rates.
+    rates: BTreeMap<usize, f64>,
+    per_s: f64,
+    earlier_requests: f64,
+    server: ServerMemory,
+    /// The place of each pattern with two readings of its name: as that of a key space, and as the glob of an option. Long ones come first.
+    globs: Vec<(usize, [Vec<u8>; 2])>,
+    keys: f64,
+    longest_ttl_s: f64,
+    executes: bool,
+    has_births: bool,
+    /// The most requests that a cache gets, and that are drawn for it.
+    simulated_max: f64,
+    drawn_max: f64,
+    known: RefCell<BTreeMap<(u64, String), Caches>>,
+}
+
+impl WorkloadSimulator {
+    /// The last of the `stages` is the measured one.
+    pub(super) fn new(
+        plan: &Plan,
+        stages: &[Stage<'_>],
+        effects: &KeyEffects,
+        streams: &Streams,
+        patterns: &[DescribedPattern],
+        server: ServerMemory,
+    ) -> Option<Self> {
+        let (measured, earlier) = stages.split_last()?;
+        let mut plan = plan.clone();
+        plan.phases.truncate(measured.last()?.phase + 1);
+        plan.survival.probe = false;
+        for phase in plan.phases.iter_mut().filter(|phase| phase.publishes()) {
+            phase.action = Action::Pause(Duration::ZERO);
+        }
+        let mut globs = Vec::from_iter(
+            patterns
+                .iter()
+                .map(|pattern| [as_glob(&pattern.name), pattern.name.clone().into_bytes()])
+                .enumerate(),
+        );
+        globs.sort_by_key(|(_, [_, name])| std::cmp::Reverse(name.len()));
+        let ttls = streams
+            .all
+            .iter()
+            .flat_map(|stream| stream.effects())
+            .flat_map(|effect| [effect.creates, effect.new_ttl]);
+        let keys: f64 = patterns
+            .iter()
+            .flat_map(|pattern| &pattern.classes)
+            .map(|class| class.keys)
+            .sum();
+        let executes = effects.omissions.conditions || effects.omissions.growth;
+        let largest = patterns
+            .iter()
+            .map(|pattern| pattern.network_bytes)
+            .fold(0.0, f64::max);
+        let simulated_max = if executes {
+            EXECUTED_MAX / (1.0 + largest / BYTES_PER_COMMAND)
+        } else {
+            SIMULATED_MAX
+        };
+        // A sample must have enough keys of each shape, or a few large ones would be missing or multiplied.
+        let of_shape = |shape| {
+            streams
+                .all
+                .iter()
+                .filter(|stream| stream.shape == shape)
+                .map(|stream| stream.count())
+                .sum::<u64>()
+        };
+        let fewest = streams
+            .all
+            .iter()
+            .map(|stream| of_shape(stream.shape))
+            .min()? as f64;
+        Some(Self {
+            plan,
+            rates: measured
+                .iter()
+                .map(|sender| (sender.phase, sender.per_s))
+                .collect(),
+            per_s: stages::per_s(measured),
+            earlier_requests: earlier.iter().flatten().map(|sender| sender.requests).sum(),
+            server,
+            globs,
+            keys,
+            longest_ttl_s: ttls
+                .flatten()
+                .map(|ttl| Ttls::of(ttl).mean_s)
+                .filter(|ttl_s| ttl_s.is_finite())
+                .fold(0.0, f64::max),
+            executes,
+            has_births: streams.all.iter().any(|stream| !stream.first.is_empty()),
+            simulated_max,
+            drawn_max: (simulated_max * fewest / SAMPLED_KEYS_MIN).clamp(simulated_max, DRAWN_MAX),
+            known: RefCell::default(),
+        })
+    }
+
+    fn run(
+        &self,
+        factor: f64,
+        requests: f64,
+        policy: &str,
+        sizes: &[f64],
+    ) -> Option<Vec<SteadyCache>> {
+        let seconds = requests / (factor * self.per_s);
+        let mut plan = self.plan.clone();
+        for (phase, per_s) in &self.rates {
+            let load = plan.phases[*phase].load_mut()?;
+            (load.pace, load.until) = (
+                Rate::Constant(per_s * factor),
+                PhaseEnd::Count((per_s * factor * seconds).ceil() as u64),
+            );
+        }
+        let pattern_of = |name: &[u8]| {
+            let found = self
+                .globs
+                .iter()
+                .find(|(_, globs)| globs.iter().any(|own| glob::matches(own, name)));
+            found.map_or(0, |(place, _)| *place as u8)
+        };
+        let run = LongRun {
+            plan: &plan,
+            first_measured: *self.rates.keys().next()?,
+            seconds,
+            server: self.server,
+            share: (self.simulated_max / (requests + self.earlier_requests)).min(1.0),
+            executes: self.executes,
+            pattern_of: &pattern_of,
+        };
+        run.caches(policy, sizes)
+    }
+
+    fn settle(&self, factor: f64, policy: &str) -> Caches {
+        let too_long = |cache| Unsettled {
+            reason: "a simulation would take too long".to_owned(),
+            cache,
+        };
+        let affordable = self.drawn_max - self.earlier_requests;
+        if self.has_births {
+            return Err(Unsettled {
+                reason: "a longer simulation would run out of names for its `new` keys".to_owned(),
+                cache: None,
+            });
+        } else if affordable < 1.0 || self.globs.len() > u8::MAX.into() {
+            return Err(too_long(None));
+        }
+        let within_ttl = self.longest_ttl_s * factor * self.per_s;
+        let unlimited = |requests: f64| self.run(factor, requests, policy, &[f64::INFINITY])?.pop();
+        if 2.0 * within_ttl.max(self.keys) > affordable {
+            // The sizes of the keys still help.
+            return Err(too_long(
+                self.executes
+                    .then(|| unlimited(affordable.min(self.simulated_max)))
+                    .flatten(),
+            ));
+        }
+        let mut requests = (REQUESTS_PER_KEY * self.keys)
+            .max(REQUESTS_MIN)
+            .max(TTLS * within_ttl)
+            .min(affordable);
+        let mut cache = unlimited(requests).ok_or(too_long(None))?;
+        // The number of keys that come and go scatters by its square root.
+        let scatter = |cache: &SteadyCache| {
+            2.0 / cache
+                .patterns
+                .iter()
+                .map(|pattern| pattern.keys)
+                .sum::<f64>()
+                .max(100.0)
+                .sqrt()
+        };
+        while cache.gained_bytes.abs() > STEADY.max(scatter(&cache)) * cache.bytes() {
+            let more = (4.0 * requests).min(affordable);
+            let Some(later) = (more > requests).then(|| unlimited(more)).flatten() else {
+                let half_s = requests / (factor * self.per_s) / 2.0;
+                let reason = format!(
+                    "after {} of simulated traffic its memory still {} by {} a minute",
+                    format::long_seconds((2.0 * half_s).ceil()),
+                    if cache.gained_bytes > 0.0 {
+                        "grows"
+                    } else {
+                        "shrinks"
+                    },
+                    format::redis_memory(60.0 * cache.gained_bytes.abs() / half_s)
+                );
+                return Err(Unsettled {
+                    reason,
+                    cache: Some(cache),
+                });
+            };
+            (requests, cache) = (more, later);
+        }
+        match self.run(
+            factor,
+            requests,
+            policy,
+            &SIZES.map(|share| share * cache.bytes()),
+        ) {
+            Some(limited) => Ok([limited, vec![cache]].concat()),
+            None => Err(too_long(Some(cache))),
+        }
+    }
+}
+
+impl Simulator for WorkloadSimulator {
+    fn caches(&self, factor: f64, policy: &str) -> Caches {
+        let mut known = self.known.borrow_mut();
+        known
+            .entry((factor.to_bits(), policy.to_owned()))
+            .or_insert_with(|| self.settle(factor, policy))
+            .clone()
+    }
+}

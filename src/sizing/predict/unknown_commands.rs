@@ -1,0 +1,49 @@
+//! Whether the ranking of LRU and LFU depends on a number of commands that no source shows.
+
+use super::forecast::Scenario;
+use super::predictor::Predictor;
+use crate::policy::Policy;
+use crate::watch::commands::deciding_guess;
+
+impl Predictor {
+    /// Returns the sentences that say so.
+    pub(crate) fn deciding_guess(&self, policies: &[String]) -> Option<String> {
+        let lfu = Policy::lfu_among(policies)?;
+        if self.is_observed(&lfu) {
+            return self.watched.as_ref()?.deciding_guess(&lfu);
+        }
+        let forecast = self.forecast(&Scenario {
+            policy: lfu.lru(),
+            ..self.scenario_of_today(1.0)
+        });
+        // Policies differ only in a cache that evicts.
+        let bytes = self
+            .today_bytes()
+            .unwrap_or(forecast.memory.last()?.median())
+            / if self.turnover.is_some() { 1.0 } else { 2.0 };
+        let row = forecast
+            .memory
+            .partition_point(|memory| memory.median() < bytes);
+        let age_s = self.idle_s(&forecast, row.min(forecast.ages.len() - 1));
+        let patterns = &self.fitted.patterns;
+        let places =
+            Vec::from_iter((0..patterns.len()).filter(|place| !forecast.protected[*place]));
+        let (names, commands): (Vec<_>, Vec<_>) = patterns
+            .iter()
+            .map(|pattern| (pattern.name.clone(), pattern.population.grid.usage.commands))
+            .unzip();
+        deciding_guess(&names, &commands, |commands| {
+            let mut evictable = self.evictable(&forecast, &places);
+            for (place, pattern) in evictable.places.iter().zip(&mut evictable.patterns) {
+                pattern.usage.commands = commands[*place];
+            }
+            Some(
+                evictable
+                    .extra_misses(&lfu, age_s, self.replay)?
+                    .values()
+                    .map(|share| share.mean())
+                    .sum(),
+            )
+        })
+    }
+}

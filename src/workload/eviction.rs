@@ -1,0 +1,55 @@
+//! The memory limit and the eviction policy that a workload gives the servers of a variant. `run`, `simulate` and `plan` all ask here.
+
+use super::directives::{NO_EVICTION, POLICY};
+use super::quantity;
+use cachebench_model::plan::memcached_options::PAGE_BYTES;
+use cachebench_model::plan::{Capacity, Plan, Variant};
+
+/// The value of the server directive `name` in a variant.
+pub fn directive<'a>(plan: &'a Plan, variant: &'a Variant, name: &str) -> Option<&'a str> {
+    let mut all = variant.directives.iter().chain(&plan.directives);
+    all.find(|directive| directive.name == name)
+        .map(|directive| directive.value.as_str())
+}
+
+/// The policy that the workload names, or else the default of its server.
+pub fn policy<'a>(plan: &'a Plan, variant: &'a Variant) -> &'a str {
+    directive(plan, variant, POLICY).unwrap_or(if plan.is_on_memcached() {
+        "lru"
+    } else {
+        NO_EVICTION
+    })
+}
+
+/// The limit that a directive sets for each server.
+fn bytes_per_server(plan: &Plan, variant: &Variant) -> Result<Option<u64>, String> {
+    // memcached takes a number without a unit for megabytes.
+    let of_memcached = |text: &str| {
+        text.parse().map_or_else(
+            |_| quantity::bytes(text),
+            |pages| Ok(PAGE_BYTES.saturating_mul(pages)),
+        )
+    };
+    let bytes = directive(plan, variant, "maxmemory")
+        .map(quantity::bytes)
+        .or_else(|| directive(plan, variant, "memory-limit").map(of_memcached));
+    Ok(bytes.transpose()?.filter(|bytes| *bytes > 0))
+}
+
+/// The limit as it is written: a directive is for each master, and `capacity` for all.
+pub fn written_limit(plan: &Plan, variant: &Variant) -> Capacity {
+    bytes_per_server(plan, variant)
+        .ok()
+        .flatten()
+        .map_or(plan.capacity, Capacity::Bytes)
+}
+
+/// The limit of all masters together.
+///
+/// # Errors
+///
+/// When the value of the directive is not a size.
+pub fn total_limit(plan: &Plan, variant: &Variant) -> Result<Capacity, String> {
+    let of_all = |bytes: u64| Capacity::Bytes(bytes.saturating_mul(plan.masters_of(Some(variant))));
+    Ok(bytes_per_server(plan, variant)?.map_or(plan.capacity, of_all))
+}
