@@ -67,6 +67,11 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         .caveats
         .iter()
         .for_each(|caveat| terminal::warning(caveat));
+    if !predictor.has_formulas() {
+        terminal::warning(
+            "key spaces cannot describe this traffic, so the new workload has other hit ratios; keep using the source",
+        );
+    }
     let model = predictor.model();
     let key_spaces = names::of(&model, arguments.sources.pattern_names);
     let text = Traffic::today(&predictor, &model, &key_spaces)

@@ -190,20 +190,12 @@ fn planned_figures(
     let today = figures::collect(given, sampled.info.as_ref())?;
     let mut plan =
         from_figures::plan(today, request, wishes).map_err(|error| BadInput(error.to_string()))?;
-    let lacks_writes = given.requests_per_s.is_none()
-        && sampled
-            .info
-            .as_ref()
-            .is_some_and(|info| info.commands_per_s.is_none());
+
     let policy = given
         .policy
         .clone()
         .or(sampled.info.map(|info| info.policy));
     let caveats = [
-        (
-            lacks_writes,
-            "INFO lacks `total_commands_processed`, so the nodes are chosen for the reads alone. Give all requests with `--rate`.",
-        ),
         (
             given.database_per_s.is_none(),
             "The misses were taken for the database's load. If hits cause queries too, give today's with `--database-rate`.",

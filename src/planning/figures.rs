@@ -16,7 +16,10 @@ pub fn collect(given: &Given, info: Option<&Saved>) -> Result<Figures, BadInput>
     let counted = info.filter(|info| info.has_rates && commands_per_s(info) > 0.0);
     let reading = counted.filter(|info| info.reads_per_s > 0.0);
     let requests_per_s = given.requests_per_s.or(counted.map(commands_per_s));
-    let read_share = reading.map_or(1.0, |info| info.reads_per_s / commands_per_s(info));
+    // Without any read in INFO, a given rate or hit ratio must be about another time.
+    let is_of_info = given.requests_per_s.is_none() && given.hit_ratio.is_none();
+    let read_share = if is_of_info { counted } else { reading }
+        .map_or(1.0, |info| info.reads_per_s / commands_per_s(info));
     let reads_per_s = requests_per_s.map(|requests| requests * read_share);
     let hit_ratio = given
         .hit_ratio
@@ -99,8 +102,11 @@ fn flaw(given: &Given, info: Option<&Saved>, used_bytes: u64) -> Option<Flaw> {
     let relies_on_info = given.requests_per_s.is_none() || given.used_bytes.is_none();
     if is_impossible(used_bytes, server) {
         Some(Flaw::ImpossibleMemory)
+    } else if relies_on_info && info?.lacks_masters {
+        Some(Flaw::PartOfCluster)
     } else {
-        (relies_on_info && info?.lacks_masters).then_some(Flaw::PartOfCluster)
+        (given.requests_per_s.is_none() && info?.commands_per_s.is_none())
+            .then_some(Flaw::UnknownWrites)
     }
 }
 
@@ -215,5 +221,15 @@ mod tests {
             ..Given::default()
         };
         assert_eq!(of_info(&given, "").database_per_s.round(), 20.0);
+    }
+
+    #[test]
+    fn reads_alone_do_not_tell_the_requests() {
+        let text = "run_id:a\nuptime_in_seconds:10\nused_memory:9000000\nkeyspace_hits:900\nkeyspace_misses:100";
+        let info = cachebench_capture::saved::saved(&[text.to_owned()]);
+        assert_eq!(
+            collect(&Given::default(), Some(&info)).unwrap().flaw,
+            Some(Flaw::UnknownWrites)
+        );
     }
 }

@@ -129,6 +129,7 @@ impl Loaded {
         notes.extend((!converted.has_rate).then(|| ASSUMED_RATE.to_owned()));
         notes.extend(estimates(plan).chain(converted.notes));
         self.caveats.extend(converted.caveats);
+        self.doubts.extend(converted.doubts);
         if converted.has_unknown_sizes && self.sizes.is_none() {
             self.caveats.push(UNKNOWN_SIZES.to_owned());
             self.doubts

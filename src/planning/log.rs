@@ -207,3 +207,68 @@ fn describe_patterns(
             .to_owned();
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use crate::loaded::{Loaded, Stated};
+
+    /// Products are cached with one command. Search results, which nobody reads, are stored with `commands`.
+    fn lfu_minus_lru(commands: &[&str]) -> f64 {
+        let (mut log, mut cached) = (String::new(), std::collections::HashSet::new());
+        for request in 0..6000_u64 {
+            let product = cachebench_traffic::rng::mix(request) % 1000;
+            let mut sent = vec![format!("GET product:{product}")];
+            sent.extend(
+                cached
+                    .insert(product)
+                    .then(|| format!("SET product:{product} VALUE EX 3600")),
+            );
+            sent.extend(
+                commands
+                    .iter()
+                    .filter(|_| request % 4 == 0)
+                    .map(|command| command.replace("KEY", &format!("search:{request}"))),
+            );
+            for command in sent {
+                let words = command
+                    .replace("VALUE", &"x".repeat(900))
+                    .replace(' ', "\" \"");
+                log += &format!(
+                    "{:.6} [0 127.0.0.1:1] \"{words}\"\n",
+                    1.7e9 + request as f64 / 100.0
+                );
+            }
+        }
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, log).unwrap();
+        let plan = cachebench_workload::parse(&format!(
+            "phases: [ replay: {{ file: {}, format: monitor }} ]",
+            file.path().display()
+        ));
+        let stated = Stated {
+            server: None,
+            sizes: None,
+            rules: Default::default(),
+            given: Default::default(),
+        };
+        let (loaded, _) =
+            Loaded::read(Default::default(), &Default::default(), plan.ok(), stated).unwrap();
+        let policies = ["allkeys-lfu", "allkeys-lru"].map(str::to_owned);
+        let outlook = loaded
+            .fit(1.0, |_, predictor| predictor.outlook(&policies, &|_| ()))
+            .unwrap();
+        let [lfu, lru] = [0, 1].map(|policy| {
+            outlook.curves[policy]
+                .hit_ratio(outlook.empty_bytes + 700e3)
+                .unwrap()
+                .value
+        });
+        lfu - lru
+    }
+
+    #[test]
+    fn a_second_command_lets_unread_keys_outlast_new_products_under_lfu() {
+        assert!(lfu_minus_lru(&["SET KEY VALUE EX 1800"]) > 0.03);
+        assert!(lfu_minus_lru(&["HSET KEY rows VALUE", "EXPIRE KEY 1800"]) < -0.03);
+    }
+}

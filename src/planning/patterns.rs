@@ -287,6 +287,23 @@ impl Groups {
     }
 }
 
+/// Returns a function that gives the place of the longest pattern of a name. A pattern is that of a key space, or the glob of an option.
+pub(super) fn classifier(patterns: &[String]) -> impl Fn(&[u8]) -> u8 + use<> {
+    let mut globs = Vec::from_iter(
+        patterns
+            .iter()
+            .map(|name| [as_glob(name), name.clone().into_bytes()])
+            .zip(0..=u8::MAX),
+    );
+    globs.sort_by_key(|([_, name], _)| std::cmp::Reverse(name.len()));
+    move |name| {
+        let found = globs
+            .iter()
+            .find(|(globs, _)| globs.iter().any(|own| glob::matches(own, name)));
+        found.map_or(0, |(_, place)| *place)
+    }
+}
+
 /// Returns the test of whether a name has this pattern of a sample.
 pub(super) fn matcher(pattern: &str) -> impl Fn(&[u8]) -> bool + use<> {
     let pattern = as_glob(pattern);

@@ -102,8 +102,10 @@ pub struct History {
     /// Where each of `changes` has happened.
     changed_at: Vec<Step>,
     /// The indices of the `points` whose load reached the server in another way than that of the point before, as through a Unix
-    /// socket. No change is looked for across them.
+    /// socket. Changes are looked for only among the points of one way.
     method_changes: Vec<usize>,
+    #[serde(skip)]
+    unlike_newest: usize,
 }
 
 /// The commits on both sides of a change. If runs have skipped commits, one of those can be the cause.
@@ -129,6 +131,7 @@ impl History {
         Self {
             changed_at: steps.collect(),
             method_changes: Vec::new(),
+            unlike_newest: 0,
             commits,
             figures,
         }
@@ -136,13 +139,20 @@ impl History {
 
     /// Marks where the `recordings` of the trend were measured in different ways.
     pub fn mark_methods(&mut self, recordings: &[(String, Recording)], metric: AnyMetric) {
-        self.method_changes = method_changes(&self.figures.points, recordings, metric);
+        let methods = methods(&self.figures.points, recordings, metric);
+        self.method_changes = (1..methods.len())
+            .filter(|index| methods[*index] != methods[index - 1])
+            .collect();
+        self.unlike_newest = methods
+            .iter()
+            .filter(|method| Some(*method) != methods.last())
+            .count();
     }
 
     fn method_note(&self) -> Option<String> {
         let point = self.figures.points.get(*self.method_changes.last()?)?;
         Some(format!(
-            " From {} on, the load reached the server in another way (a Unix socket or a shared core), so speed is not compared across that point.",
+            " From {} on, the load reached the server in another way (a Unix socket or a shared core). Only runs that were measured alike are compared.",
             point.place()
         ))
     }
@@ -304,7 +314,7 @@ where
         }
         let changes = changes_between(
             &values(&points),
-            &method_changes(&points, recordings, question.metric),
+            &methods(&points, recordings, question.metric),
         );
         Some(Self {
             schema: SCHEMA.to_owned(),
@@ -326,34 +336,35 @@ where
     }
 }
 
-fn method_changes(
-    points: &[Point],
-    recordings: &[(String, Recording)],
-    metric: AnyMetric,
-) -> Vec<usize> {
-    if metric.definition().kind != FigureKind::Speed {
-        return Vec::new();
-    }
+/// For each point, the index of the first one that was measured in the same way.
+fn methods(points: &[Point], recordings: &[(String, Recording)], metric: AnyMetric) -> Vec<usize> {
     let drawn = recordings
         .iter()
         .filter(|(path, _)| points.iter().any(|point| point.path == *path));
     let drawn: Vec<&Recording> = drawn.map(|(_, recording)| recording).collect();
-    (1..drawn.len().min(points.len()))
-        .filter(|index| !drawn[*index].has_path_like(drawn[index - 1]))
+    let is_speed = metric.definition().kind == FigureKind::Speed;
+    let first = |index: usize| {
+        drawn.iter().position(|other| {
+            is_speed && drawn.get(index).is_some_and(|own| own.has_path_like(other))
+        })
+    };
+    (0..points.len())
+        .map(|index| first(index).unwrap_or(0))
         .collect()
 }
 
-/// Finds the changes within each stretch of `values` that was measured in one way.
-fn changes_between(values: &[f64], method_changes: &[usize]) -> Vec<ChangePoint> {
-    let (mut changes, mut start) = (Vec::new(), 0);
-    for end in method_changes.iter().copied().chain([values.len()]) {
-        let found = change_points(&values[start..end]).into_iter();
-        changes.extend(found.map(|change| ChangePoint {
-            index: start + change.index,
+/// Finds the changes among the `values` of each method.
+fn changes_between(values: &[f64], methods: &[usize]) -> Vec<ChangePoint> {
+    let mut changes = Vec::new();
+    for method in std::collections::BTreeSet::from_iter(methods) {
+        let own = Vec::from_iter((0..values.len()).filter(|index| methods[*index] == *method));
+        let found = change_points(&Vec::from_iter(own.iter().map(|index| values[*index])));
+        changes.extend(found.into_iter().map(|change| ChangePoint {
+            index: own[change.index],
             ..change
         }));
-        start = end;
     }
+    changes.sort_by_key(|change| change.index);
     changes
 }
 
@@ -481,7 +492,7 @@ fn answer(history: &History) -> String {
         0 if count < MEASUREMENTS_MIN => {
             format!("At least {MEASUREMENTS_MIN} recordings are needed to find a change.")
         }
-        0 if count - history.method_changes.last().unwrap_or(&0) < MEASUREMENTS_MIN => {
+        0 if count - history.unlike_newest < MEASUREMENTS_MIN => {
             format!(
                 "At least {MEASUREMENTS_MIN} recordings like the newest are needed to find a change."
             )
@@ -749,5 +760,17 @@ events: [ { phase: mix, at: 7s, kill: master 1 } ]
                     .contains("measured differently")
             );
         }
+    }
+
+    #[test]
+    fn runs_that_were_measured_alike_are_compared_across_others() {
+        let values = Vec::from_iter((0..40).map(
+            |run| if run % 2 == 1 && run > 20 { 2.0 } else { 1.0 } + f64::from(run % 7) / 100.0,
+        ));
+        let changes = changes_between(&values, &[0, 1].repeat(20));
+        assert_eq!(
+            Vec::from_iter(changes.iter().map(|change| change.index)),
+            [21]
+        );
     }
 }

@@ -1,8 +1,8 @@
 //! Executes steps for one cache, and tells the cache what they do to its keys.
 
+use super::lazy_freeing::LazyFreeing;
 use super::request::{AHEAD, Accesses, KEEP, Kind, NEVER, Request, ttl};
 use super::steps::{CommandStep, Reads, Role, Step, Steps, UNNAMED, Writes};
-use super::unmodelled::LazyFreeing;
 use cachebench_model::plan::{Directive, FollowUpCondition};
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_traces::execution::{EventKind, KeyState, Store};
@@ -370,6 +370,10 @@ impl Executor {
                     if let Some(no_field) = role.no_field.filter(|_| is_hit) {
                         let missing = missing_fields(no_field, self.store.reply());
                         apply(Kind::Read, Change::MissingFields(missing));
+                        // The `on_miss` of a workload follows a missing field too. A log says itself what follows one.
+                        if missing > 0 && role.requested.is_some() {
+                            self.outcomes.push(Outcome::Missed(key));
+                        }
                     }
                     if is_access {
                         apply(Kind::Read, Change::Access);

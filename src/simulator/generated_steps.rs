@@ -8,6 +8,7 @@ use super::request::{Accesses, KEEP, Kind, Request};
 use super::steps::{Reads, Role, Step, Steps, Writes};
 use super::timing::GeneratedClock;
 use super::value_sizes::ValueSizes;
+use cachebench_model::OperationLookupExt as _;
 use cachebench_model::command_table::Command;
 use cachebench_model::plan::{Effect, FollowUpCondition, Operation};
 use cachebench_traces::execution::Executable;
@@ -21,6 +22,7 @@ use cachebench_workload::commands::effect_of;
 /// The requests of a phase without a trace.
 pub(super) struct GeneratedSteps {
     operations: Rc<[Operation]>,
+    roles: Vec<Role>,
     commands: RegeneratedCommands,
     pub(super) clock: GeneratedClock,
     /// The requests for other keys are left out, whichever keys their commands name.
@@ -45,6 +47,7 @@ impl GeneratedSteps {
     pub(super) fn new(traffic: &PhaseTraffic<'_>, clock: GeneratedClock) -> Self {
         Self {
             operations: traffic.load.operations.as_slice().into(),
+            roles: traffic.load.operations.iter().map(role).collect(),
             commands: RegeneratedCommands::new(traffic),
             clock,
             requested: KeySampling::new(1.0),
@@ -119,7 +122,15 @@ impl GeneratedSteps {
         let first = steps.named.len();
         let is_added = match Executable::of(&words).filter(|_| is_executed(operation)) {
             Some(command) => {
-                let role = role(operation, sent);
+                let role = Role {
+                    writes: if sent.is_after_miss {
+                        Writes::AfterMiss
+                    } else {
+                        Writes::Counted
+                    },
+                    requested: sent.keys.first().map(|key| *key as u32),
+                    ..self.roles[number]
+                };
                 steps.push_command((&self.clock.progress, 0), command, &words, role)
             }
             None => self.add_by_effect(operation, sent, steps, sizes),
@@ -201,22 +212,22 @@ pub(super) fn has_own_effect(operation: &Operation) -> bool {
     effect_of(operation.command()).unwrap_or(Effect::Other) != operation.effect
 }
 
-fn role(operation: &Operation, sent: Sent<'_>) -> Role {
+/// How the reads of an operation are counted.
+fn role(operation: &Operation) -> Role {
     Role {
         reads: match operation.effect {
-            effect if !effect.may_miss() => Reads::None,
+            effect if !effect.may_miss() => {
+                operation.lookups().map_or(Reads::None, |_| Reads::Lookups)
+            }
             effect if has_own_effect(operation) && effect != Effect::ReadMany => Reads::Reply {
                 is_zero_missing: effect != Effect::Read,
             },
             _ => Reads::Lookups,
         },
-        writes: match sent.is_after_miss {
-            true => Writes::AfterMiss,
-            false => Writes::Counted,
-        },
-        requested: sent.keys.first().map(|key| *key as u32),
+
         no_field: Command::named(operation.command())
             .and_then(|command| command.lookup(&[operation.command()])?.no_field),
+        ..Role::UNCOUNTED
     }
 }
 

@@ -24,6 +24,7 @@ mod key_forms;
 mod key_sampling;
 mod key_table;
 mod late_writes;
+mod lazy_freeing;
 mod lifetimes;
 mod lru_curve;
 mod memcached;

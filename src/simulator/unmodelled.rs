@@ -8,10 +8,8 @@ use super::timing::in_flight;
 use super::{CacheSetting, CacheSize, Counts, room_for_keys};
 use cachebench_model::OperationExt as _;
 use cachebench_model::ServerMemoryExt as _;
-use cachebench_model::plan::{Directive, Load, Plan};
-use cachebench_model::server_memory::ServerMemory;
+use cachebench_model::plan::{Load, Plan};
 use cachebench_support::words;
-use cachebench_traces::execution::KeyState;
 
 /// The loss of a smaller share of the keys changes a hit ratio by less than the error of a simulation.
 const LOST_SHARE_MAX: f64 = 0.015;
@@ -99,44 +97,4 @@ fn of_memcached(plan: &Plan, caches: &[Simulated]) -> Option<String> {
     (!parts.is_empty()).then(|| {
         format!("memcached can keep other keys, because this is not simulated: {}. To measure it, use `cachebench run`", parts.join("; "))
     })
-}
-
-/// Whether Valkey would have left an evicted value to another thread.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum LazyFreeing {
-    Off,
-    Unused,
-    Used,
-}
-
-impl LazyFreeing {
-    pub(super) fn of(server: Option<ServerMemory>, directives: &[Directive]) -> Self {
-        let own = directives
-            .iter()
-            .rfind(|one| one.name == "lazyfree-lazy-eviction");
-        match server == Some(ServerMemory::Valkey91) && own.is_none_or(|one| one.value != "no") {
-            true => Self::Unused,
-            false => Self::Off,
-        }
-    }
-
-    #[inline]
-    pub(super) fn note_eviction(&mut self, state: impl FnOnce() -> Option<KeyState>) {
-        // The state does not tell the encoding, so this is the most allocations that a value can have.
-        let allocations = |state: KeyState| match state.type_name {
-            "string" => 1,
-            "list" | "stream" => state.bytes >> 12,
-            _ => state.length,
-        };
-        if *self == Self::Unused && state().map(allocations) > Some(64) {
-            *self = Self::Used;
-        }
-    }
-
-    pub(super) fn warning(self) -> Option<&'static str> {
-        (self == Self::Used).then_some(
-            "lazy freeing is not simulated, and large collections were evicted. Valkey can free those in another thread and evict further \
-             keys meanwhile. These results are those of `lazyfree-lazy-eviction: no`",
-        )
-    }
 }

@@ -3,10 +3,10 @@
 from traffic import FILLER, Request, Site, application, remember, value
 
 
-@application()
+@application(room=0.08)
 def searches_as_hashes(site: Site) -> None:
     """Nobody reads a result again, but EXPIRE lifts its counter above that of a new product."""
-    product = site.zipf(1500, 0.6)
+    product = site.zipf(400, 0.6)
 
     def search(key: str) -> Request:
         yield [("HSET", key, "rows", FILLER[:5000]), ("EXPIRE", key, 60)]
@@ -15,10 +15,10 @@ def searches_as_hashes(site: Site) -> None:
     site.requests(6, lambda: search(f"search:{site.token()}"))
 
 
-@application()
+@application(room=0.08)
 def products_as_hashes(site: Site) -> None:
     """The other way round: the second command helps the keys that are read again."""
-    product = site.zipf(1500, 0.6)
+    product = site.zipf(400, 0.6)
 
     def view(key: str) -> Request:
         if not (yield ("HGETALL", key)):
@@ -32,10 +32,10 @@ def products_as_hashes(site: Site) -> None:
     site.requests(6, lambda: search(f"search:{site.token()}"))
 
 
-@application()
+@application(room=0.08)
 def set_then_expire(site: Site) -> None:
     """Only a log shows that the reports get their TTL from a command of its own."""
-    page, tag = site.zipf(1500, 0.5), site.zipf(100, 0.9)
+    page, tag = site.zipf(400, 0.5), site.zipf(100, 0.9)
 
     def report(key: str) -> Request:
         yield ("SET", key, FILLER[:6000])
@@ -51,10 +51,10 @@ def set_then_expire(site: Site) -> None:
     site.requests(6, lambda: report(f"report:{site.token()}"))
 
 
-@application(policy="allkeys-lfu")
+@application(room=0.08, policy="allkeys-lfu")
 def feeds_as_lists(site: Site) -> None:
     """The server has LFU today. A feed takes three commands, and few are read twice."""
-    profile, reader = site.zipf(1500, 0.7), site.zipf(20_000, 0.3)
+    profile, reader = site.zipf(400, 0.7), site.zipf(20_000, 0.3)
 
     def feed(key: str) -> Request:
         if not (yield ("LRANGE", key, 0, 9)):
@@ -65,10 +65,10 @@ def feeds_as_lists(site: Site) -> None:
     site.requests(8, lambda: feed(f"feed:{reader()}"))
 
 
-@application()
+@application(room=0.08)
 def rankings_without_ttl(site: Site) -> None:
     """Sorted sets are built member by member, and nothing in a sample hints at that."""
-    article = site.zipf(1500, 0.7)
+    article = site.zipf(400, 0.7)
 
     def rank(key: str) -> Request:
         yield [("ZADD", key, place, FILLER[: 900 + place]) for place in range(3)]

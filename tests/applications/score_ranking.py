@@ -4,7 +4,7 @@ import re
 from collections.abc import Iterator
 
 from experiments import Experiments
-from score_warm import FULL, POLICIES, RANK_POINTS
+from score_warm import POLICIES, RANK_POINTS
 from scoring import Refusal, Row, ask
 from warm_experiments import WarmExperiments
 
@@ -15,7 +15,7 @@ LEGEND = "Hit ratios in % at today's size: said/real."
 
 def rows(small: Experiments, _is_quick: bool) -> Iterator[Row]:
     experiments = WarmExperiments(small)
-    application, size = experiments.application, experiments.memory_for(FULL)
+    application, size = experiments.application, experiments.memory_for(small.application.room)
     sample = experiments.windows(size, application.policy)["capture"].files
     watch = experiments.watch(size, application.policy)
     real = {policy: 100 * experiments.steady(size, policy).hit_ratio for policy in POLICIES}

@@ -239,3 +239,23 @@ fn an_lrm_policy_counts_only_modifications() {
         assert_eq!(idle, expected, "{command}");
     }
 }
+
+/// Redis has 24 bits for a key: the second of its last access, or the minute and the LFU counter.
+#[test]
+fn a_switch_between_lru_and_lfu_reads_the_same_bits_anew() {
+    let node = node(&[("maxmemory-policy", "allkeys-lru"), ("lfu-decay-time", "0")]);
+    let mut client = Client::of(&node);
+    node.advance(Duration::from_secs(77));
+    let now_s: u64 = client.bulk_list("TIME")[0].parse().unwrap();
+    client.ask("SET old v", "+OK\r\n");
+    client.ask("CONFIG SET maxmemory-policy allkeys-lfu", "+OK\r\n");
+    client.ask("OBJECT FREQ old", &format!(":{}\r\n", now_s % 256));
+    client.ask("SET new v", "+OK\r\n");
+    client.ask("CONFIG SET maxmemory-policy allkeys-lru", "+OK\r\n");
+    client.ask("OBJECT IDLETIME old", ":0\r\n");
+    let bits = now_s / 60 % (1 << 16) * 256 + 5;
+    client.ask(
+        "OBJECT IDLETIME new",
+        &format!(":{}\r\n", (now_s - bits) % (1 << 24)),
+    );
+}

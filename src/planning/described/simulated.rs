@@ -4,12 +4,10 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use embedded_server::text::glob;
-
 use super::stages::{self, Stage};
 use super::streams::Streams;
 use super::usage::Ttls;
-use cachebench_capture::names::as_glob;
+use crate::patterns::classifier;
 use cachebench_model::plan::{Action, PhaseEnd, Plan, Rate};
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_model::stats::format;
@@ -26,6 +24,8 @@ const REQUESTS_MIN: f64 = 20_000.0;
 const TTLS: f64 = 4.0;
 /// A cache is steady if its memory changes by less than this share in the second half.
 const STEADY: f64 = 0.03;
+/// Expired keys pile up to this share before a server looks for them in earnest.
+const STEADY_WITH_TTL: f64 = 0.1;
 /// The work of a few seconds: the requests that are drawn, and those of them that each cache gets if it executes them, and if not.
 const DRAWN_MAX: f64 = 50e6;
 const EXECUTED_MAX: f64 = 400e3;
@@ -46,8 +46,7 @@ pub(super) struct WorkloadSimulator {
     per_s: f64,
     earlier_requests: f64,
     server: ServerMemory,
-    /// The place of each pattern with two readings of its name: as that of a key space, and as the glob of an option. Long ones come first.
-    globs: Vec<(usize, [Vec<u8>; 2])>,
+    patterns: Vec<String>,
     keys: f64,
     longest_ttl_s: f64,
     executes: bool,
@@ -69,19 +68,7 @@ impl WorkloadSimulator {
         server: ServerMemory,
     ) -> Option<Self> {
         let (measured, earlier) = stages.split_last()?;
-        let mut plan = plan.clone();
-        plan.phases.truncate(measured.last()?.phase + 1);
-        plan.survival.probe = false;
-        for phase in plan.phases.iter_mut().filter(|phase| phase.publishes()) {
-            phase.action = Action::Pause(Duration::ZERO);
-        }
-        let mut globs = Vec::from_iter(
-            patterns
-                .iter()
-                .map(|pattern| [as_glob(&pattern.name), pattern.name.clone().into_bytes()])
-                .enumerate(),
-        );
-        globs.sort_by_key(|(_, [_, name])| std::cmp::Reverse(name.len()));
+
         let ttls = streams
             .all
             .iter()
@@ -117,7 +104,7 @@ impl WorkloadSimulator {
             .map(|stream| of_shape(stream.shape))
             .min()? as f64;
         Some(Self {
-            plan,
+            plan: up_to(plan, measured.last()?.phase),
             rates: measured
                 .iter()
                 .map(|sender| (sender.phase, sender.per_s))
@@ -125,7 +112,10 @@ impl WorkloadSimulator {
             per_s: stages::per_s(measured),
             earlier_requests: earlier.iter().flatten().map(|sender| sender.requests).sum(),
             server,
-            globs,
+            patterns: patterns
+                .iter()
+                .map(|pattern| pattern.name.clone())
+                .collect(),
             keys,
             longest_ttl_s: ttls
                 .flatten()
@@ -147,7 +137,11 @@ impl WorkloadSimulator {
         policy: &str,
         sizes: &[f64],
     ) -> Option<Vec<SteadyCache>> {
-        let seconds = requests / (factor * self.per_s);
+        let mut seconds = requests / (factor * self.per_s);
+        // Keys that were stored together expire in waves, so each half lasts a whole number of TTLs.
+        if (f64::MIN_POSITIVE..seconds / 2.0).contains(&self.longest_ttl_s) {
+            seconds -= (seconds * (1.0 + 1e-9)) % (2.0 * self.longest_ttl_s);
+        }
         let mut plan = self.plan.clone();
         for (phase, per_s) in &self.rates {
             let load = plan.phases[*phase].load_mut()?;
@@ -156,13 +150,7 @@ impl WorkloadSimulator {
                 PhaseEnd::Count((per_s * factor * seconds).ceil() as u64),
             );
         }
-        let pattern_of = |name: &[u8]| {
-            let found = self
-                .globs
-                .iter()
-                .find(|(_, globs)| globs.iter().any(|own| glob::matches(own, name)));
-            found.map_or(0, |(place, _)| *place as u8)
-        };
+        let pattern_of = classifier(&self.patterns);
         let run = LongRun {
             plan: &plan,
             first_measured: *self.rates.keys().next()?,
@@ -186,7 +174,7 @@ impl WorkloadSimulator {
                 reason: "a longer simulation would run out of names for its `new` keys".to_owned(),
                 cache: None,
             });
-        } else if affordable < 1.0 || self.globs.len() > u8::MAX.into() {
+        } else if affordable < 1.0 || self.patterns.len() > u8::MAX.into() {
             return Err(too_long(None));
         }
         let within_ttl = self.longest_ttl_s * factor * self.per_s;
@@ -214,7 +202,12 @@ impl WorkloadSimulator {
                 .max(100.0)
                 .sqrt()
         };
-        while cache.gained_bytes.abs() > STEADY.max(scatter(&cache)) * cache.bytes() {
+        let steady = if self.longest_ttl_s > 0.0 {
+            STEADY_WITH_TTL
+        } else {
+            STEADY
+        };
+        while cache.gained_bytes.abs() > steady.max(scatter(&cache)) * cache.bytes() {
             let more = (4.0 * requests).min(affordable);
             let Some(later) = (more > requests).then(|| unlimited(more)).flatten() else {
                 let half_s = requests / (factor * self.per_s) / 2.0;
@@ -245,6 +238,17 @@ impl WorkloadSimulator {
             None => Err(too_long(Some(cache))),
         }
     }
+}
+
+/// Returns `plan` up to the phase `last`, without the work that changes no key.
+fn up_to(plan: &Plan, last: usize) -> Plan {
+    let mut plan = plan.clone();
+    plan.phases.truncate(last + 1);
+    plan.survival.probe = false;
+    for phase in plan.phases.iter_mut().filter(|phase| phase.publishes()) {
+        phase.action = Action::Pause(Duration::ZERO);
+    }
+    plan
 }
 
 impl Simulator for WorkloadSimulator {

@@ -57,6 +57,13 @@ pub(super) fn per_s(stage: &Stage<'_>) -> f64 {
     stage.iter().map(|sender| sender.per_s).sum()
 }
 
+pub(super) fn seconds(stage: &Stage<'_>) -> f64 {
+    stage
+        .iter()
+        .map(|sender| sender.seconds)
+        .fold(0.0, f64::max)
+}
+
 impl<'a> Sender<'a> {
     fn new(plan: &'a Plan, phase: usize, given_per_s: Option<f64>) -> Option<Self> {
         let load = plan.phases[phase]

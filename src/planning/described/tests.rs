@@ -318,3 +318,14 @@ fn lists_that_are_trimmed_are_simulated_and_those_that_grow_are_undecided() {
     assert_eq!(growing.verdict, Some(Verdict::Undecided));
     assert!(growing.caveat.unwrap().contains("still grows"));
 }
+
+#[test]
+fn a_slower_phase_with_more_keys_leaves_the_plan_undecided() {
+    let day = "order: uniform, on_miss: set, for: 1m";
+    let yaml = format!(
+        "keys: 20k\nphases: [ read: {{ name: wide, {day}, rate: 900/s }}, read: {{ keys: 0..100, {day}, rate: 1k/s }} ]"
+    );
+    let details = plan_of(&yaml).details;
+    assert_eq!(details.verdict, Some(Verdict::Undecided));
+    assert!(details.caveat.unwrap().contains("`wide` reads more"));
+}

@@ -54,6 +54,10 @@ fn answer(plan: &FromFigures) -> String {
                 "Undecided for {traffic}: INFO shows only a part of a cluster. Add two outputs from each other master. If there is no \
                  other, add the output of `CLUSTER INFO`."
             ),
+            _ if plan.today.flaw == Some(Flaw::UnknownWrites) => format!(
+                "Undecided for {traffic}: `total_commands_processed` in INFO is missing or was reset, so the writes are unknown. Give all \
+                 requests with `--rate`."
+            ),
             _ if plan.today.refuses_writes => format!(
                 "Undecided for {traffic}: today's server is full and refuses writes, so its memory does not show what its keys need. \
                  Raise `maxmemory` until it accepts them, and plan with new figures."

@@ -181,7 +181,7 @@ impl KeyEffects {
 
     fn trials(&mut self, plan: &Plan, forms: &KeyForms, phase: usize, load: &Load) -> Vec<Trial> {
         self.probe.add_phase(plan, phase, load);
-        let fills = plan.key_fill(phase).map_or(&[][..], |fill| &fill.writes);
+
         let separate = load.cycle.iter().flat_map(|cycle| &cycle.separate);
         let ranges = Vec::from_iter(separate.map(|own| &own.keys).chain([&load.keys]));
         let mut trials = Vec::new();
@@ -190,11 +190,8 @@ impl KeyEffects {
                 .iter()
                 .any(|range| range.start < keys.end && keys.start < range.end.max(1));
             for (index, operation) in load.operations.iter().enumerate() {
-                let is_drawn = operation.share > 0.0
-                    || fills
-                        .iter()
-                        .any(|(_, write, _)| usize::from(*write) == index);
-                if !is_drawn || !operation.space.map_or(is_reached, |own| own == space) {
+                if operation.share <= 0.0 || !operation.space.map_or(is_reached, |own| own == space)
+                {
                     continue;
                 }
                 let sent = Sent {

@@ -173,8 +173,9 @@ fn without_chance(load: &Load, numbers: Numbers) -> Load {
         Ttl::None | Ttl::After(_) => *ttl,
         _ => Ttl::After(Duration::from_millis(DRAWN_TTL_MS)),
     };
-    fixed.ttl = constant(&load.ttl);
+
     fixed.options.space_ttls = load.options.space_ttls.iter().map(constant).collect();
+    fixed.ttl = constant(&load.ttl);
     fixed
 }
 

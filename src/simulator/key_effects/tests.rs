@@ -105,6 +105,7 @@ fn what_depends_on_the_contents_of_keys_is_an_omission() {
         ("lpush: 1", [false, true]),
         ("lpush: 1, lpop: 1", [true, true]),
         ("hset: 1", [false, true]),
+        ("hget: { on_miss: hset }", [false, true]),
         ("get: { on_miss: 'INCR misses' }", [true, false]),
         ("one: { send: 'EXPIRE {key} 5 GT' }", [true, false]),
         (
@@ -119,4 +120,10 @@ fn what_depends_on_the_contents_of_keys_is_an_omission() {
         let found = of_operations(operations).omissions;
         assert_eq!([found.conditions, found.growth], expected, "{operations}");
     }
+}
+
+#[test]
+fn a_command_that_deletes_what_it_reads_is_a_read() {
+    let effect = of_operations("one: { send: 'GETDEL {key}' }").of_request(0, 0, 0)[0];
+    assert_eq!((effect.reads, effect.deletes), (1, true));
 }

@@ -48,6 +48,8 @@ pub enum Flaw {
     PartOfCluster,
     /// The memory is less than that of an empty server.
     ImpossibleMemory,
+    /// INFO counts only the reads.
+    UnknownWrites,
 }
 
 /// The answer of `cachebench plan` without a source of keys.

@@ -112,7 +112,7 @@ pub fn plan_with(
     let details = Details {
         todays_server: situation.todays_server(&outcome, &wished, wishes.node_requests_per_s),
         open_questions,
-        start: Some(start),
+        start: predictor.has_formulas().then_some(start),
         ..details(&situation, &outcome, &today)
     };
     let mut answer = answer(&situation, &outcome, &details, request);

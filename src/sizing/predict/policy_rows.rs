@@ -8,6 +8,8 @@ use crate::model::members::Members;
 
 /// Every third row is simulated, which is one for each doubling of the eviction age.
 const ROWS_PER_TRIAL: usize = 3;
+/// So is each row that adds this share of the memory, because one doubling can lead from half of the keys to all of them.
+const STEEP_SHARE: f64 = 0.08;
 /// The policy makes no difference in a cache that evicts fewer keys than this for each miss.
 const EVICTED_SHARE_MIN: f64 = 0.001;
 /// Redis's clock for idle times counts whole seconds, so shorter ages are not simulated.
@@ -30,8 +32,19 @@ impl Predictor {
         let roomy = (0..misses.len())
             .find(|row| !evicts(*row))
             .unwrap_or(misses.len().saturating_sub(1));
+        let share = |row| {
+            Some(
+                self.known_bytes(forecast, &places, row)?
+                    / self.known_bytes(forecast, &places, roomy)?,
+            )
+        };
+        let is_steep = |row: usize| {
+            share(row)
+                .zip(share(row.saturating_sub(1)))
+                .is_some_and(|(own, before)| own - before > STEEP_SHARE)
+        };
         let tried = (0..roomy)
-            .step_by(ROWS_PER_TRIAL)
+            .filter(|row| row % ROWS_PER_TRIAL == 0 || is_steep(*row))
             .filter(|row| forecast.ages[*row] >= AGE_MIN_S);
         let mut trials = vec![(0, ExtraMisses::new())];
         trials.extend(self.trials(forecast, &places, tried));
@@ -60,6 +73,17 @@ impl Predictor {
                 }
             }
         }
+    }
+
+    /// The memory of some patterns in a row, if a workload states it. The members of a fit disagree about it by more than a row.
+    fn known_bytes(&self, forecast: &Forecast, places: &[usize], row: usize) -> Option<f64> {
+        let bytes = |place: &usize| {
+            forecast.patterns[*place][row].keys.mean()
+                * self.fitted.patterns[*place].shape.memory_bytes
+        };
+        self.fitted
+            .is_described
+            .then(|| places.iter().map(bytes).sum())
     }
 
     /// The usual idle time at which the cache of a row evicts.
@@ -98,9 +122,14 @@ impl Predictor {
                 scenario.policy.0, scenario.ttls_s
             );
             let age_s = self.idle_s(forecast, row);
-            let extra = known
-                .entry(name)
-                .or_insert_with(|| evictable.extra_misses(&scenario.policy, age_s, self.replay));
+            let extra = known.entry(name).or_insert_with(|| {
+                evictable.extra_misses(
+                    &scenario.policy,
+                    age_s,
+                    self.known_bytes(forecast, places, row),
+                    self.replay,
+                )
+            });
             Some((row, extra.clone()?))
         };
         rows.filter_map(trial).collect()

@@ -232,6 +232,17 @@ impl Predictor {
         })
     }
 
+    /// Whether the traffic is the random one that the start of a sale and the written workloads assume.
+    pub fn has_formulas(&self) -> bool {
+        let mut usages = self
+            .fitted
+            .patterns
+            .iter()
+            .map(|pattern| pattern.population.grid.usage);
+        self.simulated.is_none()
+            && !usages.any(|usage| usage.sequence_jitter.is_some() && usage.reads > 0.0)
+    }
+
     /// Present if the model must not be used.
     pub fn disagreement(&self) -> Option<&Disagreement> {
         self.fitted.disagreement.as_ref()

@@ -22,18 +22,41 @@ impl Drawn {
     fn new(seed: u64) -> Self {
         let mut random = Random::seed_from_u64(seed);
         let mut any = |choices: &[&'static str]| choices[random.random_range(0..choices.len())];
-        let [pages, users] = [(); 2].map(|()| match any(&["", "", "hash", "list", "set", "zset"]) {
-            "" => format!("values: {}", any(&["1500b", "{ uniform: { min: 200b, max: 4kb } }"])),
-            key_type => format!("type: {key_type}, elements: 12, values: {}", any(&["60b", "150b"])),
-        });
-        let (ttl, order) = (any(&["none", "70s", "40s ± 30%"]), any(&["uniform", "{ zipfian: 0.7 }", "hotspot"]));
+        let [pages, users] =
+            [(); 2].map(|()| match any(&["", "", "hash", "list", "set", "zset"]) {
+                "" => format!(
+                    "values: {}",
+                    any(&["1500b", "{ uniform: { min: 200b, max: 4kb } }"])
+                ),
+                key_type => format!(
+                    "type: {key_type}, elements: 12, values: {}",
+                    any(&["60b", "150b"])
+                ),
+            });
+        let (ttl, order) = (
+            any(&["none", "70s", "40s ± 30%"]),
+            any(&["uniform", "{ zipfian: 0.7 }", "hotspot"]),
+        );
         let is_traffic = seed.is_multiple_of(2);
         let keys = if is_traffic {
-            let uses = any(&["read", "{ read: 9, write: 1 }", "{ read: 9, delete: 1 }", "{ lookup: 2, update: 1 }", "{ read: 4, modify: 1 }"]);
-            let members = any(&["new: 20/s", "new: 5/s, lifetime: 20s, rate: 15/s, sliding: true"]);
-            format!("pages: {{ count: 3000, rate: 80/s, distribution: {order}, operations: {uses}, {pages}, ttl: {ttl} }}, users: {{ {members}, {users}, ttl: 1m }}")
+            let uses = any(&[
+                "read",
+                "{ read: 9, write: 1 }",
+                "{ read: 9, delete: 1 }",
+                "{ lookup: 2, update: 1 }",
+                "{ read: 4, modify: 1 }",
+            ]);
+            let members = any(&[
+                "new: 20/s",
+                "new: 5/s, lifetime: 20s, rate: 15/s, sliding: true",
+            ]);
+            format!(
+                "pages: {{ count: 3000, rate: 80/s, distribution: {order}, operations: {uses}, {pages}, ttl: {ttl} }}, users: {{ {members}, {users}, ttl: 1m }}"
+            )
         } else {
-            format!("pages: {{ count: 2000, weight: 3, {pages}, ttl: {ttl} }}, users: {{ count: 1000, {users} }}")
+            format!(
+                "pages: {{ count: 2000, weight: 3, {pages}, ttl: {ttl} }}, users: {{ count: 1000, {users} }}"
+            )
         };
         let operations = any(&[
             "get: { share: 9, on_miss: set }, set: 2",
@@ -42,18 +65,26 @@ impl Drawn {
         ]);
         let policy = any(&["allkeys-lru", "allkeys-lfu", "allkeys-random"]);
         Self {
-            head: format!("seed: {seed}\nkey_statistics: false\npolicy: {policy}\nkeys: {{ {keys} }}"),
+            head: format!(
+                "seed: {seed}\nkey_statistics: false\npolicy: {policy}\nkeys: {{ {keys} }}"
+            ),
             saves: !is_traffic && any(&["yes", "no"]) == "yes",
-            mix: (!is_traffic).then(|| format!("operations: {{ {operations} }}, keys: {}", any(&[order, order, "sequential"]))),
+            mix: (!is_traffic).then(|| {
+                format!(
+                    "operations: {{ {operations} }}, keys: {}",
+                    any(&[order, order, "sequential"])
+                )
+            }),
         }
     }
 
     /// The warm-up and the measured phase each last for `seconds` of the virtual clock.
     fn yaml(&self, limit_bytes: f64, seconds: u32) -> String {
-        let [warm_up, day] = ["name: warm, warm_up: true", "name: day"].map(|name| match &self.mix {
-            Some(mix) => format!("mix: {{ {name}, {mix}, count: {} }}", seconds * PER_S),
-            None => format!("traffic: {{ {name}, rate: closed, for: {seconds}s }}"),
-        });
+        let [warm_up, day] =
+            ["name: warm, warm_up: true", "name: day"].map(|name| match &self.mix {
+                Some(mix) => format!("mix: {{ {name}, {mix}, count: {} }}", seconds * PER_S),
+                None => format!("traffic: {{ {name}, rate: closed, for: {seconds}s }}"),
+            });
         format!(
             "{}\ntarget: {{ embedded: {{ memory-like: redis-7.0, nominal_rate: {PER_S}/s }} }}\ncapacity: {{ bytes: {limit_bytes:.0}b }}\nphases: [ {}{warm_up}, {day} ]",
             self.head,
@@ -65,14 +96,28 @@ impl Drawn {
 fn answer(line: &str, yaml: &str) -> Value {
     let place = Place::with("");
     fs::write(place.workload(), yaml).unwrap();
-    serde_json::from_str(&place.must_end(0, &format!("{line} workload.yaml --out out --output-format json")).stdout).unwrap()
+    serde_json::from_str(
+        &place
+            .must_end(
+                0,
+                &format!("{line} workload.yaml --out out --output-format json"),
+            )
+            .stdout,
+    )
+    .unwrap()
 }
 
 /// The hit ratio of the measured phase, the memory and the number of keys.
 fn figures(command: &str, yaml: &str) -> [f64; 3] {
     let answer = answer(command, yaml);
-    let metrics = answer["metrics"].as_object().unwrap().values().next().unwrap();
-    let [hit_ratio, bytes, bytes_per_key] = ["day.hit_ratio", "final_memory", "bytes_per_key"].map(|name| metrics[name].as_f64().unwrap());
+    let metrics = answer["metrics"]
+        .as_object()
+        .unwrap()
+        .values()
+        .next()
+        .unwrap();
+    let [hit_ratio, bytes, bytes_per_key] = ["day.hit_ratio", "final_memory", "bytes_per_key"]
+        .map(|name| metrics[name].as_f64().unwrap());
     [hit_ratio, bytes, bytes / bytes_per_key]
 }
 
@@ -81,20 +126,50 @@ fn compare(seed: u64) {
     let [roomy_hit_ratio, all_bytes, all_keys] = figures("simulate", &drawn.yaml(1e9, 600));
     let yaml = drawn.yaml(0.75 * all_bytes, 60);
     let assert_near = |what: &str, found: f64, truth: f64, tolerance: f64| {
-        assert!((found - truth).abs() <= tolerance, "{what} is {found} for {truth} in\n{yaml}");
+        assert!(
+            (found - truth).abs() <= tolerance,
+            "{what} is {found} for {truth} in\n{yaml}"
+        );
     };
     let (run, simulated) = (figures("run", &yaml), figures("simulate", &yaml));
     assert_near("the simulated hit ratio", simulated[0], run[0], 0.025);
-    assert_near("the simulated number of keys", simulated[2], run[2], 0.06 * run[2]);
+    assert_near(
+        "the simulated number of keys",
+        simulated[2],
+        run[2],
+        0.06 * run[2],
+    );
 
     let [tight_hit_ratio, ..] = figures("simulate", &drawn.yaml(0.75 * all_bytes, 600));
     let plan = answer("plan --traffic 1x", &yaml);
-    for (cache, truth) in [("order", roomy_hit_ratio), ("todays_server", tight_hit_ratio)] {
-        assert_near(cache, plan[cache]["hit_ratio"]["value"].as_f64().unwrap(), truth, 0.015 + 0.1 * (1.0 - truth));
+    for (cache, truth) in [
+        ("order", roomy_hit_ratio),
+        ("todays_server", tight_hit_ratio),
+    ] {
+        assert_near(
+            cache,
+            plan[cache]["hit_ratio"]["value"].as_f64().unwrap(),
+            truth,
+            0.015 + 0.1 * (1.0 - truth),
+        );
     }
-    let keys = plan["patterns"].as_array().unwrap().iter().map(|pattern| pattern["sale"]["keys"].as_f64().unwrap());
-    assert_near("the planned number of keys", keys.sum(), all_keys, 0.1 * all_keys);
-    assert_near("the planned rate", plan["basis"]["requests_per_s"].as_f64().unwrap(), PER_S.into(), 1.0);
+    let keys = plan["patterns"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|pattern| pattern["sale"]["keys"].as_f64().unwrap());
+    assert_near(
+        "the planned number of keys",
+        keys.sum(),
+        all_keys,
+        0.1 * all_keys,
+    );
+    assert_near(
+        "the planned rate",
+        plan["basis"]["requests_per_s"].as_f64().unwrap(),
+        PER_S.into(),
+        1.0,
+    );
 }
 
 #[test]

@@ -249,8 +249,6 @@ fn a_simulation_counts_the_reads_of_a_run() {
     });
 }
 
-
-
 #[test]
 fn parts_send_together_what_a_run_sends() {
     for_each(3, 2, |case| {

@@ -15,7 +15,8 @@ parts:
   - &values
     one_of:
       - { fixed: { one_of: [0b, 100b] }, contents?: { one_of: [random, { compressible: 3 }] }, verify??: true }
-      - { uniform: { min?: 30b, max: 2kb }, rising_over??: all, new_each_write??: { one_of: [bytes, size] } }
+      - { uniform: { min?: 30b, max: 2kb }, rising_over??: all }
+      - { uniform: { min: 30b, max: 2kb }, new_each_write: { one_of: [bytes, size] } }
       - { lognormal: { median: 120b, sigma: 1.1, max?: 9kb } }
       - { histogram: { one_of: [[{ size: 50b, weight: 70% }, { size: 1kb, weight: 30% }], { file: sizes.csv }] } }
       - { template: "{i}" }
@@ -51,7 +52,8 @@ parts:
     mget??: { share: 1, keys?: 3 }
     own?:
       one_of:
-        - { share: 1, send: "INCR n:{key}", then?: "EXPIRE n:{key} 9", check?: "<= 100", count_replies?: true }
+        - { share: 1, send: "INCR n:{key}", then?: "EXPIRE n:{key} 9", check?: "<= 100" }
+        - { share: 1, send: "INCR n:{key}", count_replies: true }
         - { share: 1, send: "RPUSH queue {value}", then?: "LPOP queue" }
         - { share: 1, send: "HSCAN h:{key} {cursor}", restart_after?: 5 }
         - { share: 1, send: "GET r:{number:0..50}", effect?: read }
@@ -64,7 +66,7 @@ parts:
       - { mix: { all_of: [*load, *length, { operations: { get: 9, set: 1 }, ttl?: *ttl }] } }
       - { flood: *load }
       - mix:
-          operations: { get: 1, set: 1 }
+          operations: { get: 3, set: 1 }
           count: 100
           cycle: { steps: [{ set: 1 }, { get: 3 }], separate?: [{ operations: [get], keys: 0..10, order?: uniform }], split_keys?: *flag, same_keys?: *flag }
       - { parallel: [{ read: *length }, { mix: { operations: set, keys?: uniform, count: 100, rate?: *rate } }] }
@@ -145,7 +147,7 @@ workload:
               - [{ phase: main, at: 50ms, pause: master 1, for: 50ms }]
               - [{ phase: main, at: 50ms, partition: [master 1], for: 50ms }]
               - [{ phase: main, at: 50ms, failover: replica 2 }]
-              - [{ phase: main, at: 50ms, migrate-slots: { from: master 1, to: master 2, slots: 5, atomic?: false } }]
+              - [{ phase: main, at: 50ms, migrate-slots: { from: master 1, to: master 2, slots: 0..5, atomic?: false } }]
         - all_of:
             - { keys: 60, phases: *main, answer?: [main.hit_ratio], expect?: [main.errors == 0], stop_if?: [errors > 100] }
             - one_of:
