@@ -194,6 +194,7 @@ phases:
   - save:
       name: save                # (default: the kind of phase, with a number if necessary) used in expectations and plots
       warm_up: false            # (default) true: the answer leaves the phase out; also for replay and fan_out
+                                # auto: it also ends once the cache is steady; count or for is then its limit
       keys: all                 # (default) a range, or a distribution over one, as in mix below
       order: sequential         # (default) in order, and again from the start. Or any distribution shown below
       operations: set           # (default of save and flood) one operation, or several as in mix below

@@ -60,6 +60,7 @@ mod simulate;
 mod simulate_capture;
 mod size_objective;
 mod stale_files;
+mod steadiness;
 mod terminal;
 mod time_left;
 mod trace_args;
@@ -68,6 +69,7 @@ mod trend;
 mod workload_args;
 mod workload_source;
 mod wrong_arguments;
+mod zipf_line;
 
 use std::ffi::OsString;
 

@@ -53,19 +53,19 @@ pub(super) struct SourceArgs {
 pub(super) struct TodayArgs {
     /// Today's requests per second at the busiest time, such as 35k/s [default: taken from the source]
     #[arg(long, value_name = "RATE")]
-    rate: Option<String>,
+    pub(super) rate: Option<String>,
     /// Today's hit ratio, such as 93%, if no source contains it
     #[arg(long, value_name = "SHARE", value_parser = workload::share)]
-    hit_ratio: Option<f64>,
+    pub(super) hit_ratio: Option<f64>,
     /// Today's `maxmemory` of all masters together, such as 8gb, or 0 without a limit, if no source contains it
     #[arg(long, value_name = "SIZE", value_parser = maxmemory)]
-    maxmemory: Option<u64>,
+    pub(super) maxmemory: Option<u64>,
     /// Today's `maxmemory-policy`, if no source contains it
     #[arg(long, value_name = "POLICY", value_parser = policy)]
-    maxmemory_policy: Option<String>,
+    pub(super) maxmemory_policy: Option<String>,
     /// A capture or dump.rdb that supplies the key sizes for a trace. Unlike a SOURCE, it may be from another time or server
     #[arg(long, value_name = "FILE")]
-    sizes: Option<PathBuf>,
+    pub(super) sizes: Option<PathBuf>,
 }
 
 /// What is known of today.

@@ -63,17 +63,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     open_files_limit::raise_open_files_limit(&plan)?;
     let is_verbose = arguments.output.is_verbose();
     if !arguments.quiet {
-        if is_verbose {
-            terminal::note(&wrap(&outline(&plan), "  ", terminal::columns()));
-        }
-        example_note(&arguments.workload).inspect(|note| terminal::note(note));
-        let folder = arguments
-            .out
-            .as_deref()
-            .unwrap_or(Path::new(REPORTS_FOLDER));
-        for warning in resources::warnings(&plan, &Needs::of(&plan), folder) {
-            terminal::warning(&warning);
-        }
+        announce(arguments, &plan);
     }
     let (interrupt, traces) = (signals::on_signals(), arguments.changes.traces());
     let joined = (arguments.parts).join(&plan, traces, arguments.quiet, &interrupt);
@@ -102,6 +92,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         Ok(_) if parts::has_handed_in(meeting.as_ref(), arguments.quiet) => Ok(Exit::Done),
         Ok(mut recording) => {
             arguments.names.apply_to_clients(&mut recording);
+            super::steadiness::judge_run(&mut recording, &plan);
             if is_verbose && !arguments.quiet {
                 terminal::note("");
             }
@@ -125,6 +116,20 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
             Ok(Exit::Interrupted)
         }
         Err(error) => Err(error.into()),
+    }
+}
+
+fn announce(arguments: &Arguments, plan: &Plan) {
+    if arguments.output.is_verbose() {
+        terminal::note(&wrap(&outline(plan), "  ", terminal::columns()));
+    }
+    example_note(&arguments.workload).inspect(|note| terminal::note(note));
+    let folder = arguments
+        .out
+        .as_deref()
+        .unwrap_or(Path::new(REPORTS_FOLDER));
+    for warning in resources::warnings(plan, &Needs::of(plan), folder) {
+        terminal::warning(&warning);
     }
 }
 

@@ -1,6 +1,7 @@
 //! `cachebench simulate`: runs a trace or a workload in simulated caches of different sizes and policies, without a server.
 
-use std::path::PathBuf;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use super::key_patterns::NameArgs;
@@ -9,16 +10,20 @@ use super::output_format::ScreenFormat;
 use super::plan_sources::{SourceArgs, TodayArgs};
 use super::png_args::PngArgs;
 use super::server_name::{modelled, server_named};
+use super::size_objective::{Findings, Method};
 use super::trace_args::TraceArgs;
 use super::workload_args::{read_plan, warn_of_replaced};
 use super::workload_source::is_workload;
-use super::{Exit, run, simulate_capture, size_objective, terminal};
+use super::zipf_line::ZipfArgs;
+use super::{Exit, run, simulate_capture, size_objective, steadiness, terminal};
 use cachebench_model::plan::{Capacity, Directive, MEMORY_LIKE, Plan, Target};
 use cachebench_model::recording::records::Recording;
+use cachebench_model::recording::steady_state::SteadyState;
 use cachebench_model::recording::warning::Warning;
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_model::server_memory::unmeasured;
 use cachebench_planning::patterns::PatternRules;
+use cachebench_planning::steady::{auto_warm_up, computed};
 use cachebench_report as report;
 use cachebench_report::Figures;
 use cachebench_report::FiguresExt as _;
@@ -66,14 +71,23 @@ pub(super) struct SimulationOutput {
     /// What `capture --watch` has observed; absent for other sources.
     #[serde(skip_serializing_if = "Option::is_none")]
     watch: Option<Observation>,
+    /// For the label of each variant, its warm cache; absent unless that was asked for, or a variant was not warm.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    steady_state: BTreeMap<String, SteadyState>,
 }
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
     /// A workload file (.yaml), the name of an example, a trace (which may be compressed), or a capture or any other source that
     /// `plan` accepts; `-` is stdin
-    #[arg(value_name = "TRACE|WORKLOAD.yaml")]
-    source: PathBuf,
+    #[arg(value_name = "TRACE|WORKLOAD.yaml", required_unless_present = "keys")]
+    source: Option<PathBuf>,
+    #[command(flatten)]
+    line: ZipfArgs,
+    /// Compute the warm cache for the busiest measured phase of a workload, instead of running its phases. This takes about a second for
+    /// any number of keys
+    #[arg(long)]
+    steady: bool,
     #[command(flatten)]
     trace: TraceArgs,
     #[command(flatten)]
@@ -119,77 +133,132 @@ pub(super) struct Arguments {
 }
 
 pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
-    if let Some(sources) = arguments.sources() {
-        return of_capture(arguments, &sources);
-    }
-    let is_workload = is_workload(&arguments.source);
-    let plan = match is_workload {
-        true => arguments.plan_of_workload()?,
-        false => arguments.plan_of_trace()?,
+    let (plan, assumptions) = match &arguments.source {
+        None => {
+            arguments.trace.refuse_for(Path::new("--keys"))?;
+            let question = arguments.line.question(
+                &arguments.today,
+                arguments.server.as_deref(),
+                arguments.policy.is_empty(),
+            )?;
+            if arguments.line.print_workload {
+                terminal::result(&question.file(
+                    &arguments.policies()?,
+                    &arguments.capacity,
+                    &arguments.objective,
+                ))?;
+                return Ok(Exit::Done);
+            }
+            (question.plan(&arguments.overrides())?, question.assumptions)
+        }
+        Some(source) => match arguments.sources(source) {
+            Some(sources) => return of_capture(arguments, source, &sources),
+            None if is_workload(source) => (arguments.plan_of_workload(source)?, Vec::new()),
+            None => (arguments.plan_of_trace(source)?, Vec::new()),
+        },
     };
+    of_plan(arguments, plan, assumptions)
+}
+
+/// `assumptions` are sentences for the answer about a steady state.
+fn of_plan(arguments: &Arguments, plan: Plan, assumptions: Vec<String>) -> anyhow::Result<Exit> {
+    if arguments.is_steady() && arguments.sample < 1.0 {
+        terminal::ignored(
+            "--sample",
+            "the steady state comes from a miniature of the cache; leave it out",
+        );
+    }
     let has_one_load = !plan.has_own_plans();
     let is_as_written = variants::compares_without_sizes(&plan) && !arguments.chooses_caches();
-    let recording = simulate::own_plans::for_each(plan, |mut plan| {
+    let mut passes = Vec::new();
+    let mut recording = simulate::own_plans::for_each(plan, |mut plan| {
         if !arguments.objective.is_empty() {
             plan.expect.clear();
         }
-        needs::check_caps(&plan, 0).map_err(BadInput)?;
-        let (settings, findings) = if is_as_written {
-            let server = arguments.counted_server(&mut plan, is_workload)?;
-            (
+        let server = arguments.counted_server(&mut plan)?;
+        let method = Method {
+            share: arguments.sample,
+            server,
+            is_steady: arguments.is_steady(),
+        };
+        if !method.is_steady {
+            needs::check_caps(&plan, 0).map_err(BadInput)?;
+        }
+        let (settings, findings) = match is_as_written {
+            true => (
                 variants::of_workload(&plan, server).map_err(BadInput::from)?,
                 None,
-            )
-        } else {
-            arguments.caches(&mut plan, is_workload)?
+            ),
+            false => arguments.caches(&mut plan, method)?,
         };
-        let is_unreachable =
-            findings.is_some() && settings.iter().all(|one| one.size == CacheSize::Unlimited);
-        let has_bytes = |one: &CacheSetting| matches!(one.size, CacheSize::Bytes { .. });
-        if arguments.server.is_some()
-            && has_one_load
-            && !is_unreachable
-            && !settings.iter().any(has_bytes)
-        {
-            let why =
-                "no cache has a size in bytes; leave it out, or add one, as in --capacity 64mb";
-            terminal::ignored("--memory-like (or --server)", why);
+        if has_one_load && !method.is_steady {
+            arguments.warn_of_unused_server(&settings, findings.is_some());
         }
-        let step = LongStep::begin("simulating", false);
-        let mut recording = simulate::with_progress(
-            &plan,
-            arguments.trace.traces(),
-            &settings,
-            arguments.sample,
-            run::own_command(),
-            &|share| step.reached(share),
-        )
-        .map_err(BadInput::from)?;
-        drop(step);
-        if let Some(findings) = findings {
-            findings
-                .add_to(&mut recording, &plan, &settings)
-                .map_err(BadInput::from)?;
-        }
-        let mut directives = plan
-            .variants
-            .iter()
-            .flat_map(|one| &one.directives)
-            .chain(&plan.directives);
-        if arguments.server.is_none()
-            && settings.iter().any(has_bytes)
-            && !directives.any(|one| one.name == MEMORY_LIKE)
-        {
-            recording
-                .warnings
-                .extend(server_of(&plan.target).1.as_deref().map(Warning::remark));
-        }
+        let is_plain = findings.is_none() && !method.is_steady;
+        let mut recording = record(arguments, &mut plan, &settings, method, findings)?;
+        recording
+            .warnings
+            .extend(arguments.unmeasured_version(&plan, &settings));
+        passes.extend(is_plain.then_some((plan, settings, server)));
         anyhow::Ok(recording)
     })?;
+    steadiness::judge_simulation(&mut recording, &passes);
+    let mut phases = recording
+        .variants
+        .iter_mut()
+        .flat_map(|variant| &mut variant.repetitions)
+        .flat_map(|repetition| &mut repetition.phases);
+    if let Some(state) = phases.find_map(|phase| phase.steady_state.as_mut()) {
+        state.assumptions = assumptions;
+    }
     save_and_print(&recording, arguments)
 }
 
-fn of_capture(arguments: &Arguments, sources: &SourceArgs) -> anyhow::Result<Exit> {
+fn record(
+    arguments: &Arguments,
+    plan: &mut Plan,
+    settings: &[CacheSetting],
+    method: Method,
+    findings: Option<Findings>,
+) -> Result<Recording, BadInput> {
+    let step = LongStep::begin("simulating", false);
+    let mut recording =
+        if method.is_steady || findings.as_ref().is_some_and(|findings| findings.is_steady) {
+            let mut recording = computed::recording(method.caches(plan, settings))?;
+            if findings.is_none() {
+                computed::add_curves(method.caches(plan, settings), &mut recording);
+            }
+            Recording {
+                command: run::own_command(),
+                ..recording
+            }
+        } else {
+            if findings.is_none() {
+                let warnings = auto_warm_up::resolve(plan, settings, method.server, false);
+                plan.warnings.extend(warnings);
+            }
+            simulate::with_progress(
+                plan,
+                arguments.trace.traces(),
+                settings,
+                method.share,
+                run::own_command(),
+                &|share| step.reached(share),
+            )?
+        };
+    if let Some(findings) = findings {
+        findings.add_to(&mut recording, plan, settings)?;
+    }
+    Ok(recording)
+}
+
+fn has_bytes(settings: &[CacheSetting]) -> bool {
+    settings
+        .iter()
+        .any(|setting| matches!(setting.size, CacheSize::Bytes { .. }))
+}
+
+fn of_capture(arguments: &Arguments, source: &Path, sources: &SourceArgs) -> anyhow::Result<Exit> {
     arguments.warn_of_replay_options();
     let (goals, sizes) = (
         simulate_capture::goals(&arguments.objective)?,
@@ -213,7 +282,7 @@ fn of_capture(arguments: &Arguments, sources: &SourceArgs) -> anyhow::Result<Exi
     let prediction = Prediction::new(&outlook, sizes, goals.iter().copied().reduce(f64::max));
     let plots = prediction.plots();
     let report = prediction.describe(&plots);
-    let name = arguments.source.file_stem().unwrap_or_default();
+    let name = source.file_stem().unwrap_or_default();
     let folder = run::folder(arguments.out.as_deref(), &name.to_string_lossy());
     let pngs = arguments.png.wanted();
     let files = report::plan::write_page(&report, &plots, &folder, report::PAGE_FILE, pngs);
@@ -222,6 +291,7 @@ fn of_capture(arguments: &Arguments, sources: &SourceArgs) -> anyhow::Result<Exi
         answer: prediction.answer(),
         memory_note: None,
         watch: outlook.watch.clone(),
+        steady_state: BTreeMap::new(),
         requests: outlook.reads,
         caches: prediction.results(),
         metrics: MetricsByVariant::new(),
@@ -270,7 +340,7 @@ fn save_and_print(recording: &Recording, arguments: &Arguments) -> anyhow::Resul
     let caches = RangedCache::all(recording);
     let answer = report::headline::of(recording).text();
     let memory_note = report::whose_bytes::note(recording);
-    let report = match is_workload(&arguments.source) {
+    let report = match arguments.is_workload() {
         true => report::describe(recording, &Figures::new(recording), None),
         false => {
             let mut report = simulation.describe(&answer, memory_note, &caches);
@@ -283,6 +353,11 @@ fn save_and_print(recording: &Recording, arguments: &Arguments) -> anyhow::Resul
     let written = super::report::describe_files(folder, &files);
     let output = SimulationOutput {
         watch: None,
+        steady_state: recording
+            .variants
+            .iter()
+            .filter_map(|variant| Some((variant.label.clone(), variant.steady_state()?.1.clone())))
+            .collect(),
         schema: SCHEMA,
         answer,
         memory_note,
@@ -302,17 +377,15 @@ fn save_and_print(recording: &Recording, arguments: &Arguments) -> anyhow::Resul
 }
 
 impl Arguments {
-    fn sources(&self) -> Option<SourceArgs> {
-        SourceArgs::of_server(
-            &self.source,
-            &self.trace,
-            &self.today,
-            self.server.as_deref(),
-        )
+    fn sources(&self, source: &Path) -> Option<SourceArgs> {
+        SourceArgs::of_server(source, &self.trace, &self.today, self.server.as_deref())
     }
 
     fn chooses_caches(&self) -> bool {
-        !(self.policy.is_empty() && self.capacity.is_empty() && self.objective.is_empty())
+        !(self.policy.is_empty()
+            && self.capacity.is_empty()
+            && self.objective.is_empty()
+            && self.today.maxmemory.is_none())
     }
 
     fn warn_of_replay_options(&self) {
@@ -344,22 +417,22 @@ impl Arguments {
         self.policy.iter().map(policy).collect()
     }
 
-    fn plan_of_trace(&self) -> anyhow::Result<Plan> {
+    fn plan_of_trace(&self, source: &Path) -> anyhow::Result<Plan> {
         if !self.set.is_empty() {
-            let source = self.source.display();
+            let source = source.display();
             let why = format!(
                 "it changes a workload, but {source} is a trace; leave it out, or write a workload with a `replay` phase"
             );
             terminal::ignored("--set", &why);
         }
-        let mut plan = self.trace.plan(&self.source)?;
+        let mut plan = self.trace.plan(source)?;
         plan.seed = self.seed.unwrap_or(plan.seed);
         Ok(plan)
     }
 
-    fn plan_of_workload(&self) -> anyhow::Result<Plan> {
-        self.trace.refuse_for(&self.source)?;
-        let mut plan = read_plan(&self.source, &self.overrides())?;
+    fn plan_of_workload(&self, source: &Path) -> anyhow::Result<Plan> {
+        self.trace.refuse_for(source)?;
+        let mut plan = read_plan(source, &self.overrides())?;
         let (policy, capacity) = (!self.policy.is_empty(), !self.capacity.is_empty());
         warn_of_replaced(
             &mut plan,
@@ -392,58 +465,94 @@ impl Arguments {
     fn caches(
         &self,
         plan: &mut Plan,
-        is_workload: bool,
-    ) -> anyhow::Result<(Vec<CacheSetting>, Option<size_objective::Findings>)> {
-        let with = |plan: &mut Plan, sizes: &[Capacity]| self.settings(plan, is_workload, sizes);
-        let sizes = self.sizes()?;
-        if self.objective.is_empty() {
-            return Ok((with(plan, &sizes)?, None));
+        method: Method,
+    ) -> anyhow::Result<(Vec<CacheSetting>, Option<Findings>)> {
+        let (policies, mut sizes, traces) = (self.policies()?, self.sizes()?, self.trace.traces());
+        let with = |plan: &mut Plan, sizes: &[Capacity]| {
+            let sizes = Vec::from_iter(
+                sizes
+                    .iter()
+                    .map(|size| variants::size(*size, method.server)),
+            );
+            Ok(
+                variants::choose(plan, traces, method.server, &policies, &sizes, method.share)
+                    .map_err(BadInput::from)?,
+            )
+        };
+        if !self.objective.is_empty() {
+            let (settings, findings) =
+                size_objective::search(&self.objective, &sizes, plan, traces, &with, method)?;
+            return Ok((settings, Some(findings)));
         }
-        let (settings, findings) = size_objective::search(
-            &self.objective,
-            &sizes,
-            plan,
-            self.trace.traces(),
-            &with,
-            self.sample,
-        )?;
-        Ok((settings, Some(findings)))
+        if method.is_steady && sizes.is_empty() {
+            sizes = self.steady_sizes(plan, method)?;
+        }
+        Ok((with(plan, &sizes)?, None))
+    }
+
+    /// The sizes for a steady state if the options give none. Empty if the workload decides.
+    fn steady_sizes(&self, plan: &Plan, method: Method) -> Result<Vec<Capacity>, BadInput> {
+        if let Some(today @ 1..) = self.today.maxmemory {
+            return Ok([today / 2, today, today.saturating_mul(2)]
+                .map(Capacity::Bytes)
+                .into());
+        }
+        let written = variants::of_workload(plan, method.server)?;
+        let is_open = written
+            .iter()
+            .all(|setting| setting.size == CacheSize::Unlimited)
+            && plan.expect.is_empty()
+            && !variants::asks_for_memory(plan);
+        Ok(if is_open {
+            computed::usual_sizes(method.caches(plan, &written))?
+        } else {
+            Vec::new()
+        })
+    }
+
+    fn is_steady(&self) -> bool {
+        self.steady || self.source.is_none()
+    }
+
+    fn is_workload(&self) -> bool {
+        self.source.as_deref().is_none_or(is_workload)
+    }
+
+    fn warn_of_unused_server(&self, settings: &[CacheSetting], is_search: bool) {
+        let is_unreachable = is_search
+            && settings
+                .iter()
+                .all(|setting| setting.size == CacheSize::Unlimited);
+        if self.server.is_some() && !is_unreachable && !has_bytes(settings) {
+            let why =
+                "no cache has a size in bytes; leave it out, or add one, as in --capacity 64mb";
+            terminal::ignored("--memory-like (or --server)", why);
+        }
+    }
+
+    /// Says so if the memory of the target's version has not been measured.
+    fn unmeasured_version(&self, plan: &Plan, settings: &[CacheSetting]) -> Option<Warning> {
+        let mut directives = plan
+            .variants
+            .iter()
+            .flat_map(|variant| &variant.directives)
+            .chain(&plan.directives);
+        let is_of_target = self.server.is_none()
+            && has_bytes(settings)
+            && !directives.any(|directive| directive.name == MEMORY_LIKE);
+        is_of_target.then(|| server_of(&plan.target).1.as_deref().map(Warning::remark))?
     }
 
     /// The server whose memory per key counts.
-    fn counted_server(
-        &self,
-        plan: &mut Plan,
-        is_workload: bool,
-    ) -> anyhow::Result<Option<ServerMemory>> {
+    fn counted_server(&self, plan: &mut Plan) -> anyhow::Result<Option<ServerMemory>> {
         let server = self.server.as_deref().map(server_named).transpose()?;
         if let (Some(name), Some(server)) = (&self.server, server) {
             replace_memory_like(plan, modelled(name), server)?;
         }
         // A size in a workload is the `maxmemory` of its target, so the memory per key of the target's server counts.
         Ok(server.or_else(|| {
-            (is_workload && !plan.is_on_memcached()).then(|| server_of(&plan.target).0)
+            (self.is_workload() && !plan.is_on_memcached()).then(|| server_of(&plan.target).0)
         }))
-    }
-
-    fn settings(
-        &self,
-        plan: &mut Plan,
-        is_workload: bool,
-        sizes: &[Capacity],
-    ) -> anyhow::Result<Vec<CacheSetting>> {
-        let server = self.counted_server(plan, is_workload)?;
-        let policies = self.policies()?;
-        let sizes = Vec::from_iter(sizes.iter().map(|size| variants::size(*size, server)));
-        let settings = variants::choose(
-            plan,
-            self.trace.traces(),
-            server,
-            &policies,
-            &sizes,
-            self.sample,
-        );
-        Ok(settings.map_err(BadInput::from)?)
     }
 }
 

@@ -1,10 +1,12 @@
 //! `simulate --objective`: which sizes are simulated, and which of them must meet it.
 
 use super::long_step::LongStep;
-use cachebench_model::plan::{Capacity, Expectation, Plan};
+use cachebench_model::plan::{Capacity, Plan};
 use cachebench_model::recording::records::Recording;
 use cachebench_model::recording::size_search::{GIVEN, SEARCHED, SIZES, WARM_UP};
 use cachebench_model::recording::warning::Warning;
+use cachebench_model::server_memory::ServerMemory;
+use cachebench_planning::steady::{self, auto_warm_up, computed};
 use cachebench_simulator::smallest::{self, Search};
 use cachebench_simulator::{CacheSetting, CacheSize, SimulateError};
 use cachebench_support::input::BadInput;
@@ -22,19 +24,34 @@ type Caches<'a> = &'a dyn Fn(&mut Plan, &[Capacity]) -> anyhow::Result<Vec<Cache
 fn add(texts: &[String], plan: &mut Plan) -> anyhow::Result<()> {
     let mut all = Vec::new();
     for text in texts {
-        let mut own = objective("--objective", text, plan)?;
-        let is_measured = |one: &Expectation| {
-            !one.text
-                .split_once(": ")
-                .is_some_and(|(phase, _)| plan.is_warm_up(phase))
-        };
-        if own.iter().any(is_measured) {
-            own.retain(is_measured);
-        }
-        all.extend(own);
+        all.extend(objective("--objective", text, plan)?);
     }
     add_objectives(plan, &all).map_err(BadInput)?;
     Ok(())
+}
+
+/// How caches are simulated.
+#[derive(Clone, Copy)]
+pub(super) struct Method {
+    /// The share of the keys.
+    pub(super) share: f64,
+    pub(super) server: Option<ServerMemory>,
+    /// Whether the user has asked for the steady state.
+    pub(super) is_steady: bool,
+}
+
+impl Method {
+    pub(super) fn caches<'a>(
+        self,
+        plan: &'a Plan,
+        settings: &'a [CacheSetting],
+    ) -> steady::Caches<'a> {
+        steady::Caches {
+            plan,
+            settings,
+            server: self.server,
+        }
+    }
 }
 
 /// What a search has found out before the simulation that is reported.
@@ -43,6 +60,8 @@ pub(super) struct Findings {
     least: Vec<Option<u64>>,
     state: Option<&'static str>,
     notes: Vec<String>,
+    /// Whether the caches are judged by their steady state.
+    pub(super) is_steady: bool,
 }
 
 /// Gives `plan` the objectives in `texts` and the warm-up that they need, and returns the caches to report. These have the `given`
@@ -53,7 +72,7 @@ pub(super) fn search(
     plan: &mut Plan,
     traces: &Traces,
     caches: Caches<'_>,
-    share: f64,
+    method: Method,
 ) -> anyhow::Result<(Vec<CacheSetting>, Findings)> {
     add(texts, plan)?;
     let begin = |title: &str| -> Box<dyn Fn(f64)> {
@@ -64,7 +83,22 @@ pub(super) fn search(
     loop {
         let (mut trial, any) = (plan.clone(), [unit(1)]);
         let settings = caches(&mut trial, if given.is_empty() { &any } else { given })?;
-        let mut search = Search::new(&trial, traces, &settings, share, &begin);
+        let is_steady = method.is_steady || computed::answers(method.caches(&trial, &settings));
+        let compute = |plan: &Plan, settings: &[CacheSetting]| {
+            computed::recording(method.caches(plan, settings))
+        };
+        if !is_steady {
+            // The search lengthens it as far as its sizes need.
+            auto_warm_up::resolve(&mut trial, &settings, method.server, false);
+        }
+        let mut search = Search::new(
+            &trial,
+            traces,
+            &settings,
+            method.share,
+            &begin,
+            is_steady.then_some(&compute),
+        );
         let least = match given.is_empty() {
             true => search.sizes(),
             false => search.warm_given().map(|()| Vec::new()),
@@ -85,37 +119,49 @@ pub(super) fn search(
                 .map(unit)
                 .chain(given.iter().copied()),
         );
-        let settings = caches(
-            plan,
-            if sizes.is_empty() {
-                &[Capacity::AsConfigured]
-            } else {
-                &sizes
-            },
-        )?;
-        *plan = Plan {
-            variants: std::mem::take(&mut plan.variants),
-            nominal_rate: plan.nominal_rate,
-            ..search.plan().clone()
-        };
-        // The unlimited cache stands for the largest one of the search, so it gets the same rate.
-        // So do all caches if the warm-up has made the plan longer than its TTL.
-        if !plan.has_given_rate() && (sizes.is_empty() || nominal_rate::can_expire(plan)) {
-            let rate = nominal_rate::for_caches(plan, std::iter::once(Capacity::Keys(u64::MAX)));
-            plan.nominal_rate = plan.nominal_rate.map(|_| rate);
-        }
-        for objective in &mut plan.expect {
-            objective.variants = (0..settings.len()).collect();
-        }
+        let settings = reported(plan, search.plan(), &sizes, caches)?;
         return Ok((
             settings,
             Findings {
                 least,
                 state: search.state(),
                 notes: search.notes(),
+                is_steady,
             },
         ));
     }
+}
+
+/// Gives `plan` the phases of the `searched` one and caches with these `sizes`.
+fn reported(
+    plan: &mut Plan,
+    searched: &Plan,
+    sizes: &[Capacity],
+    caches: Caches<'_>,
+) -> anyhow::Result<Vec<CacheSetting>> {
+    let settings = caches(
+        plan,
+        if sizes.is_empty() {
+            &[Capacity::AsConfigured]
+        } else {
+            sizes
+        },
+    )?;
+    *plan = Plan {
+        variants: std::mem::take(&mut plan.variants),
+        nominal_rate: plan.nominal_rate,
+        ..searched.clone()
+    };
+    // The unlimited cache stands for the largest one of the search, so it gets the same rate.
+    // So do all caches if the warm-up has made the plan longer than its TTL.
+    if !plan.has_given_rate() && (sizes.is_empty() || nominal_rate::can_expire(plan)) {
+        let rate = nominal_rate::for_caches(plan, std::iter::once(Capacity::Keys(u64::MAX)));
+        plan.nominal_rate = plan.nominal_rate.map(|_| rate);
+    }
+    for objective in &mut plan.expect {
+        objective.variants = (0..settings.len()).collect();
+    }
+    Ok(settings)
 }
 
 /// Returns the sizes that were found, and after them a smaller and a larger one, which show what memory is worth there.
@@ -177,7 +223,7 @@ impl Findings {
             .map(|variant| variant.reads_in(|phase| !plan.is_warm_up(phase)));
         let few = reads
             .map(|reads| reads.hits + reads.misses)
-            .filter(|reads| (1..READS_MIN).contains(reads));
+            .filter(|reads| !self.is_steady && (1..READS_MIN).contains(reads));
         let chance = few.map(|reads| format!("only {reads} reads are measured, so the size depends on chance; measure at least {READS_MIN}"));
         recording.warnings.extend(
             chance

@@ -11,6 +11,7 @@ use super::workload_source::WorkloadSource;
 use cachebench_model::limits;
 use cachebench_model::plan::compared::Dimension;
 use cachebench_model::plan::{Plan, Target};
+use cachebench_planning::steady::auto_warm_up;
 use cachebench_support::input::BadInput;
 use cachebench_support::input::read_text;
 use cachebench_targets as targets;
@@ -126,7 +127,7 @@ impl WorkloadArgs {
         let (mut plan, is_trace) = match self.read_plan(file, overrides) {
             Ok(plan) => {
                 self.replay.refuse_for(file)?;
-                (self.with_cache(plan, file, overrides)?, false)
+                (self.with_warm_ups(plan, file, overrides)?, false)
             }
             Err(_) if self.replay.reading.is_trace(file) => {
                 (self.replay.plan(file, overrides)?, true)
@@ -143,6 +144,38 @@ impl WorkloadArgs {
             .iter()
             .any(|name| name == outside_files::PERMISSION);
         read_guarded(file, overrides, is_permitted)
+    }
+
+    /// Like [`Self::with_cache`], and gives automatic warm-ups their length.
+    fn with_warm_ups(
+        &self,
+        plan: Plan,
+        file: &Path,
+        overrides: &Overrides,
+    ) -> anyhow::Result<Plan> {
+        let plan = auto_warm_up::for_run(self.with_cache(plan, file, overrides)?);
+        if plan.key_traffic.is_none() || !plan.phases.iter().any(|phase| phase.lasts_until_steady) {
+            return Ok(plan);
+        }
+        // The number of `new` keys follows from the lengths of the phases, and a run keeps a count for each key.
+        let mut overrides = overrides.clone();
+        for (index, phase) in plan
+            .phases
+            .iter()
+            .enumerate()
+            .filter(|(_, phase)| phase.lasts_until_steady)
+        {
+            let longest = plan
+                .own_plans()
+                .iter()
+                .filter_map(|own| own.phases.get(index)?.load()?.until.count())
+                .max();
+            overrides
+                .set
+                .extend(longest.map(|count| format!("phases.{}.count={count}", phase.name)));
+        }
+        let shorter = self.with_cache(self.read_plan(file, &overrides)?, file, &overrides)?;
+        Ok(auto_warm_up::for_run(shorter))
     }
 
     /// Reads the workload of `plan` again if options such as --policy change it.

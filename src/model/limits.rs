@@ -92,3 +92,6 @@ pub const MASTERS: RangeInclusive<u64> = 1..=100;
 pub const REPLICAS: RangeInclusive<u64> = 0..=5;
 /// The allowed numbers of Sentinels that cachebench starts.
 pub const SENTINELS: RangeInclusive<u64> = 0..=7;
+
+/// The requests of a phase with `warm_up: auto` that has neither `count` nor `for`.
+pub const AUTO_WARM_UP_REQUESTS: u64 = 50_000_000;

@@ -11,4 +11,7 @@ pub mod log;
 pub mod patterns;
 mod sizes;
 pub mod stale_logs;
+pub mod steady;
 pub mod workload_writer;
+
+pub use described::ranks::zipf_share;

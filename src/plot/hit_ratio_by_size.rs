@@ -210,14 +210,19 @@ fn lines<'a>(recording: &'a Recording, hits: Selector<'_>) -> (Vec<Line<'a>>, us
             .iter()
             .find(|one| one.name == "maxmemory-policy");
         let policy = policy.map_or("", |one| one.value.as_str());
-        let point = (size.log10(), Some(hit_ratio));
+        let curve = variant
+            .steady_state()
+            .into_iter()
+            .flat_map(|(_, steady)| &steady.curve);
+        let points = curve
+            .map(|(size, hit_ratio)| (*size as f64, *hit_ratio))
+            .chain([(size, hit_ratio)]);
+        let points =
+            Vec::from_iter(points.map(|(size, hit_ratio)| (size.log10(), Some(hit_ratio))));
         let known = lines.iter().position(|line| line.policy == policy);
         match known.and_then(|known| lines.get_mut(known)) {
-            Some(line) => line.points.push(point),
-            None => lines.push(Line {
-                policy,
-                points: vec![point],
-            }),
+            Some(line) => line.points.extend(points),
+            None => lines.push(Line { policy, points }),
         }
     }
     for line in &mut lines {

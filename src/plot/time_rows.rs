@@ -151,7 +151,7 @@ pub(super) fn draw(recording: &Recording, subject: &Subject) -> Result<Option<Sv
     if rows.is_empty() {
         return Ok(None);
     }
-    let how_to_read = format!(
+    let mut how_to_read = format!(
         "{}: {}{}{}{}",
         recording.plan.name,
         subject.how_to_read,
@@ -164,7 +164,17 @@ pub(super) fn draw(recording: &Recording, subject: &Subject) -> Result<Option<Sv
         columns: &columns,
         is_alone: recording.variants.len() == 1,
         is_in_cache_time: subject.in_cache_time.is_some(),
+        fills: (recording.plan.phases.iter().enumerate())
+            .filter(|(index, _)| recording.plan.is_fill(*index))
+            .map(|(_, phase)| phase.name.as_str())
+            .collect(),
     };
+    if rows.iter().any(|(index, row)| {
+        sheet.largest(*index, &[]) > sheet.y_axis(*index, row).to
+            && matches!(row.range, Range::Number | Range::Peaks)
+    }) {
+        how_to_read += " Values of a warm-up that exceed an axis are drawn at its upper edge.";
+    }
     Ok(Some(canvas::draw(subject.title, &how_to_read, |canvas| {
         sheet.draw(canvas)
     })))
@@ -317,6 +327,8 @@ struct Sheet<'a> {
     /// Whether there is only one variant, which then needs no name.
     is_alone: bool,
     is_in_cache_time: bool,
+    /// The names of the phases that only prepare the cache.
+    fills: Vec<&'a str>,
 }
 
 impl Sheet<'_> {
@@ -533,16 +545,50 @@ impl Sheet<'_> {
         );
     }
 
+    /// The highest value of a row, apart from the points that cover any time of the phases with these names.
+    fn largest(&self, row: usize, without: &[&str]) -> f64 {
+        let mut largest = 0.0_f64;
+        for column in self.columns {
+            for curve in curves(std::slice::from_ref(column), row) {
+                let reach = curve.mean.first().map_or(0.0, |(half_step, _)| *half_step);
+                let left_out = column
+                    .time
+                    .bands
+                    .iter()
+                    .filter(|band| without.contains(&band.name.as_str()));
+                let counts = |at: f64| {
+                    left_out
+                        .clone()
+                        .all(|band| at < band.from - reach || band.to + reach < at)
+                };
+                let highs = curve
+                    .spread
+                    .iter()
+                    .map(|(at, spread)| (*at, spread.map(|(_, high)| high)));
+                let points = curve
+                    .mean
+                    .iter()
+                    .copied()
+                    .chain(highs)
+                    .filter(|(at, _)| counts(*at));
+                largest = points
+                    .filter_map(|(_, value)| value)
+                    .fold(largest, f64::max);
+            }
+        }
+        largest
+    }
+
     /// Returns the vertical axis of a row. All variants share it, so that they can be compared.
     fn y_axis(&self, index: usize, row: &Row) -> Axis {
-        let means = curves(self.columns, index).flat_map(|curve| &curve.mean);
-        let spreads = curves(self.columns, index).flat_map(|curve| &curve.spread);
+        let highest = match (row.range, self.largest(index, &self.fills)) {
+            (Range::Number | Range::Peaks, measured) if measured > 0.0 => measured,
+            _ => self.largest(index, &[]),
+        };
         let lines = self.columns.iter().flat_map(|column| &column.lines);
-        let largest = means
-            .filter_map(|(_, value)| *value)
-            .chain(spreads.filter_map(|(_, spread)| spread.map(|(_, high)| high)))
-            .chain(lines.filter_map(|line| Some((row.limit)(line.variant)?.0)))
-            .fold(0.0, f64::max);
+        let largest = lines
+            .filter_map(|line| Some((row.limit)(line.variant)?.0))
+            .fold(highest, f64::max);
         let height = self.row_height();
         match row.range {
             Range::Share => Axis::shares(height),

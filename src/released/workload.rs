@@ -1,6 +1,7 @@
 //! Reads a workload file and turns it into a `Plan`.
 
 use crate::workload::plan::{Endpoint, Plan};
+use cachebench_planning::steady::auto_warm_up::for_run;
 use plan::{Directive, Target};
 
 #[doc(hidden)]
@@ -30,7 +31,7 @@ pub fn endpoint(url: &str) -> Result<Endpoint, String> {
 ///
 /// All problems of the workload and of the command line, with their positions. No text causes a panic.
 pub fn load(file: &str, text: &str, overrides: &Overrides) -> Result<Plan, Problems> {
-    Ok((&cachebench_workload::load(file, text, overrides)?).into())
+    Ok((&for_run(cachebench_workload::load(file, text, overrides)?)).into())
 }
 
 /// Parses a workload that can name other files, which the function `read` reads. `try_directive` asks the embedded
@@ -49,10 +50,14 @@ pub fn load_with_files(
     let try_directive = |target: &cachebench_model::plan::Target, directive: &_| {
         try_directive(&target.into(), directive)
     };
-    Ok(
-        (&cachebench_workload::load_with_files(file, text, overrides, read, &try_directive)?)
-            .into(),
-    )
+    Ok((&for_run(cachebench_workload::load_with_files(
+        file,
+        text,
+        overrides,
+        read,
+        &try_directive,
+    )?))
+        .into())
 }
 
 /// A description of the plan in a single line. It contains no password.
@@ -66,7 +71,7 @@ pub fn outline(plan: &Plan) -> String {
 ///
 /// All problems of the workload, with their positions. No text causes a panic.
 pub fn parse(text: &str) -> Result<Plan, Problems> {
-    Ok((&cachebench_workload::parse(text)?).into())
+    Ok((&for_run(cachebench_workload::parse(text)?)).into())
 }
 
 /// The warnings for `plan`, one sentence each.

@@ -22,6 +22,7 @@ use super::variants::expire_cycle;
 use super::{CacheSetting, CacheSize, Counts, OnProgress, Policy, Processed, SimulateError, Turn};
 use cachebench_model::ServerMemoryExt as _;
 use cachebench_model::plan::{Operation, Plan, Space};
+use cachebench_model::server_memory::ServerMemory;
 use cachebench_traces::Traces;
 use cachebench_traces::trace::TraceError;
 
@@ -156,7 +157,7 @@ pub(super) fn run(
     }
     let mut turns = Vec::new();
     let reserved = Vec::from_iter(
-        bytes_for_commands(plan, &requests.sizes).map(|bytes| sampling.share_of(bytes)),
+        bytes_for_commands(plan, requests.sizes.server).map(|bytes| sampling.share_of(bytes)),
     );
     while let Some(phase) = requests.next_turn().map_err(SimulateError::Trace)? {
         for cache in caches.iter_mut() {
@@ -190,7 +191,10 @@ pub(super) fn run(
 }
 
 /// For each phase, the memory of a server's statistics of the commands up to it.
-fn bytes_for_commands(plan: &Plan, sizes: &ValueSizes) -> impl Iterator<Item = u64> {
+pub(super) fn bytes_for_commands(
+    plan: &Plan,
+    server: Option<ServerMemory>,
+) -> impl Iterator<Item = u64> {
     let mut commands = BTreeSet::new();
     plan.phases.iter().map(move |phase| {
         let generated = phase.load().filter(|load| load.recorded.is_none());
@@ -200,9 +204,7 @@ fn bytes_for_commands(plan: &Plan, sizes: &ValueSizes) -> impl Iterator<Item = u
                 .flat_map(|load| &load.operations)
                 .map(Operation::command),
         );
-        sizes
-            .server
-            .map_or(0, |server| server.bytes_for_commands(commands.len() as u64))
+        server.map_or(0, |server| server.bytes_for_commands(commands.len() as u64))
     })
 }
 

@@ -23,7 +23,7 @@ pub enum SimulateError {
     Directive(String),
     /// The workload has more keys than cachebench can simulate.
     #[error(
-        "the workload has {0} keys, and at most {KEYS_MAX} can be simulated; use fewer, for example with --set keys.count=100M"
+        "the workload has {0} keys, and at most {KEYS_MAX} can be simulated; add --steady, or use fewer, for example with --set keys.count=100M"
     )]
     TooManyKeys(u64),
     /// Every cache holds too few of the keys that `--sample` has chosen.

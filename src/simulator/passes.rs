@@ -32,7 +32,7 @@ pub(super) struct Results {
 }
 
 /// Returns the [`closed_loop_rate`] of each cache, which does not depend on the other caches.
-pub(super) fn closed_loop_rates(plan: &Plan, settings: &[CacheSetting]) -> Vec<f64> {
+pub fn closed_loop_rates(plan: &Plan, settings: &[CacheSetting]) -> Vec<f64> {
     let limits = Vec::from_iter(
         settings
             .iter()

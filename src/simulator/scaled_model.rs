@@ -7,7 +7,7 @@ use super::executor::Holder as _;
 use super::request::{Accesses, Kind, Request, ttl};
 use super::setting::{CacheSize, Policy};
 use cachebench_sizing::model::Commands;
-use cachebench_sizing::scaled_traffic::ScaledTraffic;
+use cachebench_sizing::scaled_traffic::{ScaledTraffic, Touch};
 use cachebench_traffic::rng::mix;
 
 /// Returns the misses of each pattern, or `None` for a policy that must know the future.
@@ -22,34 +22,36 @@ pub fn misses(traffic: &ScaledTraffic, policy: &str) -> Option<Vec<u32>> {
     let mut cache = SimulatedCache::new(policy, size, &PolicyParameters::default(), 1);
     let mut misses = vec![0; traffic.patterns];
     for (turn, touch) in (0..).zip(&traffic.touches) {
-        let commands = traffic
-            .commands
-            .get(usize::from(touch.pattern))
-            .unwrap_or(&Commands::ONE);
-        // A mean of 1.3 commands is a second one in three touches of ten.
-        let rounded = |mean: f64| (mean.max(1.0) + f64::from(mix(turn) as u8) / 256.0) as u32;
         cache.advance_to(touch.at_ms);
-        let is_stored = cache.has(touch.key);
         if let Some(pattern) = touch.counts_for {
-            misses[usize::from(pattern)] += u32::from(!is_stored);
+            misses[usize::from(pattern)] += u32::from(!cache.has(touch.key));
         }
-        let kind = match is_stored {
-            _ if touch.deletes => Kind::Delete,
-            true if touch.renews => Kind::Write,
-            false if touch.stores => Kind::ReadAndFill,
-            _ => Kind::Read,
-        };
-        cache.run(&[Request {
-            at_ms: touch.at_ms,
-            key: touch.key,
-            bytes: touch.bytes,
-            value_bytes: 0,
-            ttl_ms: ttl(Some(touch.ttl_ms)),
-            kind,
-            class: 0,
-            batch: 0,
-            accesses: Accesses::new(rounded(commands.per_hit), rounded(commands.per_store) - 1),
-        }]);
+        let commands = traffic.commands.get(usize::from(touch.pattern));
+        send(&mut cache, touch, *commands.unwrap_or(&Commands::ONE), turn);
     }
     Some(misses)
+}
+
+/// Sends the touch with the number `turn` to a cache that has reached its time.
+#[inline]
+pub(super) fn send(cache: &mut SimulatedCache, touch: &Touch, commands: Commands, turn: u64) {
+    // A mean of 1.3 commands is a second one in three touches of ten.
+    let rounded = |mean: f64| (mean.max(1.0) + f64::from(mix(turn) as u8) / 256.0) as u32;
+    let kind = match cache.has(touch.key) {
+        _ if touch.deletes => Kind::Delete,
+        true if touch.renews => Kind::Write,
+        false if touch.stores => Kind::ReadAndFill,
+        _ => Kind::Read,
+    };
+    cache.run(&[Request {
+        at_ms: touch.at_ms,
+        key: touch.key,
+        bytes: touch.bytes,
+        value_bytes: 0,
+        ttl_ms: ttl(Some(touch.ttl_ms)),
+        kind,
+        class: 0,
+        batch: 0,
+        accesses: Accesses::new(rounded(commands.per_hit), rounded(commands.per_store) - 1),
+    }]);
 }

@@ -34,6 +34,9 @@ fn round_numbers(base: u64) -> Vec<u64> {
 /// Begins a step with a title. The step receives its share done, and ends when it is dropped.
 type BeginStep<'a> = &'a dyn Fn(&str) -> Box<dyn Fn(f64)>;
 
+/// Simulates a plan in some caches, or computes their steady state.
+pub type Simulate<'a> = &'a dyn Fn(&Plan, &[CacheSetting]) -> Result<Recording, SimulateError>;
+
 /// A cache, with the index of the variant whose directives it has.
 type Probe = (usize, CacheSetting);
 
@@ -47,6 +50,7 @@ pub struct Search<'a> {
     begin: BeginStep<'a>,
     warm_up: Option<WarmUp>,
     is_steady: bool,
+    steady_caches: Option<Simulate<'a>>,
 }
 
 #[derive(Default)]
@@ -65,6 +69,7 @@ impl<'a> Search<'a> {
         settings: &'a [CacheSetting],
         share: f64,
         begin: BeginStep<'a>,
+        steady_caches: Option<Simulate<'a>>,
     ) -> Self {
         Self {
             written,
@@ -72,7 +77,12 @@ impl<'a> Search<'a> {
             settings,
             share,
             begin,
-            warm_up: WarmUp::of(written),
+            warm_up: if steady_caches.is_some() {
+                None
+            } else {
+                WarmUp::of(written)
+            },
+            steady_caches,
             is_steady: true,
         }
     }
@@ -91,6 +101,7 @@ impl<'a> Search<'a> {
             .iter()
             .filter_map(Phase::load);
         match self.warm_up {
+            None if self.steady_caches.is_some() => None,
             Some(_) if self.is_steady => Some(STEADY),
             Some(_) => Some(UNSTEADY),
             None if self.written.starts_empty(measured.start) => Some(COLD),
@@ -146,7 +157,23 @@ impl<'a> Search<'a> {
             return Ok(sizes);
         }
         let masters = self.written.masters_of(None);
-        Ok(round_numbers(1024)
+        let mut sizes = round_numbers(1024);
+        if self.steady_caches.is_some() {
+            // A step from 10 to 11 would be far coarser than the result.
+            let fifths = |pair: &[u64]| {
+                Vec::from_iter(
+                    (0..if 50 * (pair[1] - pair[0]) > pair[0] {
+                        5
+                    } else {
+                        1
+                    })
+                        .map(|part| pair[0] + (pair[1] - pair[0]) * part / 5),
+                )
+            };
+            sizes = sizes.windows(2).flat_map(fifths).collect();
+            sizes.dedup();
+        }
+        Ok(sizes
             .into_iter()
             .map(|size| size.saturating_mul(masters))
             .collect())
@@ -162,7 +189,9 @@ impl<'a> Search<'a> {
                 "warming up with {} requests",
                 format::short(warm_up.requests() as f64)
             ));
-            try_caches(&warm_up.plan, self.traces, probes, self.share, &*step)
+            try_caches(&warm_up.plan, probes, &|plan, settings| {
+                self.simulate(plan, settings, &*step)
+            })
         };
         let (mut trials, mut has_grown) = (run(&warm_up)?, false);
         // A cache that has settled is not asked again, or chance would keep one of many unsteady.
@@ -222,7 +251,9 @@ impl<'a> Search<'a> {
                     .map(|(variant, place)| self.probe(*variant, sizes[*place])),
             );
             let progress = |share: f64| step((f64::from(pass) + share) / f64::from(passes));
-            let trials = try_caches(self.plan(), self.traces, &probes, self.share, &progress)?;
+            let trials = try_caches(self.plan(), &probes, &|plan, settings| {
+                self.simulate(plan, settings, &progress)
+            })?;
             progress(1.0);
             for ((variant, place), trial) in tried.into_iter().zip(trials) {
                 match &mut open[variant] {
@@ -236,6 +267,25 @@ impl<'a> Search<'a> {
             }
         }
         Ok(found)
+    }
+
+    fn simulate(
+        &self,
+        plan: &Plan,
+        settings: &[CacheSetting],
+        progress: OnProgress<'_>,
+    ) -> Result<Recording, SimulateError> {
+        match self.steady_caches {
+            Some(compute) => compute(plan, settings),
+            None => with_progress(
+                plan,
+                self.traces,
+                settings,
+                self.share,
+                Vec::new(),
+                progress,
+            ),
+        }
     }
 
     fn probe(&self, variant: usize, amount: u64) -> Probe {
@@ -253,10 +303,8 @@ impl<'a> Search<'a> {
 
 fn try_caches(
     plan: &Plan,
-    traces: &Traces,
     probes: &[Probe],
-    share: f64,
-    progress: OnProgress<'_>,
+    simulate: Simulate<'_>,
 ) -> Result<Vec<Trial>, SimulateError> {
     let mut trial = plan.clone();
     let variants = probes
@@ -280,8 +328,7 @@ fn try_caches(
         &mut trial,
         &Vec::from_iter(settings.iter().map(|setting| setting.size)),
     );
-    let mut recording = match with_progress(&trial, traces, &settings, share, Vec::new(), progress)
-    {
+    let mut recording = match simulate(&trial, &settings) {
         Err(SimulateError::SampleTooSmall) => {
             return Ok(probes.iter().map(|_| Trial::default()).collect());
         }

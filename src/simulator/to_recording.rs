@@ -37,19 +37,35 @@ pub(super) fn recording(
     caches: &[Simulated],
     look: Look,
 ) -> Recording {
-    let (remarks, mut warnings) = (look.warnings(), Vec::new());
-    let mut plan = look.add_to(plan.clone());
-    warnings.extend(about_workload(&plan));
+    let remarks = look.warnings();
+    let plan = look.add_to(plan.clone());
+    let repetitions = settings
+        .iter()
+        .enumerate()
+        .map(|(index, setting)| repetition(&plan, traces, index, *setting, share, phases, caches));
+    let (repetitions, rejected) = (repetitions.collect(), rejected(&plan, phases));
+    let mut recording = of_repetitions(plan, settings, share, repetitions, rejected);
+    recording.warnings.splice(..0, remarks);
+    recording.masked()
+}
+
+/// There is one of the `repetitions` for each variant.
+pub(super) fn of_repetitions(
+    mut plan: Plan,
+    settings: &[CacheSetting],
+    share: f64,
+    repetitions: Vec<Repetition>,
+    warning: Option<String>,
+) -> Recording {
+    let mut warnings = about_workload(&plan);
     warnings.extend(left_out(&plan));
-    warnings.extend(rejected(&plan, phases));
+    warnings.extend(warning);
     plan.change_all(|own| own.expect.retain(|one| !is_about_speed(one)));
-    let variants = plan.variants.iter().zip(settings).enumerate();
-    let variants = variants.map(|(index, (variant, setting))| VariantRecord {
+    let variants = plan.variants.iter().zip(repetitions);
+    let variants = variants.map(|(variant, repetition)| VariantRecord {
         label: variant.label.clone(),
         directives: variant.directives.clone(),
-        repetitions: vec![repetition(
-            &plan, traces, index, *setting, share, phases, caches,
-        )],
+        repetitions: vec![repetition],
     });
     let variants: Vec<_> = variants.collect();
     warnings.extend(rate_effects(&plan, settings, &variants));
@@ -91,7 +107,7 @@ pub(super) fn recording(
         expectations,
         plan,
         variants,
-        warnings: [remarks, warnings.into_iter().map(Into::into).collect()].concat(),
+        warnings: warnings.into_iter().map(Into::into).collect(),
         servers: Vec::new(),
         merged: Vec::new(),
         parts: Vec::new(),
@@ -221,7 +237,7 @@ fn is_about_reads(expectation: &Expectation) -> bool {
     metrics.reduce(|one, other| one && other) == Some(true)
 }
 
-fn repetition(
+pub(super) fn repetition(
     plan: &Plan,
     traces: &Traces,
     index: usize,

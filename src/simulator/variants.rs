@@ -102,7 +102,7 @@ pub fn compares_without_sizes(plan: &Plan) -> bool {
             .all(|variant| variant.directives.is_empty())
 }
 
-pub(super) fn asks_for_memory(plan: &Plan) -> bool {
+pub fn asks_for_memory(plan: &Plan) -> bool {
     plan.answer_metrics().any(|metric| {
         matches!(
             metric,

@@ -184,7 +184,7 @@ fn scaled(patterns: &[Pattern], age_s: f64, random: &mut Random) -> (Vec<Indexed
 }
 
 /// Returns equally likely sizes of keys that have the pattern's mean memory.
-fn sizes(pattern: &Pattern) -> Vec<u32> {
+pub fn sizes(pattern: &Pattern) -> Vec<u32> {
     let shape = &pattern.shape;
     let values = if shape.value_bytes.is_empty() {
         &[0][..]

@@ -56,7 +56,8 @@ const TOLERATED: [(&str, ToleranceKind, Unit); 4] = [
 ];
 
 /// Converts the objective in `text`, such as `p99 < 2ms`, to expectations. They apply to all variants of `plan`. If the
-/// objective names no phase, there is one expectation for each phase that has the metric. Error messages contain
+/// objective names no phase, there is one expectation for each phase that has the metric. A warm-up counts only for failures, or if no other
+/// phase has the metric. Error messages contain
 /// `option`, the name of the command line option.
 ///
 /// # Errors
@@ -81,6 +82,18 @@ pub fn objective(option: &str, text: &str, plan: &Plan) -> Result<Vec<Expectatio
     }
     if found.is_empty() {
         return Err(in_option(option, text, first_problem.unwrap_or(problem)));
+    }
+    let counts = |metric: AnyMetric| {
+        metric.is_failure()
+            || metric
+                .phase()
+                .is_none_or(|index| !plan.phases[index].is_warm_up)
+    };
+    if found
+        .iter()
+        .any(|expectation| expectation.metrics().all(counts))
+    {
+        found.retain(|expectation| expectation.metrics().all(counts));
     }
     Ok(found)
 }
@@ -300,6 +313,25 @@ survival: { groups: { low: 0..10 } }
                 .unwrap_err()
                 .ends_with("  |           ^^^^")
         );
+    }
+
+    #[test]
+    fn a_warm_up_counts_only_for_failures_unless_it_is_named() {
+        let mut plan = plan();
+        plan.phases[0].is_warm_up = true;
+        let counts = |text: &str| {
+            let found = objective("--objective", text, &plan).unwrap();
+            found
+                .iter()
+                .flat_map(Expectation::metrics)
+                .any(|metric| metric.phase() == Some(0))
+        };
+        assert!(!counts("p99 < 2ms"));
+        assert!(counts("errors == 0"));
+        assert!(counts(&format!(
+            "{}.latency.p99 < 2ms",
+            plan.phases[0].name
+        )));
     }
 
     #[test]

@@ -8,6 +8,7 @@
 use super::directives::full_name;
 use super::from_yaml::FromText as _;
 use super::problem::Span;
+use super::quantity::WarmUp;
 use super::yaml::{Content, Node};
 use cachebench_support::words;
 
@@ -130,7 +131,11 @@ pub(super) fn is_warm_up(settings: &Node) -> bool {
         return false;
     };
     entries.iter().any(|(key, value)| {
-        key.text() == Some("warm_up") && value.text().map(bool::from_text) == Some(Ok(true))
+        key.text() == Some("warm_up")
+            && matches!(
+                value.text().map(WarmUp::from_text),
+                Some(Ok(WarmUp::Yes | WarmUp::Auto))
+            )
     })
 }
 

@@ -554,6 +554,45 @@ scalar!(bool, "flag", "`true` or `false`; also `yes` or `no`.", {
     "anyOf": [{ "type": "boolean" }, { "enum": ["yes", "no", "on", "off"] }]
 });
 
+/// The value of `warm_up` in a phase that generates requests for keys.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) enum WarmUp {
+    #[default]
+    No,
+    Yes,
+    Auto,
+}
+
+impl WarmUp {
+    /// The most requests of an automatic warm-up that has neither `count` nor `for`: some minutes of a fast run.
+    pub(super) fn default_count(self) -> Option<u64> {
+        (self == Self::Auto).then_some(cachebench_model::limits::AUTO_WARM_UP_REQUESTS)
+    }
+}
+
+impl From<bool> for WarmUp {
+    fn from(is_warm_up: bool) -> Self {
+        if is_warm_up { Self::Yes } else { Self::No }
+    }
+}
+
+impl FromText for WarmUp {
+    const EXPECTED: &'static str = "true, false or auto";
+
+    fn from_text(text: &str) -> Result<Self, String> {
+        match text.eq_ignore_ascii_case("auto") {
+            true => Ok(Self::Auto),
+            false => bool::from_text(text)
+                .map(Self::from)
+                .map_err(|_| invalid::<Self>(text)),
+        }
+    }
+}
+
+scalar!(WarmUp, "warm_up", "`true`, `false`, or `auto` to last until the cache is steady, with `count` or `for` as a limit.", {
+    "anyOf": [{ "type": "boolean" }, { "enum": ["auto", "yes", "no", "on", "off"] }]
+});
+
 /// The share of the reads that restart a time to live. `true` stands for all, and `false` for none.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
 pub(super) struct Sliding(pub(super) f64);

@@ -59,9 +59,17 @@ pub(super) fn parse(text: &str, plan: &Plan) -> Result<Vec<StopCondition>, TextP
         Err(failure) => failure,
     };
     let mut all = Vec::new();
+    // Released workloads rely on it that not even errors stop a warm-up of a fixed length.
     for (index, phase) in plan.phases.iter().enumerate() {
-        if phase.load().is_some() && !phase.is_warm_up && phase.search.is_none() {
+        if phase.load().is_some()
+            && (!phase.is_warm_up || phase.lasts_until_steady)
+            && phase.search.is_none()
+        {
             match expression::parse(comparison, plan, Some(index)) {
+                Ok(Expression {
+                    left: Side::Metric(metric),
+                    ..
+                }) if phase.is_warm_up && !metric.is_failure() => {}
                 Ok(expression) => all.push(condition(text, expression, delay)?),
                 Err(of_phase) => failure = of_phase,
             }

@@ -15,7 +15,7 @@ use super::from_yaml::{
 use super::json_schema::{Definitions, join, schema_of};
 use super::quantity::{
     AsConfigured, CommandText, Count, DirectiveValue, Fraction, KeyRange, Name, Number, PerSecond,
-    PositiveDuration, ShareOrWeight, Size, Sliding, SlotRange, Title, Weight, scalar,
+    PositiveDuration, ShareOrWeight, Size, Sliding, SlotRange, Title, WarmUp, Weight, scalar,
 };
 use super::rate::PhaseRate;
 use super::reply_check::CheckText;
@@ -411,7 +411,7 @@ settings! {
         name: Name;
         /// Whether the phase only prepares the cache for the next ones. A warm-up is left out of the answer and of the verdict of
         /// `cachebench compare`. It still appears in tables, plots and JSON totals, and expectations can name it.
-        warm_up: bool = false;
+        warm_up: WarmUp = false;
         /// The time after which the phase ends, such as `30s`. With `rate: closed`, the phase ends after as many requests as the key
         /// spaces get in this time.
         for_ as "for": PositiveDuration;
@@ -439,7 +439,7 @@ settings! {
         name: Name;
         /// Whether the phase only prepares the cache for the next ones. A warm-up is left out of the answer and of the verdict of
         /// `cachebench compare`. It still appears in tables, plots and JSON totals, and expectations can name it.
-        warm_up: bool = false;
+        warm_up: WarmUp = false;
         /// The keys: a range (`0..5000`), `all`, the name of a key space, or a distribution (`{ zipfian: 0.8 }`).
         keys: PhaseKeys = "all";
         /// The distribution of requests over the range in `keys`, such as `uniform`, `zipfian` or `{ zipfian: 0.8 }`.
@@ -489,7 +489,7 @@ settings! {
         name: Name;
         /// Whether the phase only prepares the cache for the next ones. A warm-up is left out of the answer and of the verdict of
         /// `cachebench compare`. It still appears in tables, plots and JSON totals, and expectations can name it.
-        warm_up: bool = false;
+        warm_up: WarmUp = false;
         /// The trace file. A relative path starts at the folder of the workload file. Files in the formats zstd, gzip,
         /// xz and bzip2 are decompressed. The logs of MONITOR from several servers can be given as a list.
         file: TraceFiles, missing "`file` is missing; write which trace to replay, as in file: traces/web.csv";
@@ -528,7 +528,7 @@ settings! {
         name: Name;
         /// Whether the phase only prepares the cache for the next ones. A warm-up is left out of the answer and of the verdict of
         /// `cachebench compare`. It still appears in tables, plots and JSON totals, and expectations can name it.
-        warm_up: bool = false;
+        warm_up: WarmUp = false;
         /// The number of channels. Each message goes to a random channel.
         channels: Count = 1, in 1..=limits::CLIENTS;
         /// The number of connections that subscribe to channels. The default is one per channel.

@@ -63,6 +63,7 @@ mod simulation;
 mod smallest_size;
 mod spawning;
 mod stalls;
+mod steady_state;
 mod tool;
 mod topology;
 mod trace_as_workload;

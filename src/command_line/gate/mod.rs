@@ -291,8 +291,7 @@ fn tolerances(arguments: &Arguments, plan: &Plan) -> anyhow::Result<Vec<Allowanc
 fn objectives(texts: &[String], plan: &Plan) -> anyhow::Result<Vec<Expectation>> {
     let mut all = Vec::new();
     for text in texts {
-        let of_phases = objectives::objective("--objective", text, plan)?;
-        all.extend(gate::warm_up::without_warm_ups(plan, of_phases));
+        all.extend(objectives::objective("--objective", text, plan)?);
     }
     Ok(all)
 }

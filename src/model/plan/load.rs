@@ -28,6 +28,8 @@ pub struct Phase {
     pub action: Action,
     /// Whether the answer of a report leaves the phase out.
     pub is_warm_up: bool,
+    /// Whether it has `warm_up: auto`. Its end is only a limit, until the caches are known.
+    pub lasts_until_steady: bool,
     /// Whether it is a `flood` with a name from the workload, instead of the usual one.
     pub is_named_flood: bool,
     pub search: Option<Search>,
@@ -40,6 +42,7 @@ impl Phase {
             beside,
             action,
             is_warm_up: false,
+            lasts_until_steady: false,
             is_named_flood: false,
             search: None,
         }
@@ -52,6 +55,7 @@ impl Phase {
             beside,
             action,
             is_warm_up: _,
+            lasts_until_steady: _,
             is_named_flood: _,
             search: _,
         } = self;
@@ -64,6 +68,7 @@ impl Phase {
             name: _,
             beside: _,
             is_warm_up: _,
+            lasts_until_steady: _,
             is_named_flood: _,
             search: _,
         } = self;
@@ -83,6 +88,7 @@ impl Phase {
             name: _,
             beside: _,
             is_warm_up: _,
+            lasts_until_steady: _,
             is_named_flood: _,
             search: _,
         } = self;

@@ -130,6 +130,19 @@ impl Plan {
         traffic.is_some_and(|one| one.requests_before(index).is_some())
     }
 
+    /// Whether the phase with this index only prepares the cache: a warm-up, or a `save` before other requests.
+    pub fn is_fill(&self, index: usize) -> bool {
+        let [phase, later @ ..] = self.phases.get(index..).unwrap_or_default() else {
+            return false;
+        };
+        phase.is_warm_up
+            || !phase.is_flood()
+                && phase.load().is_some_and(Load::saves_each_key)
+                && later
+                    .iter()
+                    .any(|next| !next.beside && next.load().is_some())
+    }
+
     pub fn is_warm_up(&self, phase: &str) -> bool {
         self.phase(phase).is_some_and(|phase| phase.is_warm_up)
     }

@@ -352,6 +352,7 @@ pub fn ramp() -> Recording {
     recording.plan.phases = vec![Phase {
         is_named_flood: false,
         is_warm_up: false,
+        lasts_until_steady: false,
         search: None,
         name: "mix".to_owned(),
         beside: false,

@@ -32,6 +32,7 @@ mod servers;
 pub mod size_search;
 pub mod stalls;
 pub mod starved;
+pub mod steady_state;
 mod sum_up;
 pub mod warm_start;
 pub mod warning;

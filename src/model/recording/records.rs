@@ -161,6 +161,12 @@ pub struct VariantRecord {
 }
 
 impl VariantRecord {
+    /// The phase that has a steady state, with that state.
+    pub fn steady_state(&self) -> Option<(&PhaseRecord, &super::steady_state::SteadyState)> {
+        let mut phases = self.repetitions.first()?.phases.iter();
+        phases.find_map(|phase| Some((phase, phase.steady_state.as_deref()?)))
+    }
+
     /// Returns the hits and misses of all phases and repetitions together.
     #[must_use]
     pub fn reads(&self) -> Reads {
@@ -607,6 +613,9 @@ pub struct PhaseRecord {
     /// Whether the embedded server got the load through a Unix socket instead of TCP, which lowers every latency.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unix_socket: bool,
+    /// The warm cache for this traffic; present if it was asked for, or if a variant was not warm.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub steady_state: Option<Box<super::steady_state::SteadyState>>,
     /// Whether the phase ran while the servers of other repetitions were idle in their `settle`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub staggered: bool,

@@ -111,7 +111,7 @@ pub(super) fn is_split_unevenly(
 }
 
 /// Returns the pattern without its name and its options.
-fn pattern(
+pub(super) fn pattern(
     plan: &Plan,
     effects: &mut KeyEffects,
     group: &[&Stream],

@@ -3,9 +3,10 @@
 mod description;
 mod key_patterns;
 mod leftovers;
-mod ranks;
+pub(crate) mod ranks;
 mod simulated;
 mod stages;
+pub(crate) mod steady_traffic;
 mod streams;
 #[cfg(test)]
 mod tests;
@@ -96,6 +97,7 @@ pub(crate) fn convert(
             patterns,
             seconds: stages.iter().map(stages::seconds).sum(),
             simulation,
+            miniature: cachebench_simulator::miniature::misses_per_s,
         },
         names,
         has_rate: stages[busiest].iter().any(|sender| sender.has_rate),

@@ -63,6 +63,11 @@ pub(super) fn bins(order: &KeyDistribution, count: u64) -> Vec<Bin> {
     bins
 }
 
+/// The share of the requests that the `top` most popular of `count` keys get by Zipf's law.
+pub fn zipf_share(top: u64, count: u64, exponent: f64) -> f64 {
+    weight(&zipf(top, exponent)) / weight(&zipf(count, exponent))
+}
+
 fn weight(bins: &[Bin]) -> f64 {
     bins.iter().map(|bin| bin.share).sum()
 }

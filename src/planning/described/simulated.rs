@@ -12,7 +12,7 @@ use cachebench_model::plan::{Action, PhaseEnd, Plan, Rate};
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_model::stats::format;
 use cachebench_simulator::key_effects::KeyEffects;
-use cachebench_simulator::steady_state::LongRun;
+use cachebench_simulator::long_run::LongRun;
 use cachebench_sizing::fit::described::DescribedPattern;
 use cachebench_sizing::fit::simulation::{Simulator, SteadyCache, Unsettled};
 
@@ -55,6 +55,12 @@ pub(super) struct WorkloadSimulator {
     simulated_max: f64,
     drawn_max: f64,
     known: RefCell<BTreeMap<(u64, String), Caches>>,
+}
+
+/// The relative scatter of a cache's memory. The number of keys that come and go scatters by its square root.
+fn scatter(cache: &SteadyCache) -> f64 {
+    let keys: f64 = cache.patterns.iter().map(|pattern| pattern.keys).sum();
+    2.0 / keys.max(100.0).sqrt()
 }
 
 impl WorkloadSimulator {
@@ -192,16 +198,7 @@ impl WorkloadSimulator {
             .max(TTLS * within_ttl)
             .min(affordable);
         let mut cache = unlimited(requests).ok_or(too_long(None))?;
-        // The number of keys that come and go scatters by its square root.
-        let scatter = |cache: &SteadyCache| {
-            2.0 / cache
-                .patterns
-                .iter()
-                .map(|pattern| pattern.keys)
-                .sum::<f64>()
-                .max(100.0)
-                .sqrt()
-        };
+
         let steady = if self.longest_ttl_s > 0.0 {
             STEADY_WITH_TTL
         } else {

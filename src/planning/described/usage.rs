@@ -101,7 +101,7 @@ pub(super) fn of(group: &[&Stream]) -> Usage {
 pub(super) struct Ttls {
     pub(super) mean_s: f64,
     /// The share by which uniform TTLs with the same mean deviation vary in both directions.
-    jitter: f64,
+    pub(super) jitter: f64,
 }
 
 impl Ttls {

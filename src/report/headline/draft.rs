@@ -48,6 +48,12 @@ impl Draft {
         self.sentences.insert(0, (sentence, true));
     }
 
+    /// Removes the sentence with this ending, whose figure another one tells.
+    pub(super) fn forget_sentence_with(&mut self, ending: &str) {
+        self.sentences
+            .retain(|(sentence, _)| !sentence.ends_with(ending));
+    }
+
     /// Adds a detail if there is room for it in the end.
     pub(super) fn add(&mut self, sentence: impl Into<Option<String>>) {
         self.sentences

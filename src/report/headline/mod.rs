@@ -26,6 +26,7 @@ mod size_search;
 mod sizes;
 mod speed;
 mod stalls;
+mod steady_state;
 pub(super) mod subject;
 mod survival;
 mod topic;
@@ -95,7 +96,7 @@ pub(super) fn with_figures(recording: &Recording, figures: &[VariantFigures]) ->
         draft.say(reversed.or_else(|| worst_second::moment(&run, &draft)));
     }
     add_other_phases(&run, &mut draft);
-    if !warm_log::tell(&run, has_goal, &mut draft) {
+    if !steady_state::tell(&run, &mut draft) && !warm_log::tell(&run, has_goal, &mut draft) {
         set_up::tell(&run, has_goal, &mut draft);
     }
     let lag = replica_lag::longest(&run, &mut draft);

@@ -62,7 +62,13 @@ impl<'a> Run<'a> {
 
     /// Whether all variants had the same chance, so that one may be called the best.
     pub(super) fn is_fair(&self) -> bool {
-        self.is_complete() && !self.recording.has_warning(warning::Kind::UnequalStarts)
+        let mut states = self
+            .variants
+            .iter()
+            .filter_map(|variant| variant.record.steady_state());
+        !states.any(|(_, state)| state.relation.is_unsteady())
+            && self.is_complete()
+            && !self.recording.has_warning(warning::Kind::UnequalStarts)
     }
 
     pub(super) fn is_simulated(&self) -> bool {

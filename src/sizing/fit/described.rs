@@ -6,7 +6,7 @@ use super::fitted::{Fitted, FittedPattern, Population};
 use super::key_shape::Measured;
 use super::network::Network;
 use super::reading::Reading;
-use super::simulation::{Simulation, SteadyCache};
+use super::simulation::{Miniature, Simulation, SteadyCache};
 use super::source_notes::Notes;
 use super::today::Today;
 use super::uncertainty::Uncertainty;
@@ -32,6 +32,7 @@ pub struct Described {
     /// The length of its phases.
     pub seconds: f64,
     pub simulation: Option<Simulation>,
+    pub miniature: Miniature,
 }
 
 #[derive(Debug, Clone)]

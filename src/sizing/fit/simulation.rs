@@ -47,3 +47,6 @@ pub struct Simulation {
     /// Why the formulas do not hold, as the end of a sentence. Without it, they hold as long as the keys of all sequences fit.
     pub obstacle: Option<&'static str>,
 }
+
+/// Returns the steady misses per second of each pattern, under the policy with this name and with so many bytes for living keys.
+pub type Miniature = fn(&[crate::model::Pattern], &str, f64) -> Option<Vec<f64>>;

@@ -38,6 +38,21 @@ pub struct Pattern {
 }
 
 impl Pattern {
+    /// Keys without a name, for which only their traffic matters.
+    pub fn new(shape: Shape, usage: Usage, classes: Vec<Class>) -> Self {
+        Self {
+            name: String::new(),
+            growth: KeyGrowth::Same,
+            shape,
+            usage,
+            until_stale: None,
+            is_preloaded: false,
+            classes,
+            constant_per_s: 0.0,
+            other_misses_per_s: 0.0,
+        }
+    }
+
     pub fn reads_per_s(&self) -> f64 {
         self.classes
             .iter()

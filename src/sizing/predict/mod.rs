@@ -2,7 +2,7 @@
 
 pub(crate) mod anchor;
 pub(crate) mod collections;
-pub(crate) mod expired;
+pub mod expired;
 pub(crate) mod forecast;
 pub(crate) mod invariants;
 pub(crate) mod mismatch;

@@ -31,25 +31,19 @@ pub(super) fn yardstick(misses: f64, keys: f64) -> f64 {
 }
 
 impl Evictable {
-    /// Compares `policy` with LRU in the cache in which LRU evicts after `age_s` idle seconds, or in one with so many `bytes`.
+    /// Compares `policy` with LRU in the cache in which LRU evicts after `age_s` idle seconds.
     pub(crate) fn extra_misses(
         &self,
         policy: &Policy,
         age_s: f64,
-        bytes: Option<f64>,
+
         replay: Replay,
     ) -> Option<ExtraMisses> {
         let lru = policy.lru();
-        let usual_bytes: f64 = self
-            .patterns
-            .iter()
-            .map(|pattern| pattern.stored_keys(age_s) * pattern.shape.memory_bytes)
-            .sum();
+
         let compare = |patterns: &[Pattern]| {
-            let (mut traffic, keys) = ScaledTraffic::draw(patterns, age_s);
-            traffic.cache_bytes = (traffic.cache_bytes as f64
-                * bytes.map_or(1.0, |bytes| bytes / usual_bytes))
-                as u64;
+            let (traffic, keys) = ScaledTraffic::draw(patterns, age_s);
+
             let (usual, own) = (replay(&traffic, &lru.0)?, replay(&traffic, &policy.0)?);
             let all = yardstick(f64::from(usual.iter().sum::<u32>().max(1)), keys);
             Some(Vec::from_iter(own.into_iter().zip(usual).map(

@@ -86,6 +86,38 @@ impl Predictor {
             .then(|| places.iter().map(bytes).sum())
     }
 
+    /// Compares the steady state of a miniature with the misses that the formulas give a row.
+    fn extra_in_miniature(
+        &self,
+        forecast: &Forecast,
+        evictable: &Evictable,
+        places: &[usize],
+        row: usize,
+    ) -> Option<ExtraMisses> {
+        let misses = self.miniature?(
+            &evictable.patterns,
+            &forecast.scenario.policy.0,
+            self.known_bytes(forecast, places, row)?,
+        )?;
+        let rows = || places.iter().map(|place| &forecast.patterns[*place][row]);
+        let keys: f64 = rows().map(|row| row.keys.mean()).sum();
+        let all = yardstick(
+            rows().map(|row| row.misses_per_s.mean()).sum(),
+            keys / self.idle_s(forecast, row),
+        );
+        let mut extra: ExtraMisses = places
+            .iter()
+            .copied()
+            .zip(rows().map(|row| row.misses_per_s.times(-1.0 / all)))
+            .collect();
+        for (place, misses) in evictable.places.iter().zip(misses) {
+            extra
+                .get_mut(place)?
+                .add_scaled(1.0 / all, &Members::all(misses));
+        }
+        Some(extra)
+    }
+
     /// The usual idle time at which the cache of a row evicts.
     pub(super) fn idle_s(&self, forecast: &Forecast, row: usize) -> f64 {
         let older = if self.fitted.reading.is_exact {
@@ -122,13 +154,9 @@ impl Predictor {
                 scenario.policy.0, scenario.ttls_s
             );
             let age_s = self.idle_s(forecast, row);
-            let extra = known.entry(name).or_insert_with(|| {
-                evictable.extra_misses(
-                    &scenario.policy,
-                    age_s,
-                    self.known_bytes(forecast, places, row),
-                    self.replay,
-                )
+            let extra = known.entry(name).or_insert_with(|| match self.miniature {
+                Some(_) => self.extra_in_miniature(forecast, &evictable, places, row),
+                None => evictable.extra_misses(&scenario.policy, age_s, self.replay),
             });
             Some((row, extra.clone()?))
         };

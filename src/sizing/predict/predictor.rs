@@ -34,6 +34,8 @@ pub struct Predictor {
     pub(crate) turnover: Option<Turnover>,
     pub(crate) replay: Replay,
     pub(crate) simulated: Option<Simulated>,
+    /// Present if a workload states the classes.
+    pub(super) miniature: Option<crate::fit::simulation::Miniature>,
     pub notes: Notes,
     pub(super) tables: RefCell<Tables>,
     /// The references that were computed so far, by policy.
@@ -101,6 +103,7 @@ impl Predictor {
             sources.replay,
         );
         let mut notes = Notes::default();
+        first.miniature = Some(workload.miniature);
         if let Some(simulation) = &workload.simulation {
             first.simulate(sources, simulation, traffic_factor, &mut notes);
         }
@@ -122,6 +125,7 @@ impl Predictor {
             anchor: None,
             turnover: None,
             simulated: None,
+            miniature: None,
             replay,
             notes: Notes::default(),
             tables: RefCell::default(),

@@ -39,7 +39,7 @@ impl Predictor {
             }
             Some(
                 evictable
-                    .extra_misses(&lfu, age_s, None, self.replay)?
+                    .extra_misses(&lfu, age_s, self.replay)?
                     .values()
                     .map(|share| share.mean())
                     .sum(),

@@ -58,6 +58,9 @@ impl OfPhases {
             let Phase {
                 name,
                 is_warm_up,
+
+                // A stored phase has the length that it has got.
+                lasts_until_steady: _,
                 is_named_flood,
                 search,
                 beside: _,

@@ -1,4 +1,4 @@
-//! The hits of a warm-up tell how fast an empty cache fills, so a gate judges them only if the user names the phase.
+//! The figures of a warm-up tell how an empty cache fills, so a gate judges only its failures, unless the user names the phase.
 
 use super::exact::ExactGate;
 use super::figures::{self, Figure};
@@ -31,12 +31,20 @@ fn is_exempt(plan: &Plan, phase: &Phase) -> bool {
 
 /// Whether `figure` stays out of the comparison with a baseline.
 pub(super) fn skips_figure(plan: &Plan, figure: &Figure, allowances: &[Allowance]) -> bool {
-    reading_phase(plan, figure.metric).is_some_and(|phase| {
+    let phase = figure
+        .metric
+        .phase()
+        .and_then(|index| plan.phases.get(index));
+    phase.is_some_and(|phase| {
         let start = format!("{}.", phase.name);
         let names_it = |allowance: &Allowance| {
             allowance.name.starts_with(&start) && figure.answers_to(allowance)
         };
-        is_exempt(plan, phase) && !allowances.iter().any(names_it)
+        let is_left_out = match reading_phase(plan, figure.metric) {
+            Some(_) => is_exempt(plan, phase),
+            None => phase.is_warm_up && !figure.metric.is_failure(),
+        };
+        is_left_out && !allowances.iter().any(names_it)
     })
 }
 
@@ -47,17 +55,6 @@ fn implied_phase<'a>(plan: &'a Plan, objective: &Expectation) -> Option<&'a Phas
         .metrics()
         .filter_map(|metric| reading_phase(plan, metric))
         .find(|phase| phase.name == name)
-}
-
-/// Removes the hits of warm-ups from the `expectations` of one objective, unless nothing else would be checked.
-pub fn without_warm_ups(plan: &Plan, mut expectations: Vec<Expectation>) -> Vec<Expectation> {
-    let is_judged = |objective: &Expectation| {
-        !implied_phase(plan, objective).is_some_and(|phase| phase.is_warm_up)
-    };
-    if expectations.iter().any(is_judged) {
-        expectations.retain(is_judged);
-    }
-    expectations
 }
 
 /// The warm-ups whose hits were not judged, although a comparison or an objective has judged those of all other phases.

@@ -3,14 +3,16 @@
 use super::phases::warm_ups;
 use crate::context::Context;
 use crate::expression;
+use crate::quantity::WarmUp;
 use crate::syntax::{AnswerMetrics, Workload};
-use cachebench_model::plan::Plan;
+use cachebench_model::OperationExt as _;
+use cachebench_model::plan::{Operation, Plan};
 
 /// More metrics do not fit into a few sentences.
 const METRICS_MAX: usize = 4;
 
-/// Adds both settings to `plan`, whose phases are complete.
-pub(super) fn keep(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
+/// Marks the warm-ups of `plan`, whose phases are complete.
+pub(super) fn mark_warm_ups(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
     let marks = warm_ups(workload);
     let marked: Vec<_> = marks
         .iter()
@@ -18,16 +20,32 @@ pub(super) fn keep(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
         .flatten()
         .copied()
         .collect();
-    if let Some(span) = marked
+    if let Some((_, span)) = marked
         .last()
         .filter(|_| marked.len() >= plan.loads().count())
     {
         let message = "every phase is a warm-up, so nothing would be measured; remove `warm_up` here, or add a phase after it";
         cx.report(*span, message);
     }
-    for (phase, mark) in plan.phases.iter_mut().zip(&marks) {
-        phase.is_warm_up = mark.is_some();
+    for (index, mark) in marks.into_iter().enumerate().take(plan.phases.len()) {
+        let Some((kind, span)) = mark else { continue };
+        let is_predictable = plan.application.is_none()
+            && plan.key_fill(index).is_none()
+            && plan.phases[index].search.is_none()
+            && plan.phases[index].load().is_some_and(|load| {
+                load.recorded.is_none() && load.operations.iter().any(Operation::is_write)
+            });
+        if kind == WarmUp::Auto && !is_predictable {
+            cx.report(span, "`warm_up: auto` needs a phase that generates requests and stores keys itself, such as a `read` with \
+            `on_miss: set`; write `warm_up: true` with a `count` instead");
+        }
+        let phase = &mut plan.phases[index];
+        (phase.is_warm_up, phase.lasts_until_steady) = (true, kind == WarmUp::Auto);
     }
+}
+
+/// Adds the metrics in `answer` to `plan`.
+pub(super) fn keep(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
     let Some((AnswerMetrics(metrics), span)) = workload.answer.get() else {
         return;
     };

@@ -29,12 +29,12 @@ pub(super) fn expectations(workload: &Workload, plan: &Plan, cx: &Context<'_>) -
                     None => ((0..plan.variants.len()).collect(), text.as_str()),
                 };
                 let text = Spanned::new(span, text.to_owned());
-                expectations.extend(expectation(&text, variants, plan, cx));
+                expectations.extend(expectation(&text, &variants, plan, cx));
             }
             Some((Expect::In(entries), _)) => {
                 for (variant, text) in &entries.0 {
                     let variants = variants(variant, &plan.variants, workload, cx);
-                    expectations.extend(expectation(text, variants, plan, cx));
+                    expectations.extend(expectation(text, &variants, plan, cx));
                 }
             }
             None => {}
@@ -109,20 +109,31 @@ fn variants(
     found
 }
 
+/// A text without a phase is for the only measured phase that has its metric, and a failure is also one in a warm-up.
 fn expectation(
     text: &Spanned<String>,
-    variants: Vec<usize>,
+    variants: &[usize],
     plan: &Plan,
     cx: &Context<'_>,
-) -> Option<Expectation> {
-    let (text, span) = text.get()?;
-    match expression::in_only_phase(text, plan, |phase| expression::parse(text, plan, phase)) {
-        Ok(expression) => Some(expression.in_variants(text.clone(), variants)),
-        Err(problem) => {
+) -> Vec<Expectation> {
+    let Some((text, span)) = text.get() else {
+        return Vec::new();
+    };
+    let mut all = crate::objectives::objective("", text, plan).unwrap_or_default();
+    match (
+        &mut all[..],
+        expression::in_only_phase(text, plan, |phase| expression::parse(text, plan, phase)),
+    ) {
+        ([only], _) => only.text.clone_from(text),
+        (_, Ok(_)) => {}
+        (_, Err(problem)) => {
             cx.problems.add(problem.at(span, text));
-            None
+            all.clear();
         }
     }
+    all.iter_mut()
+        .for_each(|expectation| expectation.variants = variants.to_vec());
+    all
 }
 
 /// Whether the expectation uses `read_back.lost` or `duplicates`, for which the run must read all acknowledged writes again.

@@ -154,6 +154,7 @@ fn complete(
     search::keep(plan, workload, cx);
     scaling::decide(plan, workload, cx);
     scaling::keep_floods(plan, workload);
+    answer::mark_warm_ups(plan, workload, cx);
     plan.expect = expectations::expectations(workload, plan, cx);
     answer::keep(plan, workload, cx);
     plan.stop_if = expectations::stop_conditions(workload, plan, cx);

@@ -15,6 +15,7 @@ use crate::context::Context;
 use crate::from_yaml::Spanned;
 use crate::problem::Span;
 use crate::quantity::Name;
+use crate::quantity::WarmUp;
 use crate::syntax::{self, Pause, Workload};
 use cachebench_model::limits;
 use cachebench_model::plan::{Action, Effect, KeyChoice, Load, Operation, Phase, Values};
@@ -89,7 +90,7 @@ fn steps<'a>(list: &'a [Spanned<syntax::Phase>], cx: &Context<'_>) -> Vec<Step<'
 }
 
 /// Returns for each phase of the plan where the workload marks it as a warm-up.
-pub(super) fn warm_ups(workload: &Workload) -> Vec<Option<Span>> {
+pub(super) fn warm_ups(workload: &Workload) -> Vec<Option<(WarmUp, Span)>> {
     let mark = |phase: &Spanned<syntax::Phase>| {
         let mark = match phase.get()?.0 {
             syntax::Phase::Save(load)
@@ -102,8 +103,8 @@ pub(super) fn warm_ups(workload: &Workload) -> Vec<Option<Span>> {
             syntax::Phase::Pause(_) | syntax::Phase::Parallel(_) => return None,
         };
         mark.get()
-            .filter(|(is_set, _)| **is_set)
-            .map(|(_, span)| span)
+            .map(|(kind, span)| (*kind, span))
+            .filter(|(kind, _)| *kind != WarmUp::No)
     };
     let marks = |phase: &Spanned<syntax::Phase>| match phase.get() {
         Some((syntax::Phase::Parallel(phases), _)) => phases.iter().map(mark).collect(),
@@ -262,6 +263,7 @@ fn load(
     // A changing rate also gives the end of the phase. If the rate is invalid, a missing end is therefore not reported.
     let is_wrong_rate = phase.rate.is_written() && phase.rate.get().is_none();
     let default_count = (default_operation.is_some() || is_wrong_rate).then_some(each_key_once);
+    let default_count = phase.warm_up.value().default_count().or(default_count);
     let ends = (&phase.count, &phase.for_);
     let mut load = Load {
         until: search::until(&phase.rate, ends, cx)

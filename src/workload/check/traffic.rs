@@ -116,8 +116,10 @@ impl Described {
         cx: &Context<'_>,
     ) -> Load {
         let (pace, until) = pace_and_end(phase, self.traffic.rate());
-        let has_end =
-            phase.count.is_written() || phase.for_.is_written() || phase.fill.is_written();
+        let has_end = phase.count.is_written()
+            || phase.for_.is_written()
+            || phase.fill.is_written()
+            || phase.warm_up.value().default_count().is_some();
         if !has_end && !matches!(pace, Rate::Profile(_)) {
             cx.report(span, format!("`{name}` has no end; write a time or a number of requests, as in for: 30s or count: 100k"));
         }
@@ -352,7 +354,7 @@ fn pace_and_end(phase: &syntax::Traffic, rate: f64) -> (Rate, PhaseEnd) {
         (Rate::Profile(steps), None, None) => {
             PhaseEnd::Elapsed(steps.iter().map(|step| step.length).sum())
         }
-        (_, None, None) => PhaseEnd::Count(1),
+        (_, None, None) => PhaseEnd::Count(phase.warm_up.value().default_count().unwrap_or(1)),
     };
     (pace, until)
 }

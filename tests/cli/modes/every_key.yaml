@@ -15,7 +15,7 @@ parts:
   - &values
     one_of:
       - { fixed: { one_of: [0b, 100b] }, contents?: { one_of: [random, { compressible: 3 }] }, verify??: true }
-      - { uniform: { min?: 30b, max: 2kb }, rising_over??: all }
+      - { uniform: { min?: 30b, max: 2kb }, rising_over?: all }
       - { uniform: { min: 30b, max: 2kb }, new_each_write: { one_of: [bytes, size] } }
       - { lognormal: { median: 120b, sigma: 1.1, max?: 9kb } }
       - { histogram: { one_of: [[{ size: 50b, weight: 70% }, { size: 1kb, weight: 30% }], { file: sizes.csv }] } }
@@ -63,7 +63,7 @@ parts:
     one_of:
       - { read: { all_of: [*load, *length, { on_miss?: set }] } }
       - { mix: { all_of: [*load, *length, { operations: *operations, ttl??: *ttl }] } }
-      - { mix: { all_of: [*load, *length, { operations: { get: 9, set: 1 }, ttl?: *ttl }] } }
+      - { mix: { all_of: [*load, *length, { operations: { get: 9, set: { share: 1, then: "EXISTS {key}" } }, ttl?: *ttl }] } }
       - { flood: *load }
       - mix:
           operations: { get: 3, set: 1 }

@@ -21,6 +21,23 @@ pub enum Part {
 }
 
 impl AnyMetric {
+    /// Whether it counts what must not happen in any phase. A condition that names no phase applies to a warm-up only for these.
+    pub fn is_failure(self) -> bool {
+        use PhaseMeasure::{
+            CacheErrors, ErrorRate, Errors, Lost, OutOfOrder, PeakErrors, Unanswered,
+        };
+        let Self::Phase(_, _, measure) = self else {
+            return false;
+        };
+        matches!(
+            measure,
+            Errors | ErrorRate | PeakErrors | Unanswered | CacheErrors | Lost | OutOfOrder
+        ) || matches!(
+            measure.topic(),
+            super::Topic::Values | super::Topic::Duplicates | super::Topic::Checks
+        )
+    }
+
     pub fn definition(self) -> Definition {
         match self {
             Self::Phase(_, _, measure) => measure.definition(),

@@ -169,8 +169,11 @@ impl Uses {
 
     fn phase(&mut self, plan: &Plan, phase: &Phase, next: Option<&Phase>) {
         #[rustfmt::skip]
-        let Phase { name, is_warm_up, is_named_flood, beside, search, action } = phase;
-        self.always(&row::TITLES, (name, is_warm_up, is_named_flood));
+        let Phase { name, is_warm_up, lasts_until_steady, is_named_flood, beside, search, action } = phase;
+        self.always(
+            &row::TITLES,
+            (name, is_warm_up, lasts_until_steady, is_named_flood),
+        );
         let load = match action {
             Action::Load(load) => load,
             Action::Pause(length) => return self.always(&row::PAUSES, length),

@@ -1,0 +1,319 @@
+//! `simulate --keys`: writes the commonest workload from a few options. Reads follow Zipf's law, and a miss stores its key.
+
+use super::plan_sources::TodayArgs;
+use super::server_name::{modelled, server_named};
+use super::terminal;
+use cachebench_model::plan::{Capacity, Plan};
+use cachebench_model::server_memory::{ServerMemory, ServerVersion};
+use cachebench_model::stats::format;
+use cachebench_planning::steady::{Caches, computed};
+use cachebench_planning::zipf_share;
+use cachebench_simulator::miniature::{EXACT, ROUGH};
+use cachebench_simulator::{Policy, variants};
+use cachebench_support::input::BadInput;
+use cachebench_workload::{self as workload, Overrides};
+
+const EXPONENT: f64 = 0.9;
+/// With a higher exponent, a few keys get nearly all reads.
+const EXPONENT_MAX: f64 = 3.0;
+const VALUES: &str = "1kb";
+const RATE: &str = "10k/s";
+const POLICY: &str = "allkeys-lru";
+
+#[derive(Debug, clap::Args)]
+pub(super) struct ZipfArgs {
+    /// Instead of a file: the number of keys that can be read, such as 100M. A miss stores its key, --rate gives the reads per second
+    /// (10k/s without it), and the answer is that of the warm cache
+    #[arg(long, value_name = "COUNT", conflicts_with = "source", value_parser = keys)]
+    keys: Option<u64>,
+    /// With --keys: the exponent of their popularity, or several to compare; 0 makes all keys equally popular [default: 0.9, or the
+    /// one that gives today's --hit-ratio with today's --maxmemory]
+    #[arg(long, value_name = "EXPONENT,...", value_delimiter = ',', conflicts_with_all = ["source", "hit_ratio"], value_parser = exponent)]
+    zipf: Vec<f64>,
+    /// With --keys: the size of each value [default: 1kb]
+    #[arg(long, value_name = "SIZE", conflicts_with = "source", value_parser = size)]
+    values: Option<String>,
+    /// With --keys: the time to live, such as 1h, or several to compare [default: none]
+    #[arg(long, value_name = "TTL,...", value_delimiter = ',', conflicts_with = "source", value_parser = ttl)]
+    ttl: Vec<String>,
+    /// With --keys: print the workload file for these options, and simulate nothing
+    #[arg(long, conflicts_with = "source")]
+    pub(super) print_workload: bool,
+}
+
+fn keys(text: &str) -> Result<u64, String> {
+    Some(workload::count(text)?)
+        .filter(|count| *count > 0)
+        .ok_or_else(|| "write at least 1".to_owned())
+}
+
+fn exponent(text: &str) -> Result<f64, String> {
+    let valid = text
+        .trim()
+        .parse()
+        .ok()
+        .filter(|exponent| (0.0..=EXPONENT_MAX).contains(exponent));
+    valid.ok_or_else(|| format!("write a number from 0 to {EXPONENT_MAX}, such as {EXPONENT}"))
+}
+
+fn size(text: &str) -> Result<String, String> {
+    workload::bytes(text).map(|_| text.trim().to_owned())
+}
+
+fn ttl(text: &str) -> Result<String, String> {
+    match text.trim() {
+        "none" => Ok("none".to_owned()),
+        time => workload::objectives::length(time).map(|_| time.to_owned()),
+    }
+}
+
+/// The options with their defaults.
+#[derive(Debug, Clone)]
+pub(super) struct Question {
+    keys: u64,
+    exponents: Vec<f64>,
+    values: String,
+    rate: String,
+    ttls: Vec<String>,
+    policy: String,
+    /// `None` for the embedded server.
+    memory_like: Option<String>,
+    /// Sentences for the answer.
+    pub(super) assumptions: Vec<String>,
+}
+
+impl ZipfArgs {
+    pub(super) fn question(
+        &self,
+        today: &TodayArgs,
+        server: Option<&str>,
+        lacks_policy: bool,
+    ) -> anyhow::Result<Question> {
+        super::plan_sources::rate("--rate", today.rate.as_deref())?;
+        if today.sizes.is_some() {
+            terminal::ignored("--sizes", "it applies to a trace; use --values");
+        }
+        let mut defaults = Vec::new();
+        let mut or_default = |given: Option<&str>, option: &str, usual: &str| {
+            defaults.extend(given.is_none().then(|| format!("{option} {usual}")));
+            given.unwrap_or(usual).to_owned()
+        };
+        let mut question = Question {
+            keys: self.keys.unwrap_or(1),
+            exponents: self.zipf.clone(),
+            values: or_default(self.values.as_deref(), "--values", VALUES),
+            rate: or_default(today.rate.as_deref(), "--rate", RATE),
+            ttls: if self.ttl.is_empty() {
+                vec![or_default(None, "--ttl", "none")]
+            } else {
+                self.ttl.clone()
+            },
+            policy: match today.maxmemory_policy.as_deref() {
+                given if today.hit_ratio.is_some() => {
+                    or_default(given, "--maxmemory-policy", POLICY)
+                }
+                given if lacks_policy => or_default(given, "--policy", POLICY),
+                _ => POLICY.to_owned(),
+            },
+            memory_like: Some(
+                modelled(&or_default(
+                    server,
+                    "--memory-like",
+                    ServerVersion::USUAL.name(),
+                ))
+                .to_ascii_lowercase(),
+            ),
+            assumptions: Vec::new(),
+        };
+        if server.map(server_named).transpose()? == Some(ServerMemory::Embedded) {
+            question.memory_like = None;
+        }
+        if let Some(hit_ratio) = today.hit_ratio {
+            let bytes = today.maxmemory.ok_or_else(|| BadInput("--hit-ratio needs the memory that gives it today; add --maxmemory, as in --maxmemory 8gb".to_owned()))?;
+            question.exponents = vec![question.exponent_for(hit_ratio, bytes)?];
+            let ttl = if self.ttl.len() > 1 {
+                format!(" and a TTL of {}", self.ttl[0])
+            } else {
+                String::new()
+            };
+            question.assumptions.push(format!(
+                "This assumes a Zipf distribution, with the exponent that gives today's {} hits with {}{ttl}.",
+                format::percent(hit_ratio),
+                if bytes > 0 { format::bytes(bytes as f64) } else { "no limit".to_owned() }
+            ));
+        } else if self.zipf.is_empty() {
+            question.exponents = vec![EXPONENT];
+            defaults.insert(0, format!("--zipf {EXPONENT}"));
+        }
+        question.assumptions.push(question.popularity());
+        let stated = (!defaults.is_empty()).then(|| format!("Defaults: `{}`.", defaults.join(" ")));
+        question.assumptions.extend(stated);
+        Ok(question)
+    }
+}
+
+impl Question {
+    fn popularity(&self) -> String {
+        let top = self.keys.div_ceil(100);
+        let share = |exponent: &f64| {
+            format::percent((100.0 * zipf_share(top, self.keys, *exponent)).round() / 100.0)
+        };
+        let [exponents, shares] = [
+            self.exponents
+                .iter()
+                .map(f64::to_string)
+                .collect::<Vec<_>>(),
+            self.exponents.iter().map(share).collect(),
+        ]
+        .map(|all| format::list(&all, usize::MAX));
+        format!(
+            "With Zipf {exponents}, {} of the keys get {shares} of the reads.",
+            format::percent(top as f64 / self.keys as f64)
+        )
+    }
+
+    /// `compared` are further entries of `compare`.
+    fn text(&self, mut compared: Vec<String>) -> String {
+        let distribution = |exponent: &f64| {
+            if *exponent > 0.0 {
+                format!("{{ zipfian: {exponent} }}")
+            } else {
+                "uniform".to_owned()
+            }
+        };
+        if self.ttls.len() > 1 {
+            compared.push(format!("ttl: [{}]", self.ttls.join(", ")));
+        }
+        if self.exponents.len() > 1 {
+            let all = Vec::from_iter(
+                self.exponents
+                    .iter()
+                    .map(|exponent| format!("zipf {exponent}: {}", distribution(exponent))),
+            );
+            compared.push(format!("keys.item.distribution: {{ {} }}", all.join(", ")));
+        }
+        let mut lines = vec![
+            "name: zipf".to_owned(),
+            "question: How many reads does the warm cache serve?".to_owned(),
+        ];
+        lines.extend(
+            self.memory_like
+                .iter()
+                .map(|name| format!("target: {{ embedded: {{ memory-like: {name} }} }}")),
+        );
+        if !compared.iter().any(|entry| entry.starts_with("policy")) {
+            lines.push(format!("policy: {}", self.policy));
+        }
+        lines.push(format!(
+            "keys:\n  item:\n    count: {}\n    rate: {}\n    values: {}",
+            self.keys, self.rate, self.values
+        ));
+        lines.push(format!(
+            "    distribution: {}\n    ttl: {}",
+            distribution(&self.exponents[0]),
+            self.ttls[0]
+        ));
+        lines.push("phases:\n  - traffic: { name: warm, warm_up: auto }\n  - traffic: { name: day, count: 1M }\nanswer: day.hit_ratio".to_owned());
+        lines.extend(
+            (!compared.is_empty()).then(|| format!("compare:\n  {}", compared.join("\n  "))),
+        );
+        lines.join("\n") + "\n"
+    }
+
+    pub(super) fn plan(&self, overrides: &Overrides) -> anyhow::Result<Plan> {
+        Ok(workload::load(
+            "the workload of --keys",
+            &self.text(Vec::new()),
+            overrides,
+        )?)
+    }
+
+    /// The workload as a file. What only a simulation has stays in the command of its first line.
+    pub(super) fn file(
+        &self,
+        policies: &[Policy],
+        sizes: &[String],
+        objectives: &[String],
+    ) -> String {
+        let policies = Vec::from_iter(
+            policies
+                .iter()
+                .map(|policy| policy.name_on_servers().to_owned()),
+        );
+        let (mut compared, mut command) =
+            (Vec::new(), "cachebench simulate FILE --steady".to_owned());
+        for (name, values) in [("policy", &policies[..]), ("capacity", sizes)]
+            .into_iter()
+            .filter(|(_, values)| !values.is_empty())
+        {
+            compared.push(format!("{name}: [{}]", values.join(", ")));
+            if workload::parse(&self.text(compared.clone())).is_err() {
+                compared.pop();
+                command += &format!(" --{name} {}", values.join(","));
+            }
+        }
+        command.extend(
+            objectives
+                .iter()
+                .map(|objective| format!(" --objective {objective:?}")),
+        );
+        let comments = [&command]
+            .into_iter()
+            .chain(&self.assumptions)
+            .flat_map(|comment| comment.lines());
+        comments
+            .map(|comment| format!("# {comment}\n"))
+            .collect::<String>()
+            + &self.text(compared)
+    }
+
+    /// Finds the exponent by bisection. The first of several TTLs is today's.
+    fn exponent_for(&self, hit_ratio: f64, bytes: u64) -> anyhow::Result<f64> {
+        let with = |exponent: f64, effort: f64| {
+            let mut plan = Self {
+                exponents: vec![exponent],
+                ttls: self.ttls[..1].to_vec(),
+                ..self.clone()
+            }
+            .plan(&Overrides::default())?;
+            plan.capacity = if bytes > 0 {
+                Capacity::Bytes(bytes)
+            } else {
+                Capacity::AsConfigured
+            };
+            let server = Some(ServerMemory::Embedded);
+            let settings = variants::of_workload(&plan, server).map_err(BadInput::from)?;
+            anyhow::Ok(
+                computed::hit_ratio(
+                    Caches {
+                        plan: &plan,
+                        settings: &settings,
+                        server,
+                    },
+                    effort,
+                )
+                .map_err(BadInput::from)?,
+            )
+        };
+        let least = with(0.0, ROUGH)?;
+        if least > hit_ratio + 0.005 || least > 0.9999 {
+            return Err(BadInput(format!(
+                "--hit-ratio tells no exponent, because even equally popular keys would get {} hits with this memory; check --keys, --values and --ttl, or give --zipf",
+                format::percent(least)
+            )).into());
+        }
+        let (mut low, mut high) = (0.0, EXPONENT_MAX);
+        while high - low > 0.002 {
+            let middle = f64::midpoint(low, high);
+            *(if with(middle, if high - low > 0.01 { ROUGH } else { EXACT })? < hit_ratio {
+                &mut low
+            } else {
+                &mut high
+            }) = middle;
+        }
+        if high == EXPONENT_MAX {
+            return Err(BadInput("--hit-ratio is higher than any exponent gives with this memory; check --maxmemory, --rate and --ttl".to_owned()).into());
+        }
+        Ok((1000.0 * f64::midpoint(low, high)).round() / 1000.0)
+    }
+}

@@ -1,0 +1,177 @@
+//! The traffic of one phase as the patterns of a miniature.
+
+use super::description::Description;
+use super::stages::{self, Stage};
+use super::streams::{Stream, Streams};
+use super::{key_patterns, usage};
+use cachebench_model::plan::{Plan, Rate};
+use cachebench_model::server_memory::ServerMemory;
+use cachebench_sizing::model::{Class, Pattern, Shape};
+
+/// So many sizes stand for those of a pattern.
+const SIZES: usize = 64;
+/// Up to this jitter, random TTLs act like their mean.
+const JITTER_MAX: f64 = 0.35;
+
+pub(crate) struct SteadyTraffic {
+    pub(crate) patterns: Vec<Pattern>,
+    /// The key space of each.
+    pub(crate) spaces: Vec<usize>,
+    /// The phase, with its own rate, and its length.
+    pub(crate) phase: usize,
+    pub(crate) per_s: f64,
+    pub(crate) has_rate: bool,
+    pub(crate) seconds: f64,
+    /// For how long earlier phases have sent such traffic, at most at this rate.
+    pub(crate) warmed_s: f64,
+    /// Whether the workload is about what happens when its traffic changes.
+    pub(crate) changes: bool,
+    /// Why the patterns are only the nearest traffic that has a steady state, as the end of a sentence.
+    pub(crate) obstacle: Option<&'static str>,
+}
+
+impl SteadyTraffic {
+    /// Without a `phase`, it is the busiest measured one. `closed_per_s` is the rate of a closed loop.
+    pub(crate) fn of(
+        plan: &Plan,
+        server: Option<ServerMemory>,
+        phase: Option<usize>,
+        closed_per_s: f64,
+    ) -> Option<Self> {
+        let phase = phase.or_else(|| busiest_phase(plan))?;
+        let mut description = Description::of(plan, server, Some(closed_per_s));
+        let mut senders = description
+            .stages
+            .iter()
+            .enumerate()
+            .flat_map(|(place, stage)| stage.iter().map(move |sender| (place, *sender)));
+        let (place, sender) = senders.find(|(_, sender)| sender.phase == phase)?;
+        let (mut streams, _) = description.with_leftovers(place, place);
+        let stage = &description.stages[place];
+        note_obstacles(&mut streams, plan, stage);
+        let draws = |stage: &Stage<'_>| {
+            Vec::from_iter(
+                description
+                    .streams(stage)
+                    .all
+                    .into_iter()
+                    .map(|stream| (stream.shape, stream.keys, stream.members)),
+            )
+        };
+        let is_alike = |other: &&Stage<'_>| draws(other) == draws(stage);
+        let alike = description.stages[..place].iter().filter(is_alike);
+        let warmed_s = alike
+            .map(|other| {
+                stages::seconds(other) * (stages::per_s(other) / stages::per_s(stage)).min(1.0)
+            })
+            .sum();
+        let mut measured = description
+            .stages
+            .iter()
+            .filter(|other| description.is_measured(other));
+        let changes = measured
+            .any(|other| !is_alike(&other) || stages::per_s(other) != stages::per_s(stage))
+            || stage
+                .iter()
+                .any(|sender| matches!(sender.load.pace, Rate::Profile(_)))
+            || streams.all.iter().any(|stream| {
+                stream.is_sequence() && sender.requests <= stream.count() as f64 + 0.5
+            });
+        Some(Self {
+            spaces: streams
+                .all
+                .iter()
+                .map(|stream| description.effects.shapes[stream.shape].space)
+                .collect(),
+            patterns: streams
+                .all
+                .iter()
+                .map(|stream| pattern(&mut description, stream))
+                .collect(),
+            phase: sender.phase,
+            per_s: sender.per_s,
+            has_rate: sender.load.is_open_loop()
+                || plan.has_given_rate()
+                || plan.is_traffic_phase(sender.phase),
+            seconds: sender.seconds,
+            warmed_s,
+            changes,
+            obstacle: streams.obstacle,
+        })
+    }
+
+    pub(crate) fn reads_per_s(&self) -> f64 {
+        self.patterns.iter().map(Pattern::reads_per_s).sum()
+    }
+}
+
+fn busiest_phase(plan: &Plan) -> Option<usize> {
+    let stages = stages::of(plan, None);
+    let stage = &stages[stages::busiest(plan, &stages)?];
+    let reader = stage.iter().find(|sender| sender.load.reads());
+    Some(reader.unwrap_or(&stage[0]).phase)
+}
+
+fn note_obstacles(streams: &mut Streams, plan: &Plan, stage: &Stage<'_>) {
+    let any = |has: fn(&Stream) -> bool| streams.all.iter().any(has);
+    let all = [
+        (
+            plan.is_on_memcached(),
+            "the slab classes of memcached are not scaled down",
+        ),
+        (
+            plan.existing_keys.is_some(),
+            "its keys are those of a server",
+        ),
+        (
+            any(|stream| stream.is_saved && stream.reads())
+                || !any(|stream| stream.store().is_some()),
+            "nothing stores a key after a miss",
+        ),
+        (
+            any(|stream| usage::Ttls::of(stream.ttl()).jitter > JITTER_MAX),
+            "its TTLs vary widely",
+        ),
+        (
+            stage.iter().filter(|sender| sender.load.reads()).count() > 1,
+            "several phases read at the same time",
+        ),
+    ];
+    all.into_iter()
+        .for_each(|(applies, obstacle)| streams.note(applies, obstacle));
+}
+
+fn pattern(description: &mut Description<'_>, stream: &Stream) -> Pattern {
+    let name = description.effects.name(stream.shape, stream.keys.start);
+    let described = key_patterns::pattern(
+        description.plan,
+        &mut description.effects,
+        &[stream],
+        &[name],
+    );
+    let (bytes, mean) = (&described.key_bytes, |bytes: &[f64]| {
+        bytes.iter().sum::<f64>() / bytes.len() as f64
+    });
+    let parts = SIZES.min(bytes.len());
+    let sizes = (0..parts).map(|part| {
+        mean(&bytes[part * bytes.len() / parts..(part + 1) * bytes.len() / parts]) as u32
+    });
+    let shape = Shape {
+        value_bytes: sizes.map(|size| size.saturating_sub(1)).collect(),
+        memory_bytes: mean(bytes),
+        ..Shape::default()
+    };
+    let mut pattern = Pattern::new(shape, described.usage, described.classes);
+    if stream.is_saved && !stream.reads() {
+        pattern.is_preloaded = true;
+        pattern.classes = pattern
+            .classes
+            .iter()
+            .map(|class| Class {
+                keys: stream.loaded,
+                ..*class
+            })
+            .collect();
+    }
+    pattern
+}

@@ -1,0 +1,120 @@
+//! Gives each phase with `warm_up: auto` its length. It is predicted, so that all variants and all runs get the same requests.
+
+use super::caches::Caches;
+use cachebench_model::limits::AUTO_WARM_UP_REQUESTS;
+use cachebench_model::plan::{PhaseEnd, Plan};
+use cachebench_model::server_memory::{ServerMemory, ServerVersion};
+use cachebench_model::stats::format;
+use cachebench_simulator::miniature::ROUGH;
+use cachebench_simulator::{CacheSetting, Policy, variants};
+
+/// A warm-up lasts so many times the predicted time, which is that to within half a point.
+const MARGIN: f64 = 1.25;
+/// Without a `count` or a `for`, a run waits at most so long for a phase with a rate.
+const WAIT_MAX_S: f64 = 3600.0;
+
+/// Resolves them for a run. The limit of a running server is unknown here, so it gets the warm-up of an unlimited one, which is the longest.
+pub fn for_run(mut plan: Plan) -> Plan {
+    if plan.phases.iter().any(|phase| phase.lasts_until_steady) {
+        plan.change_all(|own| {
+            let server = Some(if !own.target.is_external() && !own.target.is_spawned() {
+                ServerMemory::Embedded
+            } else {
+                ServerVersion::USUAL.memory()
+            });
+            let settings = variants::of_workload(own, server).unwrap_or_default();
+            let warnings = resolve(own, &settings, server, true);
+            own.warnings.extend(warnings);
+        });
+    }
+    plan
+}
+
+/// Shortens the automatic warm-ups of `plan` to what its slowest cache needs, and returns warnings. With `waits`, a rate takes real time.
+pub fn resolve(
+    plan: &mut Plan,
+    settings: &[CacheSetting],
+    server: Option<ServerMemory>,
+    waits: bool,
+) -> Vec<String> {
+    let mut warnings = Vec::new();
+    for phase in Vec::from_iter(
+        (0..plan.phases.len()).filter(|phase| plan.phases[*phase].lasts_until_steady),
+    ) {
+        let caches = Caches {
+            plan,
+            settings,
+            server,
+        };
+        let needs = caches.for_each(|variant| {
+            let traffic = caches.traffic(variant, Some(phase), None)?;
+            let setting = settings[variant];
+            let policy = Policy::named("allkeys-lru").ok()?;
+            let with_lru = caches.miniature(variant, CacheSetting { policy, ..setting }, &traffic);
+            let warm_s = match caches.miniature(variant, setting, &traffic).steady(ROUGH) {
+                Ok(steady) => steady.warm_s,
+                // A cache that refuses writes is full as soon as one that evicts.
+                Err(_) => with_lru.warm_with_lru_s(),
+            };
+            Some((warm_s * traffic.per_s, traffic))
+        });
+        let name = plan.phases[phase].name.clone();
+        let slowest = needs
+            .into_iter()
+            .flatten()
+            .max_by(|a, b| a.0.total_cmp(&b.0));
+        let Some(((needed, traffic), load)) = slowest.zip(plan.phases[phase].load_mut()) else {
+            warnings.push(format!("the length of the warm-up `{name}` cannot be predicted, so it lasts up to its limit; give it a `count`"));
+            continue;
+        };
+        let mut limit = traffic.seconds * traffic.per_s;
+        if waits && load.is_open_loop() && load.until == PhaseEnd::Count(AUTO_WARM_UP_REQUESTS) {
+            limit = limit.min(WAIT_MAX_S * traffic.per_s);
+        }
+        if needed > limit {
+            warnings.push(format!(
+                "the warm-up `{name}` ends at its limit of {} requests, but the cache needs about {}; raise its `count`, or use `cachebench simulate --steady`",
+                format::estimated_count(limit),
+                format::estimated_count(needed)
+            ));
+        }
+        warnings.extend(traffic.obstacle.map(|obstacle| {
+            format!("the length of the warm-up `{name}` is only an estimate, because {obstacle}")
+        }));
+        let count = (rounded_up(MARGIN * needed).min(limit.round()) as u64)
+            .min(load.until.count().unwrap_or(u64::MAX))
+            .max(1);
+        load.until = load
+            .until
+            .elapsed()
+            .map_or(PhaseEnd::Count(count), |elapsed| PhaseEnd::Either {
+                count,
+                elapsed,
+            });
+        shorten_traffic(plan, phase, count);
+    }
+    warnings
+}
+
+/// Coarse steps keep the requests the same when the workload or the prediction changes a little.
+fn rounded_up(requests: f64) -> f64 {
+    let unit = 10_f64.powf(requests.max(1000.0).log10().floor());
+    [1.0, 2.0, 3.0, 5.0]
+        .into_iter()
+        .map(|digit| digit * unit)
+        .find(|round| *round >= requests)
+        .unwrap_or(10.0 * unit)
+}
+
+/// Later `traffic` phases go on with the keys that the shorter one has created.
+fn shorten_traffic(plan: &mut Plan, phase: usize, count: u64) {
+    if let Some(traffic) = &mut plan.key_traffic
+        && let Some(place) = traffic.phases.iter().position(|(index, _)| *index == phase)
+        && let [(_, before), (_, after), ..] = traffic.phases[place..]
+    {
+        let saved = (after - before).saturating_sub(count);
+        traffic.phases[place + 1..]
+            .iter_mut()
+            .for_each(|(_, before)| *before -= saved);
+    }
+}

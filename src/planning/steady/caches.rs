@@ -1,0 +1,123 @@
+//! Gives each variant of a plan its traffic and its miniature.
+
+use std::thread;
+
+use crate::described::steady_traffic::SteadyTraffic;
+use cachebench_model::ServerMemoryExt as _;
+use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure};
+use cachebench_model::plan::{Expectation, MEMORY_LIKE, Phase, Plan};
+use cachebench_model::recording::steady_state::{Relation, SteadyState};
+use cachebench_model::server_memory::ServerMemory;
+use cachebench_simulator::miniature::{Miniature, Steady};
+use cachebench_simulator::{CacheSetting, steady_caches};
+use cachebench_workload::directive;
+
+/// The caches of a plan, one for each of its variants.
+#[derive(Clone, Copy)]
+pub struct Caches<'a> {
+    pub plan: &'a Plan,
+    pub settings: &'a [CacheSetting],
+    /// Whose memory counts where neither a size in bytes nor `memory-like` says it.
+    pub server: Option<ServerMemory>,
+}
+
+impl Caches<'_> {
+    fn server(&self, variant: usize) -> Option<ServerMemory> {
+        let like = directive(self.plan, self.plan.variants.get(variant)?, MEMORY_LIKE);
+        like.and_then(ServerMemory::named).or(self.server)
+    }
+
+    /// Returns `None` unless the plan generates all its requests itself. `measured_per_s` is the rate of a closed loop on a real clock.
+    pub(super) fn traffic(
+        &self,
+        variant: usize,
+        phase: Option<usize>,
+        measured_per_s: Option<f64>,
+    ) -> Option<SteadyTraffic> {
+        if self.plan.application.is_some() || self.plan.loads().any(|load| load.recorded.is_some())
+        {
+            return None;
+        }
+        let per_s = measured_per_s
+            .unwrap_or(*steady_caches::closed_loop_rates(self.plan, self.settings).get(variant)?);
+        let mut plan = self.plan.clone();
+        plan.directives
+            .extend(self.plan.variants.get(variant)?.directives.clone());
+        SteadyTraffic::of(&plan, self.server(variant), phase, per_s)
+    }
+
+    pub(super) fn miniature<'t>(
+        &self,
+        variant: usize,
+        setting: CacheSetting,
+        traffic: &'t SteadyTraffic,
+    ) -> Miniature<'t> {
+        steady_caches::miniature(
+            self.plan,
+            variant,
+            setting,
+            self.server(variant),
+            &traffic.patterns,
+        )
+    }
+
+    /// Does `work` for each variant, on all cores.
+    pub(super) fn for_each<T: Send>(&self, work: impl Fn(usize) -> T + Sync) -> Vec<T> {
+        let (count, work) = (self.settings.len(), &work);
+        let threads = thread::available_parallelism()
+            .map_or(1, usize::from)
+            .min(count);
+        let mut all: Vec<(usize, T)> = thread::scope(|scope| {
+            let start = |first| {
+                scope.spawn(move || {
+                    Vec::from_iter(
+                        (first..count)
+                            .step_by(threads)
+                            .map(|variant| (variant, work(variant))),
+                    )
+                })
+            };
+            let started = Vec::from_iter((0..threads).map(start)).into_iter();
+            started
+                .flat_map(|thread| {
+                    thread
+                        .join()
+                        .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+                })
+                .collect()
+        });
+        all.sort_by_key(|(variant, _)| *variant);
+        all.into_iter().map(|(_, result)| result).collect()
+    }
+}
+
+/// Whether the workload has a flood, an event or a pause, or asks about a moment.
+pub(super) fn is_about_a_change(plan: &Plan) -> bool {
+    let is_of_a_moment = |metric| matches!(metric, AnyMetric::Phase(_, _, measure) if measure.goal().is_some() || measure == PhaseMeasure::PeakMisses);
+    !plan.events.is_empty()
+        || plan.phases.iter().any(|phase: &Phase| {
+            phase.is_flood() || phase.load().is_none() || phase.search.is_some()
+        })
+        || plan
+            .answer_metrics()
+            .chain(plan.expect.iter().flat_map(Expectation::metrics))
+            .any(is_of_a_moment)
+}
+
+pub(super) fn state(traffic: &SteadyTraffic, steady: &Steady, relation: Relation) -> SteadyState {
+    let (reads_per_s, misses_per_s) = (
+        traffic.reads_per_s(),
+        steady.misses_per_s.iter().sum::<f64>(),
+    );
+    SteadyState {
+        relation,
+        hit_ratio: (reads_per_s > 0.0).then(|| 1.0 - misses_per_s / reads_per_s),
+        misses_per_s: (misses_per_s * 1e6).round() / 1e6,
+        keys: steady.keys.round() as u64,
+        used_memory_bytes: steady.used_bytes as u64,
+        warm_up_requests: (steady.warm_s * traffic.per_s).ceil() as u64,
+        warm_up_s: traffic.has_rate.then_some(steady.warm_s),
+        curve: Vec::new(),
+        assumptions: Vec::new(),
+    }
+}

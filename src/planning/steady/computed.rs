@@ -1,0 +1,288 @@
+//! `simulate --steady`: a recording in which the busiest measured phase has the counts of its steady state.
+
+use super::caches::{Caches, is_about_a_change, state};
+use crate::described::steady_traffic::SteadyTraffic;
+use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure, RunMeasure};
+use cachebench_model::plan::modes::Mode;
+use cachebench_model::plan::{Capacity, Expectation, Plan};
+use cachebench_model::recording::records::{Reads, Recording, Repetition, Sample, reads_by_space};
+use cachebench_model::recording::steady_state::Relation;
+use cachebench_simulator::miniature::{EXACT, NeverSteady, ROUGH, Steady};
+use cachebench_simulator::{
+    CacheSetting, CacheSize, Policy, SimulateError, steady_caches, variants,
+};
+
+/// A curve has so many sizes, each half of the next.
+const SIZES: u32 = 8;
+
+fn refusal(obstacle: &str) -> SimulateError {
+    SimulateError::Directive(format!(
+        "the steady state cannot be computed, because {obstacle}; leave --steady out, and give the workload a long warm-up"
+    ))
+}
+
+fn traffic(caches: Caches<'_>, variant: usize) -> Result<SteadyTraffic, SimulateError> {
+    Mode::Simulate
+        .check(caches.plan)
+        .map_err(SimulateError::Directive)?;
+    let traffic = caches
+        .traffic(variant, None, None)
+        .ok_or_else(|| refusal("the workload does not generate all of its requests for keys"))?;
+    traffic
+        .obstacle
+        .map_or(Ok(traffic), |obstacle| Err(refusal(obstacle)))
+}
+
+fn is_about_reads(metric: AnyMetric, phase: usize) -> bool {
+    matches!(metric, AnyMetric::Phase(own, Part::Whole | Part::Space(_), PhaseMeasure::HitRatio | PhaseMeasure::Hits | PhaseMeasure::Misses) if own == phase)
+}
+
+fn is_computed(metric: AnyMetric, phase: usize) -> bool {
+    is_about_reads(metric, phase)
+        || metric == AnyMetric::Phase(phase, Part::Whole, PhaseMeasure::Errors)
+        || matches!(
+            metric,
+            AnyMetric::Run(
+                RunMeasure::UsedMemory
+                    | RunMeasure::FinalMemory
+                    | RunMeasure::BytesPerKey
+                    | RunMeasure::EvictedKeys
+            )
+        )
+}
+
+/// Whether the steady state tells all that the plan asks, so that a search for a size needs no other simulation. A workload with a
+/// warm-up of its own length keeps its simulation, because released results have the metrics of each phase.
+pub fn answers(caches: Caches<'_>) -> bool {
+    let plan = caches.plan;
+    let tells_all = |traffic: SteadyTraffic| {
+        !traffic.changes
+            && plan
+                .expect
+                .iter()
+                .flat_map(Expectation::metrics)
+                .all(|metric| is_about_reads(metric, traffic.phase))
+            && plan
+                .answer_metrics()
+                .all(|metric| is_computed(metric, traffic.phase))
+    };
+    plan.phases.iter().any(|phase| phase.lasts_until_steady)
+        && !is_about_a_change(plan)
+        && !plan.survival.probe
+        && caches
+            .settings
+            .iter()
+            .all(|setting| setting.policy != Policy::Belady)
+        && traffic(caches, 0).is_ok_and(tells_all)
+}
+
+/// Powers of two up to the first size that holds all keys of a variant, in keys or in bytes. Empty if no size does.
+fn sizes(caches: Caches<'_>, variant: usize, traffic: &SteadyTraffic) -> Vec<Capacity> {
+    let setting = caches.settings[variant];
+    let Ok(all) = caches
+        .miniature(
+            variant,
+            CacheSetting {
+                size: CacheSize::Unlimited,
+                ..setting
+            },
+            traffic,
+        )
+        .steady(ROUGH)
+    else {
+        return Vec::new();
+    };
+    let halved = |most: u64| (0..SIZES).rev().map(move |halvings| most >> halvings);
+    match setting.size {
+        CacheSize::Keys(_) => halved(all.keys.ceil() as u64)
+            .filter(|keys| *keys > 0)
+            .map(Capacity::Keys)
+            .collect(),
+        // An empty server takes about 1 MB.
+        _ => halved(
+            (all.used_bytes as u64)
+                .clamp(2 << 20, 1 << 48)
+                .next_power_of_two(),
+        )
+        .filter(|bytes| *bytes > 1 << 20)
+        .map(Capacity::Bytes)
+        .collect(),
+    }
+}
+
+/// The sizes to compare if nobody gives any.
+///
+/// # Errors
+///
+/// When the traffic has no steady state.
+pub fn usual_sizes(caches: Caches<'_>) -> Result<Vec<Capacity>, SimulateError> {
+    Ok(sizes(caches, 0, &traffic(caches, 0)?))
+}
+
+/// Adds the hit ratios of other sizes to the first variant of each policy.
+pub fn add_curves(caches: Caches<'_>, recording: &mut Recording) {
+    let curves = caches.for_each(|variant| {
+        let setting = caches.settings[variant];
+        let same_policy = || {
+            caches
+                .settings
+                .iter()
+                .filter(|other| other.policy == setting.policy)
+        };
+        if same_policy().next() != Some(&setting) || setting.size.reported() == CacheSize::Unlimited
+        {
+            return None;
+        }
+        let traffic = traffic(caches, variant).ok()?;
+        let point = |capacity: Capacity| {
+            let (Capacity::Keys(amount) | Capacity::Bytes(amount)) = capacity else {
+                return None;
+            };
+            let size = variants::size(capacity, setting.size.server());
+            same_policy()
+                .all(|known| known.size != size)
+                .then_some(())?;
+            let steady = caches
+                .miniature(variant, CacheSetting { size, ..setting }, &traffic)
+                .steady(ROUGH)
+                .ok()?;
+            Some((
+                amount,
+                state(&traffic, &steady, Relation::Computed).hit_ratio?,
+            ))
+        };
+        Some(Vec::from_iter(
+            sizes(caches, variant, &traffic)
+                .into_iter()
+                .filter_map(point),
+        ))
+    });
+    for (variant, curve) in recording.variants.iter_mut().zip(curves) {
+        let mut phases = variant
+            .repetitions
+            .iter_mut()
+            .flat_map(|repetition| &mut repetition.phases);
+        if let Some((state, curve)) = phases
+            .find_map(|phase| phase.steady_state.as_mut())
+            .zip(curve)
+        {
+            state.curve = curve;
+        }
+    }
+}
+
+/// The hit ratio of the first cache; 0 if it refuses writes.
+///
+/// # Errors
+///
+/// When the traffic has no steady state.
+pub fn hit_ratio(caches: Caches<'_>, effort: f64) -> Result<f64, SimulateError> {
+    let traffic = traffic(caches, 0)?;
+    let steady = caches
+        .miniature(0, caches.settings[0], &traffic)
+        .steady(effort)
+        .ok();
+    Ok(steady
+        .and_then(|steady| state(&traffic, &steady, Relation::Computed).hit_ratio)
+        .unwrap_or(0.0))
+}
+
+/// # Errors
+///
+/// When the traffic or a cache has no steady state. A cache that refuses writes is a result.
+pub fn recording(caches: Caches<'_>) -> Result<Recording, SimulateError> {
+    let results = caches.for_each(|variant| {
+        let traffic = traffic(caches, variant)?;
+        match caches.miniature(variant, caches.settings[variant], &traffic).steady(EXACT) {
+            Err(NeverSteady::Grows) => Err(SimulateError::Directive("new keys without a TTL pile up for ever in an unlimited cache; give them a `ttl`, or add --capacity".to_owned())),
+            Err(NeverSteady::NeedsFuture) => Err(SimulateError::Directive("belady has no steady state, because it needs all future requests; leave it out".to_owned())),
+            steady => Ok((traffic, steady.ok())),
+        }
+    });
+    let results = results.into_iter().collect::<Result<Vec<_>, _>>()?;
+    let (mut plan, mut warnings) = (caches.plan.clone(), Vec::new());
+    let phase = results.first().map_or(0, |(traffic, _)| traffic.phase);
+    for unchecked in plan.expect.extract_if(.., |expectation| {
+        !expectation
+            .metrics()
+            .all(|metric| is_computed(metric, phase))
+    }) {
+        warnings.push(format!(
+            "`{}` was not checked, because the steady state does not tell it; leave --steady out",
+            unchecked.text
+        ));
+    }
+    for (variant, (traffic, steady)) in plan.variants.iter().zip(&results) {
+        if steady.as_ref().is_some_and(|steady| !steady.has_settled) {
+            warnings.push(format!("the hit ratio of `{}` was still changing at the end of its simulation, so it can be off by a point or more", variant.label));
+        }
+        if !traffic.has_rate
+            && traffic
+                .patterns
+                .iter()
+                .any(|pattern| pattern.usage.ttl_s.is_finite())
+        {
+            warnings.push(format!("keys expire, so the results depend on the assumed {:.0} requests/s; give the phase a `rate`", traffic.per_s));
+        }
+    }
+    warnings.dedup();
+    plan.survival.probe = false;
+    // The other phases have no results.
+    plan.phases
+        .iter_mut()
+        .enumerate()
+        .for_each(|(index, own)| own.is_warm_up = index != phase);
+    let mut recording = steady_caches::recording(&plan, caches.settings, &|variant, repetition| {
+        let (traffic, steady) = &results[variant];
+        complete(repetition, &plan, traffic, steady.as_ref());
+    });
+    recording.warn(warnings);
+    Ok(recording)
+}
+
+/// Without a `steady` state, the cache refuses writes.
+fn complete(
+    repetition: &mut Repetition,
+    plan: &Plan,
+    traffic: &SteadyTraffic,
+    steady: Option<&Steady>,
+) {
+    let count = |per_s: f64| (per_s * traffic.seconds).round() as u64;
+    let record = &mut repetition.phases[traffic.phase];
+    (record.operations, record.due) = (count(traffic.per_s).max(1), count(traffic.per_s).max(1));
+    let Some(steady) = steady else {
+        record.errors.insert("OOM".to_owned(), record.operations);
+        return;
+    };
+    let reads = |counts: &dyn Fn(usize) -> bool| {
+        let own = (0..traffic.patterns.len()).filter(|place| counts(traffic.spaces[*place]));
+        let misses = count(own.clone().map(|place| steady.misses_per_s[place]).sum());
+        Reads {
+            hits: count(own.map(|place| traffic.patterns[place].reads_per_s()).sum())
+                .saturating_sub(misses),
+            misses,
+        }
+    };
+    Reads {
+        hits: record.hits,
+        misses: record.misses,
+    } = reads(&|_| true);
+    let by_space =
+        Vec::from_iter((0..plan.keys.spaces.len()).map(|space| reads(&|own| own == space)));
+    record
+        .reads_by_space
+        .extend(reads_by_space(&plan.keys, &by_space));
+    let state = state(traffic, steady, Relation::Computed);
+    repetition.samples = vec![Sample {
+        at_s: 0.0,
+        used_memory_bytes: state.used_memory_bytes,
+        rss_bytes: 0,
+        keys: state.keys,
+        evicted_keys: count(steady.evicted_per_s).max(steady.is_full.into()),
+        expired_keys: 0,
+        hits: record.hits,
+        misses: record.misses,
+        cpu_s: 0.0,
+    }];
+    record.steady_state = Some(Box::new(state));
+}

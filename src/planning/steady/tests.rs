@@ -1,0 +1,98 @@
+//! Compares steady states with full-size simulations and with Che's approximation, which other programs have computed.
+
+use super::unsteady::{self, Answered};
+use super::{Caches, auto_warm_up, computed};
+use cachebench_model::plan::Plan;
+use cachebench_model::recording::steady_state::Relation;
+use cachebench_simulator::miniature::ROUGH;
+use cachebench_simulator::{CacheSetting, CacheSize, Policy, simulate};
+
+fn setting(policy: &str, keys: u64) -> [CacheSetting; 1] {
+    [CacheSetting {
+        policy: Policy::named(policy).unwrap(),
+        size: CacheSize::Keys(keys),
+        parameters: Default::default(),
+    }]
+}
+
+#[test]
+fn caches_with_millions_of_keys_have_their_known_hit_ratios() {
+    for (keys, exponent, rate, ttl, capacity, policy, truth) in [
+        ("1M", 0.9, "100", "2h", 100_000, "allkeys-lfu", 0.603),
+        ("10M", 0.8, "20k", "none", 1_000_000, "s3-fifo", 0.581),
+        ("500M", 0.8, "200k", "4h", 100_000_000, "allkeys-lru", 0.621),
+        ("50M", 1.0, "10k", "1h", 20_000_000, "allkeys-random", 0.821),
+    ] {
+        let yaml = format!(
+            "keys: {keys}\nphases: [ read: {{ keys: {{ zipfian: {exponent} }}, on_miss: set, rate: {rate}/s, ttl: {ttl}, for: 1m }} ]"
+        );
+        let plan = cachebench_workload::parse(&yaml).unwrap();
+        let found = computed::hit_ratio(
+            Caches {
+                plan: &plan,
+                settings: &setting(policy, capacity),
+                server: None,
+            },
+            ROUGH,
+        )
+        .unwrap();
+        assert!((found - truth).abs() < 0.0075, "{found} for {yaml}");
+    }
+}
+
+/// 10,000 equally popular keys, of which half fit. The cache is full after 6,931 requests.
+fn pages(warm_up: &str, between: &str) -> Plan {
+    let day = "keys: uniform, on_miss: set";
+    cachebench_workload::parse(&format!("keys: 10k\nphases: [ read: {{ {day}, {warm_up} }}, {between} read: {{ name: day, {day}, count: 3000 }} ]")).unwrap()
+}
+
+/// How the last phase relates to the steady state, and the hit ratio of that in percent.
+fn remark(plan: &Plan) -> Option<(Relation, f64)> {
+    let settings = setting("allkeys-lru", 5000);
+    let mut recording = simulate(plan, &Default::default(), &settings, 1.0, Vec::new()).unwrap();
+    let answered = Answered {
+        phase: plan.phases.len() - 1,
+        hit_ratio: true,
+        memory: false,
+    };
+    if unsteady::applies(&recording) {
+        unsteady::mark(&mut recording, answered, |variant| {
+            Some((
+                Caches {
+                    plan,
+                    settings: &settings,
+                    server: None,
+                },
+                variant,
+            ))
+        });
+    }
+    let (_, state) = recording.variants[0].steady_state()?;
+    Some((state.relation, (100.0 * state.hit_ratio?).round()))
+}
+
+#[test]
+fn only_a_short_warm_up_of_unchanging_traffic_gets_a_remark() {
+    let short = "warm_up: true, count: 1000";
+    assert_eq!(
+        remark(&pages(short, "")),
+        Some((Relation::OtherHitRatio, 50.0))
+    );
+    assert_eq!(remark(&pages("warm_up: true, count: 7000", "")), None);
+    assert_eq!(remark(&pages(short, "flood: { keys: 0..100 },")), None);
+    assert_eq!(
+        remark(&pages(short, "read: { keys: 0..100, on_miss: set },")),
+        None
+    );
+}
+
+#[test]
+fn an_automatic_warm_up_fills_the_cache_or_says_that_its_limit_is_too_low() {
+    let resolved = |warm_up: &str| {
+        let mut plan = pages(warm_up, "");
+        let warnings = auto_warm_up::resolve(&mut plan, &setting("allkeys-lru", 5000), None, false);
+        (plan.phases[0].load().unwrap().until.count(), warnings.len())
+    };
+    assert_eq!(resolved("warm_up: auto"), (Some(10_000), 0));
+    assert_eq!(resolved("warm_up: auto, count: 4000"), (Some(4000), 1));
+}

@@ -1,0 +1,162 @@
+//! Finds out whether the caches of a run or a simulation were warm when they were measured.
+
+use super::caches::{Caches, is_about_a_change, state};
+use crate::described::steady_traffic::SteadyTraffic;
+use cachebench_model::plan::Plan;
+use cachebench_model::recording::records::{Outcome, Recording, VariantRecord};
+use cachebench_model::recording::steady_state::{Relation, SteadyState};
+use cachebench_simulator::miniature::{EXACT, ROUGH};
+
+/// The error of a miniature's hit ratio and of its memory, which are no sign of a short warm-up.
+const HIT_RATIO_ERROR: f64 = 0.0075;
+const MEMORY_ERROR: f64 = 0.07;
+/// After so many times the predicted warm-up, a difference has another cause.
+const WARM_UPS: f64 = 2.0;
+/// No policy has taken more than so many times as long as LRU, apart from the minutes in which LFU counters settle.
+const LRU_WARM_UPS: f64 = 20.0;
+const LFU_S: f64 = 1200.0;
+
+/// What the answer of a recording is about.
+#[derive(Debug, Clone, Copy)]
+pub struct Answered {
+    pub phase: usize,
+    pub hit_ratio: bool,
+    pub memory: bool,
+}
+
+/// Whether a recording can be compared with a steady state at all. This takes no time.
+pub fn applies(recording: &Recording) -> bool {
+    let plan: &Plan = &recording.plan;
+    recording.outcome == Outcome::Complete
+        && !is_about_a_change(plan)
+        && plan.scaling.is_none()
+        && plan.loads().all(|load| load.recorded.is_none())
+}
+
+/// If one of the variants was not warm, gives each its steady state. `caches_of` returns the caches that a variant belongs to, with its place among them.
+pub fn mark<'a>(
+    recording: &mut Recording,
+    answered: Answered,
+    caches_of: impl Fn(usize) -> Option<(Caches<'a>, usize)>,
+) {
+    let is_real = recording.server.clock != "virtual";
+    let judged = Vec::from_iter(
+        recording
+            .variants
+            .iter()
+            .enumerate()
+            .map(|(variant, record)| {
+                let (caches, place) = caches_of(variant)?;
+                let phase = record.repetitions.first()?.phases.get(answered.phase)?;
+                let requests = caches
+                    .plan
+                    .phases
+                    .get(answered.phase)?
+                    .load()?
+                    .until
+                    .count()
+                    .unwrap_or(phase.operations);
+                let measured_per_s = (is_real && phase.elapsed_s > 0.0)
+                    .then(|| requests.max(1) as f64 / phase.elapsed_s);
+                let traffic = caches.traffic(place, Some(answered.phase), measured_per_s)?;
+                (traffic.obstacle.is_none() && !traffic.changes).then_some(Judged {
+                    caches,
+                    place,
+                    traffic,
+                    record,
+                    answered,
+                })
+            }),
+    );
+    let is_unsteady = |state: &SteadyState| state.relation.is_unsteady();
+    if !judged.iter().flatten().any(|judged| {
+        judged.may_be_young() && judged.state(ROUGH).as_ref().is_some_and(is_unsteady)
+    }) {
+        return;
+    }
+    let states = Vec::from_iter(
+        judged
+            .iter()
+            .map(|judged| judged.as_ref()?.state(judged.as_ref()?.effort())),
+    );
+    if states.iter().flatten().any(is_unsteady) {
+        for (variant, state) in recording.variants.iter_mut().zip(states) {
+            if let Some(state) = state {
+                variant.repetitions[0].phases[answered.phase].steady_state = Some(Box::new(state));
+            }
+        }
+    }
+}
+
+struct Judged<'a> {
+    caches: Caches<'a>,
+    place: usize,
+    traffic: SteadyTraffic,
+    record: &'a VariantRecord,
+    answered: Answered,
+}
+
+impl Judged<'_> {
+    /// The first hundredth of a phase cannot change its hit ratio by a point.
+    fn warmed_s(&self) -> f64 {
+        self.traffic.warmed_s + self.traffic.seconds / 100.0
+    }
+
+    /// The check takes a small part of the time of what it checks.
+    fn effort(&self) -> f64 {
+        (self.traffic.per_s * (self.traffic.warmed_s + self.traffic.seconds) / 50.0)
+            .clamp(ROUGH, EXACT)
+    }
+
+    fn may_be_young(&self) -> bool {
+        let setting = self.caches.settings[self.place];
+        let lru_s = self
+            .caches
+            .miniature(self.place, setting, &self.traffic)
+            .warm_with_lru_s();
+        self.warmed_s()
+            < match setting.policy.name() {
+                name if name.ends_with("lru") => WARM_UPS * lru_s,
+                name if name.ends_with("lfu") => LFU_S.max(LRU_WARM_UPS * lru_s),
+                _ => LRU_WARM_UPS * lru_s,
+            }
+    }
+
+    fn state(&self, effort: f64) -> Option<SteadyState> {
+        let (plan, setting) = (self.caches.plan, self.caches.settings[self.place]);
+        let steady = self
+            .caches
+            .miniature(self.place, setting, &self.traffic)
+            .steady(effort)
+            .ok()?;
+        let mut state = state(&self.traffic, &steady, Relation::Reached);
+        let counted = self
+            .record
+            .reads_in(|name| name == plan.phases[self.answered.phase].name);
+        let reads = (counted.hits + counted.misses) as f64;
+        let differs = |steady: f64| {
+            let measured = counted.hits as f64 / reads;
+            let variance = (steady * (1.0 - steady)).max(measured * (1.0 - measured));
+            (measured - steady).abs() > HIT_RATIO_ERROR + 3.0 * (variance / reads).sqrt()
+        };
+        // The number of keys is comparable on any server, and in a simulation that counts no bytes.
+        let samples = self
+            .record
+            .repetitions
+            .iter()
+            .flat_map(|repetition| &repetition.samples);
+        let has_evicted = samples.clone().any(|sample| sample.evicted_keys > 0);
+        let lacks_keys = samples.map(|sample| sample.keys).max().is_some_and(|keys| {
+            (keys as f64) < (1.0 - MEMORY_ERROR) * steady.keys - 3.0 * steady.keys.sqrt()
+        });
+        state.relation = match state.hit_ratio {
+            _ if self.warmed_s() >= WARM_UPS * steady.warm_s => Relation::Reached,
+            Some(hit_ratio) if self.answered.hit_ratio && differs(hit_ratio) => {
+                Relation::OtherHitRatio
+            }
+            _ if self.answered.memory && lacks_keys && !has_evicted => Relation::LessMemory,
+            _ => Relation::Reached,
+        };
+        Some(state)
+    }
+}

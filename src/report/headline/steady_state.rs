@@ -1,0 +1,201 @@
+//! What an answer says about the warm cache: that a run has not reached it, or its figures if they were computed.
+
+use super::draft::Draft;
+use super::ranking::{Entry, listing};
+use super::run::{Run, Variant};
+use cachebench_model::plan::metric::{PhaseMeasure, RunMeasure};
+use cachebench_model::recording::metric::{Scope, Selector};
+use cachebench_model::recording::steady_state::{Relation, SteadyState};
+use cachebench_model::stats::format;
+
+/// Returns whether the recording has steady states.
+pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) -> bool {
+    let Some((_, first)) = run
+        .variants
+        .iter()
+        .find_map(|variant| variant.record.steady_state())
+    else {
+        return false;
+    };
+    if first.relation == Relation::Computed {
+        tell_computed(run, first, draft);
+    } else {
+        tell_unsteady(run, draft);
+    }
+    true
+}
+
+fn entries<'a>(run: &Run<'a>, figure: impl Fn(&SteadyState) -> Option<f64>) -> Vec<Entry<'a>> {
+    let entry = |variant: &Variant<'a>| {
+        Some(Entry {
+            variant: *variant,
+            value: figure(variant.record.steady_state()?.1)?,
+        })
+    };
+    run.variants.iter().filter_map(entry).collect()
+}
+
+/// The length of a warm-up in seconds or requests, and how to say it.
+fn warm_up(state: &SteadyState) -> (f64, fn(f64) -> String) {
+    match state.warm_up_s {
+        Some(seconds) => (seconds, roughly),
+        None => (state.warm_up_requests as f64, |requests| {
+            format!("{} requests", format::estimated_count(requests))
+        }),
+    }
+}
+
+fn roughly(seconds: f64) -> String {
+    let units = [
+        (31_557_600.0, "years"),
+        (86_400.0, "days"),
+        (3600.0, "h"),
+        (60.0, "min"),
+    ];
+    let (unit_s, name) = units
+        .into_iter()
+        .find(|(unit_s, _)| seconds >= 2.0 * unit_s)
+        .unwrap_or((1.0, "s"));
+    format!(
+        "{} {name}",
+        format::estimated_count((seconds / unit_s).max(0.1))
+    )
+}
+
+fn tell_computed(run: &Run<'_>, first: &SteadyState, draft: &mut Draft) {
+    let (warm_ups, say) = (
+        entries(run, |state| Some(warm_up(state).0)),
+        warm_up(first).1,
+    );
+    let misses = entries(run, |state| {
+        state
+            .warm_up_s
+            .and(state.hit_ratio)
+            .and(Some(state.misses_per_s))
+    });
+    draft.cite_derived("misses/s", &misses, format::estimated_count);
+    if !run.plan.answer_metrics().any(|metric| {
+        metric == cachebench_model::plan::metric::AnyMetric::Run(RunMeasure::UsedMemory)
+    }) {
+        draft.cite_derived(
+            "memory",
+            &entries(run, |state| Some(state.used_memory_bytes as f64)),
+            format::bytes,
+        );
+    }
+    draft.cite_derived(
+        "keys",
+        &entries(run, |state| Some(state.keys as f64)),
+        format::short,
+    );
+    draft.cite_derived("warm after", &warm_ups, say);
+    let is_chosen = |entry: &&Entry<'_>| {
+        draft.chosen.is_empty()
+            || draft
+                .chosen
+                .iter()
+                .any(|(index, _)| *index == entry.variant.index)
+    };
+    let [shortest, longest] = [f64::min, f64::max].map(|pick| {
+        say(warm_ups
+            .iter()
+            .filter(is_chosen)
+            .map(|entry| entry.value)
+            .reduce(pick)
+            .unwrap_or(0.0))
+    });
+    let time = if shortest == longest {
+        shortest
+    } else {
+        format!("{shortest} to {longest}")
+    };
+    draft.say(format!(
+        "That is the steady state, which an empty cache reaches after about {time}."
+    ));
+    first
+        .assumptions
+        .iter()
+        .for_each(|sentence| draft.say(sentence.clone()));
+}
+
+/// A predicted hit ratio is exact to half a point, but near 100% to much less.
+fn about(hit_ratio: f64) -> String {
+    let steps = if hit_ratio > 0.95 { 1000.0 } else { 100.0 };
+    format::percent((hit_ratio * steps).round() / steps)
+}
+
+/// When a figure was `measured`, whose value in the steady `state` is that of `warm`.
+fn moment(warm: &Entry<'_>, measured: f64, state: &SteadyState) -> &'static str {
+    let evicted = warm.variant.value(Selector::Run(RunMeasure::EvictedKeys));
+    match measured < warm.value && evicted.is_none_or(|keys| keys < state.keys as f64) {
+        true => "while the cache was still filling",
+        false => "before the cache had settled",
+    }
+}
+
+fn tell_unsteady(run: &Run<'_>, draft: &mut Draft) -> Option<()> {
+    let has =
+        |relation| !entries(run, |state| (state.relation == relation).then_some(0.0)).is_empty();
+    let is_about_hits = has(Relation::OtherHitRatio)
+        && !(has(Relation::LessMemory) && draft.topic == super::Topic::Memory);
+    let (hit_ratios, memory) = (
+        entries(run, |state| state.hit_ratio),
+        entries(run, |state| Some(state.used_memory_bytes as f64)),
+    );
+    let (phase, _) = memory.first()?.variant.record.steady_state()?;
+    let (warm, selector) = match is_about_hits {
+        true => (
+            &hit_ratios,
+            Scope::phase(&phase.name).metric(PhaseMeasure::HitRatio),
+        ),
+        false => (&memory, Selector::Run(RunMeasure::UsedMemory)),
+    };
+    let gap = |entry: &Entry<'_>| {
+        (entry.value - entry.variant.value(selector).unwrap_or(entry.value)).abs()
+    };
+    let worst = warm.iter().max_by(|a, b| gap(a).total_cmp(&gap(b)))?;
+    let (measured, (_, state)) = (
+        worst.variant.value(selector)?,
+        worst.variant.record.steady_state()?,
+    );
+    let names_memory = run
+        .plan
+        .answer_metrics()
+        .any(|metric| metric.phase().is_none());
+    let (found, unit, say_figure): (_, _, fn(f64) -> String) = match is_about_hits {
+        true => (format::percent(measured), " hits", about),
+        false => (format::bytes(measured), "", format::bytes),
+    };
+    let mut steady = say_figure(worst.value);
+    if is_about_hits && names_memory {
+        steady = [steady, format::bytes(state.used_memory_bytes as f64)].join(" and ");
+    }
+    let (length, say) = warm_up(state);
+    if run.is_compared {
+        let mut ranked = warm.clone();
+        ranked.sort_by(|a, b| b.value.total_cmp(&a.value));
+        draft.begin_with(format!(
+            "Choose by the warm figures: {}.",
+            listing(run, &ranked, say_figure)
+        ));
+    } else {
+        draft.forget_sentence_with(&format!(": {found}."));
+    }
+    draft.begin_with(format!(
+        "Not steady: {found}{unit}{} {}; about {steady} once it is warm, after {}.",
+        run.with(&[worst.variant.label]),
+        moment(worst, measured, state),
+        say(length)
+    ));
+    if is_about_hits {
+        draft.cite_derived("once warm", &hit_ratios, about);
+    }
+    if names_memory || !is_about_hits {
+        draft.cite_derived("warm memory", &memory, format::bytes);
+    }
+    draft.add(
+        "A phase with `warm_up: auto` waits for that, and `simulate --steady` computes it."
+            .to_owned(),
+    );
+    Some(())
+}

@@ -1,0 +1,188 @@
+//! Runs the miniature of a full cache until its misses stay the same.
+
+use eviction::{PolicyParameters, SimulatedPolicy};
+
+use super::requests::Requests;
+use super::scaled::{Scale, ScaledClass};
+use super::warming::NEAR;
+use crate::cache::SimulatedCache;
+use crate::lifetimes::Cycle;
+use crate::setting::CacheSize;
+use cachebench_sizing::model::Pattern;
+use cachebench_sizing::scaled_traffic::sizes;
+
+/// The first attempt lasts at least so many times as long as the cache takes to fill, and for LFU so many decay times.
+const FILLS: f64 = 20.0;
+const DECAYS: f64 = 16.0;
+/// Its misses are counted in so many periods.
+const PERIODS: usize = 256;
+/// The miss ratios of the second quarter and the second half may differ by so much beyond chance.
+const DRIFT_MAX: f64 = 0.001;
+/// The length is doubled up to this multiple of the usual requests.
+const EFFORT_MAX: f64 = 4.0;
+/// TTLs have 32 bits of milliseconds, so with a longer eviction age the clock is slowed down.
+const AGE_MAX_S: f64 = 2.0 * 86_400.0;
+/// The size of a key in a cache that counts keys. A scaled key can stand for a fraction of one.
+const KEY_UNITS: u32 = 1024;
+
+/// A cache that is too small for its traffic.
+pub(super) struct Evicting<'a> {
+    pub(super) patterns: &'a [Pattern],
+    pub(super) policy: SimulatedPolicy,
+    pub(super) parameters: PolicyParameters,
+    pub(super) cycle: Option<Cycle>,
+    /// The room for these patterns, in keys or else in bytes.
+    pub(super) room: f64,
+    pub(super) counts_keys: bool,
+    /// The idle time at which LRU would evict, and the time in which the cache fills.
+    pub(super) age_s: f64,
+    pub(super) fill_s: f64,
+}
+
+pub(super) struct Outcome {
+    /// For each pattern.
+    pub(super) keys: Vec<f64>,
+    pub(super) misses_per_s: Vec<f64>,
+    pub(super) evicted_per_s: f64,
+    /// When the misses first came near their final rate.
+    pub(super) near_s: f64,
+    pub(super) has_settled: bool,
+}
+
+impl Evicting<'_> {
+    fn decay_s(&self) -> Option<f64> {
+        let decay_s = 60.0 * f64::from(self.parameters.lfu_decay_time_min);
+        (self.policy.name().ends_with("-lfu") && decay_s > 0.0).then_some(decay_s)
+    }
+
+    fn start(&self, scale: Scale) -> (Requests, SimulatedCache) {
+        let classes = scale.classes(self.patterns);
+        let real_sizes = Vec::from_iter(self.patterns.iter().map(|pattern| {
+            if self.counts_keys {
+                vec![KEY_UNITS]
+            } else {
+                sizes(pattern)
+            }
+        }));
+        let scaled = |class: &ScaledClass| {
+            Vec::from_iter(real_sizes[class.pattern].iter().map(|size| {
+                (f64::from(*size) * class.weight * scale.share)
+                    .round()
+                    .max(1.0) as u32
+            }))
+        };
+        let size = |class: &ScaledClass| {
+            if self.counts_keys {
+                1.0
+            } else {
+                self.patterns[class.pattern].shape.memory_bytes
+            }
+        };
+        let room = self.room
+            - classes
+                .iter()
+                .map(|class| class.more_keys * size(class))
+                .sum::<f64>();
+        let unit = if self.counts_keys { KEY_UNITS } else { 1 };
+        let bytes = (room * scale.share * f64::from(unit)).round() as u64;
+        let clock_ms = 1000.0 * (AGE_MAX_S / self.age_s).min(1.0);
+        let ttls = self
+            .patterns
+            .iter()
+            .map(|pattern| pattern.usage.ttl_s)
+            .filter(|ttl_s| ttl_s.is_finite());
+        let ttl_s = ttls.fold(f64::MIN_POSITIVE, f64::max);
+        let cycle = self.cycle.map(|cycle| {
+            let per_s = 1000.0 * cycle.per_period / cycle.period_ms as f64
+                * scale.share
+                * (ttl_s / scale.shortest_ttl_s).min(1.0);
+            // Most periods of 100 ms would have no cycle at all.
+            let period_ms = cycle
+                .period_ms
+                .max((clock_ms * ttl_s.clamp(scale.shortest_ttl_s, self.age_s) / 200.0) as u64);
+            Cycle {
+                period_ms,
+                per_period: per_s * period_ms as f64 / clock_ms,
+                ..cycle
+            }
+        });
+        let cache = SimulatedCache::new(
+            self.policy,
+            CacheSize::Bytes {
+                bytes,
+                server: None,
+            },
+            &self.parameters,
+            1,
+        );
+        let sizes = classes.iter().map(scaled).collect();
+        (
+            Requests::new(classes, sizes, clock_ms, self.age_s),
+            cache.with_expire_cycle(cycle),
+        )
+    }
+
+    /// `effort` is the usual number of requests.
+    pub(super) fn run(&self, effort: f64) -> Outcome {
+        let least_s =
+            (FILLS * self.age_s.max(self.fill_s)).max(DECAYS * self.decay_s().unwrap_or(0.0));
+        let scale = Scale::choose(self.patterns, self.age_s, self.decay_s(), effort / least_s);
+        let (mut requests, mut cache) = self.start(scale);
+        let each =
+            ((least_s * requests.per_s).clamp(effort, EFFORT_MAX * effort) / PERIODS as f64).ceil();
+        let period_s = each / requests.per_s;
+        let reads = period_s * self.patterns.iter().map(Pattern::reads_per_s).sum::<f64>();
+        let mean =
+            |periods: &[Vec<f64>]| periods.iter().flatten().sum::<f64>() / periods.len() as f64;
+        // Two standard deviations of that mean.
+        let chance = |periods: &[Vec<f64>]| {
+            2.0 * (mean(periods) / scale.share / periods.len() as f64).sqrt()
+        };
+        let (mut periods, mut length) = (Vec::new(), PERIODS);
+        let drift = loop {
+            periods.resize_with(length, || {
+                let mut misses = vec![0.0; self.patterns.len()];
+                requests.send(&mut cache, each as u64, &mut misses);
+                misses
+            });
+            let (earlier, later) = periods[length / 4..].split_at(length / 4);
+            let drift = (mean(earlier) - mean(later)).abs() - chance(earlier);
+            if drift <= DRIFT_MAX * reads || 2.0 * requests.sent as f64 > EFFORT_MAX * effort {
+                break drift;
+            }
+            length *= 2;
+        };
+        let counted = &periods[length / 2..];
+        let is_near = |first: &usize| {
+            let next = &periods[*first..=first + first / 2];
+            (mean(next) - mean(counted)).abs() <= NEAR * reads + chance(next) / 2.0
+        };
+        let misses_per_s = |pattern: usize| {
+            counted.iter().map(|misses| misses[pattern]).sum::<f64>()
+                / (counted.len() as f64 * period_s)
+        };
+        let mut outcome = Outcome {
+            keys: vec![0.0; self.patterns.len()],
+            misses_per_s: (0..self.patterns.len()).map(misses_per_s).collect(),
+            evicted_per_s: cache.counts().evicted as f64 / scale.share / (length as f64 * period_s),
+            near_s: (0..length / 2).find(is_near).unwrap_or(length / 2) as f64 * period_s,
+            has_settled: drift <= NEAR * reads,
+        };
+        outcome.complete(&requests, &cache);
+        outcome
+    }
+}
+
+impl Outcome {
+    /// Counts the keys, and adds back what the scale has left out.
+    fn complete(&mut self, requests: &Requests, cache: &SimulatedCache) {
+        for (key, _) in cache.stored() {
+            let class = &requests.classes[requests.class_of[key as usize] as usize];
+            self.keys[class.pattern] += class.weight;
+        }
+        for class in &requests.classes {
+            self.keys[class.pattern] += class.more_keys;
+            self.misses_per_s[class.pattern] += class.more_misses_per_s;
+        }
+    }
+}

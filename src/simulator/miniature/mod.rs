@@ -1,0 +1,294 @@
+//! The steady state of a cache of any size, from a miniature that is simulated until its misses stay the same.
+//!
+//! In a cache with a share of the keys and the same share of the memory, each key stays as long as in the whole one (C. Waldspurger et
+//! al., "Cache modeling and optimization using miniature simulations", USENIX ATC 2017). A cache that evicts nothing needs no
+//! simulation, because the formulas are exact for it.
+
+mod evicting;
+mod requests;
+mod scaled;
+#[cfg(test)]
+mod tests;
+mod warming;
+
+use crate::lifetimes::Cycle;
+use crate::setting::{CacheSetting, CacheSize, Policy};
+use cachebench_model::server_memory::ServerMemory;
+use cachebench_sizing::model::Pattern;
+use cachebench_sizing::predict::expired::expired_keys;
+use evicting::Evicting;
+use warming::{FOREVER_S, shortest_s};
+
+/// The usual number of requests for a hit ratio within a quarter of a point, and for one within a point.
+pub const EXACT: f64 = 1.5e6;
+pub const ROUGH: f64 = 150e3;
+
+/// A cache with its traffic. Patterns that are preloaded get no requests.
+pub struct Miniature<'a> {
+    pub(crate) patterns: &'a [Pattern],
+    /// Its size is the room for keys and their hash tables.
+    pub(crate) setting: CacheSetting,
+    /// The server whose hash tables count, and its memory without keys.
+    pub(crate) server: Option<ServerMemory>,
+    pub(crate) empty_bytes: f64,
+    pub(crate) cycle: Option<Cycle>,
+}
+
+/// A warm cache.
+#[derive(Debug, Clone)]
+pub struct Steady {
+    /// For each pattern.
+    pub misses_per_s: Vec<f64>,
+    pub keys: f64,
+    pub used_bytes: f64,
+    pub evicted_per_s: f64,
+    pub is_full: bool,
+    /// The time that an empty cache takes to get there.
+    pub warm_s: f64,
+    pub has_settled: bool,
+}
+
+/// Why a cache has no steady state.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum NeverSteady {
+    /// The keys that it may not evict do not fit.
+    RefusesWrites,
+    /// It has no limit, and new keys without a TTL pile up.
+    Grows,
+    /// Its policy must know all requests in advance.
+    NeedsFuture,
+}
+
+impl Miniature<'_> {
+    fn room(&self) -> f64 {
+        match self.setting.size {
+            CacheSize::Keys(keys) => keys as f64,
+            // An unlimited cache that counts its memory has a petabyte.
+            CacheSize::Bytes { bytes, .. } if bytes < crate::setting::UNLIMITED_BYTES / 2 => {
+                bytes as f64
+            }
+            _ => f64::INFINITY,
+        }
+    }
+
+    fn counts_keys(&self) -> bool {
+        matches!(self.setting.size, CacheSize::Keys(_))
+    }
+
+    fn is_protected(&self, pattern: &Pattern) -> bool {
+        let policy = cachebench_sizing::policy::Policy(self.setting.policy.name().to_owned());
+        policy.evicts_nothing()
+            || policy.evicts_only_with_ttl() && pattern.usage.ttl_s.is_infinite()
+    }
+
+    /// The memory of so many `keys` of each pattern.
+    fn bytes(&self, keys: &[f64]) -> f64 {
+        let sum = |weight: fn(&Pattern) -> f64| {
+            self.patterns
+                .iter()
+                .zip(keys)
+                .map(|(pattern, keys)| weight(pattern) * keys)
+                .sum::<f64>()
+        };
+        let table =
+            |server: ServerMemory, keys: f64| server.table_bytes((keys as u64).min(1 << 50)) as f64;
+        let tables = self.server.map_or(0.0, |server| match server {
+            ServerMemory::Embedded => table(server, sum(|_| 1.0)),
+            _ => {
+                table(server, sum(|_| 1.0))
+                    + table(
+                        server,
+                        sum(|pattern| pattern.usage.ttl_s.is_finite().into()),
+                    )
+            }
+        });
+        sum(|pattern| pattern.shape.memory_bytes) + tables
+    }
+
+    fn need(&self, keys: &[f64]) -> f64 {
+        if self.counts_keys() {
+            keys.iter().sum()
+        } else {
+            self.bytes(keys)
+        }
+    }
+
+    /// The keys of each pattern if LRU evicts after `age_s`.
+    fn keys(&self, age_s: f64) -> Vec<f64> {
+        let keys = |pattern: &Pattern| match pattern.is_preloaded {
+            _ if self.is_protected(pattern) => pattern.stored_keys(FOREVER_S),
+            true => 0.0,
+            false => pattern.stored_keys(age_s),
+        };
+        self.patterns.iter().map(keys).collect()
+    }
+
+    /// The patterns, of which those that do not `count` have lost their keys.
+    fn only(&self, counts: impl Fn(&Pattern) -> bool) -> Vec<Pattern> {
+        let mut patterns = self.patterns.to_vec();
+        patterns
+            .iter_mut()
+            .filter(|pattern| pattern.is_preloaded || !counts(pattern))
+            .for_each(|pattern| pattern.classes.clear());
+        patterns
+    }
+
+    /// The idle time at which LRU evicts. If all living keys fit, it is the time within which nearly all of them are used.
+    fn age_s(&self) -> f64 {
+        let [least, most] = [1e-9, FOREVER_S].map(|age_s| self.need(&self.keys(age_s)));
+        let room = self.room().min(least + 0.998 * (most - least));
+        // Just below the step at which a hash table would double.
+        shortest_s(|age_s| self.need(&self.keys(age_s)) >= room) * 0.999_99
+    }
+
+    /// The time in which the cache would get warm with LRU. This needs no simulation.
+    pub fn warm_with_lru_s(&self) -> f64 {
+        let protected = self.only(|pattern| self.is_protected(pattern));
+        warming::warm_s(
+            &self.only(|pattern| !self.is_protected(pattern)),
+            self.age_s(),
+        )
+        .max(warming::warm_s(&protected, FOREVER_S))
+    }
+
+    /// `effort` is [`EXACT`] or [`ROUGH`].
+    ///
+    /// # Errors
+    ///
+    /// When the cache has no steady state.
+    pub fn steady(&self, effort: f64) -> Result<Steady, NeverSteady> {
+        let Policy::Eviction(policy) = self.setting.policy else {
+            return Err(NeverSteady::NeedsFuture);
+        };
+        let (room, mut keys) = (self.room(), self.keys(FOREVER_S));
+        if self.cycle.is_some() {
+            keys.iter_mut()
+                .zip(expired_keys(self.patterns))
+                .for_each(|(keys, expired)| *keys += expired);
+        }
+        let misses_per_s = self
+            .patterns
+            .iter()
+            .map(|pattern| pattern.misses_per_s(FOREVER_S));
+        let mut steady = Steady {
+            misses_per_s: misses_per_s.collect(),
+            keys: 0.0,
+            used_bytes: 0.0,
+            evicted_per_s: 0.0,
+            is_full: self.need(&keys) > room,
+            warm_s: self.warm_with_lru_s(),
+            has_settled: true,
+        };
+        if steady.is_full {
+            let patterns = self.only(|pattern| !self.is_protected(pattern));
+            let outcome = self
+                .evicting(&patterns, policy)
+                .ok_or(NeverSteady::RefusesWrites)?
+                .run(effort);
+            for (place, pattern) in patterns
+                .iter()
+                .enumerate()
+                .filter(|(_, pattern)| !pattern.classes.is_empty())
+            {
+                keys[place] = outcome.keys[place].max(0.0);
+                steady.misses_per_s[place] = outcome.misses_per_s[place]
+                    .min(pattern.reads_per_s())
+                    .max(0.0);
+            }
+            (steady.evicted_per_s, steady.has_settled) =
+                (outcome.evicted_per_s, outcome.has_settled);
+            steady.warm_s = steady.warm_s.max(outcome.near_s);
+        } else if self.patterns.iter().any(|pattern| {
+            pattern.stored_keys(FOREVER_S) > 1.9 * pattern.stored_keys(FOREVER_S / 2.0)
+                && pattern.classes.iter().any(|class| class.deaths_per_s > 0.0)
+        }) {
+            return Err(NeverSteady::Grows);
+        } else {
+            steady.is_full = self.add_unused(&mut keys);
+        }
+        steady.keys = if steady.is_full && self.counts_keys() {
+            room
+        } else {
+            keys.iter().sum()
+        };
+        steady.used_bytes = self.empty_bytes
+            + if steady.is_full && !self.counts_keys() {
+                room
+            } else {
+                self.bytes(&keys)
+            };
+        Ok(steady)
+    }
+
+    /// Gives the rest of the room to the keys that nobody requests. Returns whether they fill it.
+    fn add_unused(&self, keys: &mut [f64]) -> bool {
+        let all = Vec::from_iter(
+            self.patterns
+                .iter()
+                .zip(&*keys)
+                .map(|(pattern, keys)| keys.max(pattern.stored_keys(FOREVER_S))),
+        );
+        let share =
+            ((self.room() - self.need(keys)) / (self.need(&all) - self.need(keys))).min(1.0);
+        keys.iter_mut()
+            .zip(all)
+            .for_each(|(keys, all)| *keys += share * (all - *keys));
+        share < 1.0
+    }
+
+    /// Returns `None` if no key of the evictable `patterns` fits.
+    fn evicting<'p>(
+        &self,
+        patterns: &'p [Pattern],
+        policy: eviction::SimulatedPolicy,
+    ) -> Option<Evicting<'p>> {
+        let (age_s, counts_keys) = (self.age_s(), self.counts_keys());
+        let size = |pattern: &Pattern| {
+            if counts_keys {
+                1.0
+            } else {
+                pattern.shape.memory_bytes
+            }
+        };
+        let own: f64 = patterns
+            .iter()
+            .map(|pattern| pattern.stored_keys(age_s) * size(pattern))
+            .sum();
+        let room = self.room() - (self.need(&self.keys(age_s)) - own);
+        let smallest = patterns
+            .iter()
+            .filter(|pattern| !pattern.classes.is_empty())
+            .map(size)
+            .reduce(f64::min)?;
+        (room >= 0.999 * smallest).then(|| Evicting {
+            patterns,
+            policy,
+            parameters: self.setting.parameters,
+            cycle: self.cycle,
+            room,
+            counts_keys,
+            age_s,
+            fill_s: warming::fill_s(patterns, age_s),
+        })
+    }
+}
+
+/// The misses per second of each pattern in a cache whose living keys have so many `bytes`, for `plan`.
+pub fn misses_per_s(patterns: &[Pattern], policy: &str, bytes: f64) -> Option<Vec<f64>> {
+    let setting = CacheSetting {
+        policy: Policy::named(policy).ok()?,
+        size: CacheSize::Bytes {
+            bytes: bytes as u64,
+            server: None,
+        },
+        parameters: Default::default(),
+    };
+    let miniature = Miniature {
+        patterns,
+        setting,
+        server: None,
+        empty_bytes: 0.0,
+        cycle: None,
+    };
+    Some(miniature.steady(ROUGH).ok()?.misses_per_s)
+}

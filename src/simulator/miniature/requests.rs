@@ -1,0 +1,137 @@
+//! Draws the touches of scaled classes, and sends them to a cache.
+
+use super::scaled::ScaledClass;
+use crate::cache::SimulatedCache;
+use crate::executor::Holder as _;
+use crate::scaled_model;
+use cachebench_sizing::scaled_traffic::Touch;
+use cachebench_traffic::{Alias, Stream};
+
+pub(super) struct Requests {
+    pub(super) classes: Vec<ScaledClass>,
+    /// For each class, the equally likely sizes of its keys in the unit of the cache.
+    sizes: Vec<Vec<u32>>,
+    picks: Alias,
+    random: Stream,
+    /// Most keys of a large catalogue are never requested, so a key gets its number with its first request.
+    numbers: foldhash::HashMap<(u32, u64), u32>,
+    pub(super) class_of: Vec<u32>,
+    /// For each class, its requests so far.
+    turns: Vec<u64>,
+    pub(super) sent: u64,
+    pub(super) per_s: f64,
+    /// The milliseconds of the cache in a second of the traffic.
+    clock_ms: f64,
+    /// Until then, keys get a random part of their TTL, so that they do not expire in waves.
+    staggered_s: f64,
+}
+
+impl Requests {
+    pub(super) fn new(
+        classes: Vec<ScaledClass>,
+        sizes: Vec<Vec<u32>>,
+        clock_ms: f64,
+        staggered_s: f64,
+    ) -> Self {
+        let rates = Vec::from_iter(classes.iter().map(ScaledClass::events_per_s));
+        Self {
+            turns: vec![0; classes.len()],
+            classes,
+            sizes,
+            picks: Alias::new(&rates),
+            random: Stream::new(1, 0, 0, 0),
+            numbers: Default::default(),
+            class_of: Vec::new(),
+            sent: 0,
+            per_s: rates.iter().sum(),
+            clock_ms,
+            staggered_s,
+        }
+    }
+
+    #[inline]
+    fn unit(&mut self) -> f64 {
+        (self.random.word() >> 11) as f64 / (1_u64 << 53) as f64
+    }
+
+    #[inline]
+    fn happens(&mut self, chance: f64) -> bool {
+        chance >= 1.0 || chance > 0.0 && self.unit() < chance
+    }
+
+    /// Sends `count` touches, and adds the real misses that they stand for to those of their patterns.
+    pub(super) fn send(&mut self, cache: &mut SimulatedCache, count: u64, misses: &mut [f64]) {
+        for _ in 0..count {
+            let place = self.picks.draw(&mut self.random);
+            let (touch, reads) = self.touch(place);
+            let class = &self.classes[place];
+            cache.advance_to(touch.at_ms);
+            if !cache.has(touch.key) && !touch.deletes {
+                misses[class.pattern] += reads * class.weight;
+            }
+            scaled_model::send(cache, &touch, class.usage.commands, self.sent);
+            self.sent += 1;
+        }
+    }
+
+    /// Also returns the chance that the touch reads.
+    #[inline]
+    fn touch(&mut self, place: usize) -> (Touch, f64) {
+        let ScaledClass { class, usage, .. } = self.classes[place];
+        let is_new = self.happens(
+            class.deaths_per_s / (class.deaths_per_s + class.touches_per_s * (1.0 + usage.deletes)),
+        );
+        self.turns[place] += 1;
+        let member = match usage.sequence_jitter {
+            Some(_) => self.turns[place] % class.keys as u64,
+            None => (self.unit() * class.keys) as u64,
+        };
+        let next = self.class_of.len() as u32;
+        let key = self.numbers.entry((place as u32, member)).or_insert(next);
+        if is_new || *key == next {
+            *key = next;
+            self.class_of.push(place as u32);
+        }
+        let (key, at_s, expires) = (*key, self.sent as f64 / self.per_s, usage.ttl_s.is_finite());
+        let part = match usage.sequence_jitter {
+            _ if key == next && at_s < self.staggered_s && class.deaths_per_s == 0.0 => self.unit(),
+            Some(jitter) => 1.0 + jitter * (2.0 * self.unit() - 1.0),
+            None => 1.0,
+        };
+        // The golden ratio spreads the sizes evenly over any number of keys.
+        let turn = if class.deaths_per_s > 0.0 {
+            key
+        } else {
+            (member as u32).wrapping_add(place as u32)
+        };
+        let size =
+            (u64::from(turn.wrapping_mul(0x9e37_79b9)) * self.sizes[place].len() as u64) >> 32;
+        let touch = Touch {
+            at_ms: (at_s * self.clock_ms) as u64,
+            key,
+            pattern: 0,
+            bytes: self.sizes[place][size as usize],
+            ttl_ms: if expires {
+                (part * usage.ttl_s * self.clock_ms).ceil() as u64
+            } else {
+                0
+            },
+            counts_for: None,
+            deletes: !is_new && self.happens(usage.deletes / (1.0 + usage.deletes)),
+            stores: self.happens(if is_new {
+                usage.first_stores
+            } else {
+                usage.stores
+            }),
+            renews: self.happens(if expires { usage.renews } else { usage.updates }),
+        };
+        (
+            touch,
+            if is_new {
+                usage.first_reads
+            } else {
+                usage.reads
+            },
+        )
+    }
+}

@@ -1,0 +1,134 @@
+//! Scales traffic down to a few thousand cached keys. The clock stays, because TTLs and the decay of LFU counters depend on it.
+//!
+//! Requests that no policy needs are saved: hot keys are slowed down, and so are patterns whose TTL is far shorter than the time in
+//! which keys are evicted. What that changes in an LRU cache is known from the formulas, and is added back.
+
+use cachebench_sizing::model::{Class, Pattern, Usage};
+
+/// With fewer cached keys, the 16 candidates of Redis's eviction pool make its choices more exact than on a server.
+const CACHED_KEYS: [f64; 3] = [8000.0, 1500.0, 600.0];
+/// No policy tells apart keys with more touches than these in an eviction age, in a TTL or a lifetime, and for LFU in a decay time.
+const HOT_PER_AGE: f64 = 60.0;
+const HOT_PER_LIFE: f64 = 20.0;
+const HOT_PER_DECAY: f64 = 6.0;
+
+/// The keys that stand for a class.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct ScaledClass {
+    pub(super) pattern: usize,
+    /// It has a whole number of keys, each of which stands for `weight` real ones.
+    pub(super) class: Class,
+    pub(super) weight: f64,
+    pub(super) usage: Usage,
+    /// What the real class has beyond these keys with their weight, by the formulas.
+    pub(super) more_keys: f64,
+    pub(super) more_misses_per_s: f64,
+}
+
+impl ScaledClass {
+    pub(super) fn events_per_s(&self) -> f64 {
+        self.class.keys
+            * (self.class.deaths_per_s + self.class.touches_per_s * (1.0 + self.usage.deletes))
+    }
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Scale {
+    /// The share of the keys.
+    pub(super) share: f64,
+    pub(super) shortest_ttl_s: f64,
+    hot_per_s: f64,
+    age_s: f64,
+}
+
+impl Scale {
+    /// Returns the finest scale at which the `patterns` have at most `per_s` requests per second, or else the coarsest.
+    pub(super) fn choose(
+        patterns: &[Pattern],
+        age_s: f64,
+        decay_s: Option<f64>,
+        per_s: f64,
+    ) -> Self {
+        let cached: f64 = patterns
+            .iter()
+            .map(|pattern| pattern.stored_keys(age_s))
+            .sum();
+        let [most, fewer, fewest] = CACHED_KEYS.map(|keys| (keys / cached).min(1.0));
+        let hot_per_s =
+            (HOT_PER_AGE / age_s).max(decay_s.map_or(0.0, |decay_s| HOT_PER_DECAY / decay_s));
+        let mut scale = Self {
+            share: most,
+            shortest_ttl_s: age_s / 4096.0,
+            hot_per_s,
+            age_s,
+        };
+        loop {
+            let excess = scale
+                .classes(patterns)
+                .iter()
+                .map(ScaledClass::events_per_s)
+                .sum::<f64>()
+                / per_s;
+            if excess <= 1.0 {
+                return scale;
+            } else if scale.share > fewer {
+                scale.share = fewer.max(0.9 * scale.share / excess);
+            } else if scale.shortest_ttl_s < age_s / 16.0 {
+                scale.shortest_ttl_s *= 4.0;
+            } else if scale.share > fewest {
+                scale.share = fewest;
+            } else if excess > 4.0 && scale.hot_per_s > 2.0 * HOT_PER_AGE / age_s {
+                scale.hot_per_s /= 2.0;
+            } else {
+                return scale;
+            }
+        }
+    }
+
+    pub(super) fn classes(&self, patterns: &[Pattern]) -> Vec<ScaledClass> {
+        let all = patterns.iter().enumerate();
+        let all = all.flat_map(|(place, pattern)| {
+            pattern
+                .classes
+                .iter()
+                .map(move |class| (place, *class, pattern.usage))
+        });
+        all.filter(|(_, class, _)| class.all_touches_per_s() > 0.0)
+            .map(|(place, class, usage)| self.class(place, class, usage))
+            .collect()
+    }
+
+    fn class(&self, pattern: usize, real: Class, real_usage: Usage) -> ScaledClass {
+        let slower = (self.shortest_ttl_s / real_usage.ttl_s).max(1.0);
+        let usage = Usage {
+            ttl_s: real_usage.ttl_s * slower,
+            ..real_usage
+        };
+        let keys = (real.keys * self.share).round().max(1.0);
+        // New keys keep their share of the births, however few of them are in use at one time.
+        let (weight, pace) = match real.deaths_per_s > 0.0 {
+            true => (1.0 / self.share, real.keys * self.share / keys / slower),
+            false => (real.keys / keys, 1.0 / slower),
+        };
+        let deaths_per_s = real.deaths_per_s * pace;
+        let hot_per_s = self
+            .hot_per_s
+            .max(HOT_PER_LIFE * deaths_per_s.max(1.0 / usage.ttl_s))
+            / usage.stores.max(0.25);
+        let class = Class {
+            keys,
+            touches_per_s: hot_per_s.min(real.touches_per_s * pace),
+            deaths_per_s,
+        };
+        let [truth, own] = [(real, real_usage), (class, usage)]
+            .map(|(class, usage)| class.keys_and_misses(usage, self.age_s));
+        ScaledClass {
+            pattern,
+            class,
+            weight,
+            usage,
+            more_keys: truth[0] - weight * own[0],
+            more_misses_per_s: truth[1] - weight * own[1],
+        }
+    }
+}

@@ -1,0 +1,68 @@
+//! Compares miniatures with what arithmetic says about equally popular keys.
+
+use super::*;
+use cachebench_sizing::model::{Class, Shape, Usage};
+
+/// 100 million keys of 1,000 bytes, each of which is read once in 1,000 s.
+fn steady(policy: &str, room: u64, usage: Usage) -> Result<Steady, NeverSteady> {
+    let shape = Shape {
+        memory_bytes: 1000.0,
+        ..Shape::default()
+    };
+    let patterns = [Pattern::new(
+        shape,
+        usage,
+        vec![Class {
+            keys: 1e8,
+            touches_per_s: 0.001,
+            deaths_per_s: 0.0,
+        }],
+    )];
+    let setting = CacheSetting {
+        policy: Policy::named(policy).unwrap(),
+        size: CacheSize::Keys(room),
+        parameters: Default::default(),
+    };
+    Miniature {
+        patterns: &patterns,
+        setting,
+        server: None,
+        empty_bytes: 0.0,
+        cycle: None,
+    }
+    .steady(ROUGH)
+}
+
+#[track_caller]
+fn assert_near(found: f64, truth: f64, share: f64) {
+    assert!((found / truth - 1.0).abs() < share, "{found} for {truth}");
+}
+
+#[test]
+fn any_policy_hits_as_often_as_keys_fit_once_the_cache_has_filled() {
+    for policy in ["allkeys-lru", "allkeys-lfu", "s3-fifo"] {
+        let steady = steady(policy, 40_000_000, Usage::default()).unwrap();
+        assert_near(steady.misses_per_s[0], 60_000.0, 0.01);
+        assert_near(steady.used_bytes, 40e9, 0.01);
+        assert_near(steady.warm_s, -1000.0 * 0.6_f64.ln(), 0.3);
+    }
+}
+
+#[test]
+fn a_key_that_fits_misses_once_in_its_ttl_and_the_wait_for_its_next_read() {
+    let usage = Usage {
+        ttl_s: 3000.0,
+        ..Usage::default()
+    };
+    let roomy = steady("noeviction", 80_000_000, usage).unwrap();
+    assert_near(roomy.misses_per_s[0], 1e8 / 4000.0, 0.001);
+    assert_near(roomy.keys, 75e6, 0.01);
+    assert_eq!(
+        steady("noeviction", 70_000_000, usage).unwrap_err(),
+        NeverSteady::RefusesWrites
+    );
+    assert_eq!(
+        steady("volatile-lru", 70_000_000, Usage::default()).unwrap_err(),
+        NeverSteady::RefusesWrites
+    );
+}

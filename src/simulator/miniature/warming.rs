@@ -1,0 +1,99 @@
+//! How long an empty cache takes to get warm.
+
+use cachebench_sizing::model::{Class, Pattern, Usage};
+
+/// A warm cache has its final hit ratio to within this difference, and this share of its final keys.
+pub(super) const NEAR: f64 = 0.005;
+const FILLED: f64 = 0.98;
+/// Keys that were stored together expire in waves. After so many TTLs, these have flattened.
+const TTLS: f64 = 2.3;
+/// Longer than any cache runs.
+pub(super) const FOREVER_S: f64 = 1e13;
+
+/// Returns the shortest time that `is_enough`, to within a millionth.
+pub(super) fn shortest_s(is_enough: impl Fn(f64) -> bool) -> f64 {
+    let (mut low, mut high) = (1e-7, FOREVER_S);
+    while high > low * 1.000_001 {
+        let middle = (low * high).sqrt();
+        *(if is_enough(middle) {
+            &mut high
+        } else {
+            &mut low
+        }) = middle;
+    }
+    high
+}
+
+/// Sums a figure of each class.
+fn sum(patterns: &[Pattern], figure: impl Fn(&Pattern, Class) -> f64) -> f64 {
+    patterns
+        .iter()
+        .flat_map(|pattern| pattern.classes.iter().map(|class| figure(pattern, *class)))
+        .sum()
+}
+
+/// The keys and the misses per second of a class, so many seconds after the start of a cache that has evicted nothing.
+fn after(class: Class, usage: Usage, seconds: f64) -> [f64; 2] {
+    // Lookups that store nothing would keep a key in an LRU cache, but do not bring it in.
+    let storing = usage.stores.max(1e-9);
+    let [keys, misses] = match class.deaths_per_s > 0.0
+        || usage.ttl_s < seconds
+        || usage.sequence_jitter.is_some()
+    {
+        true => return class.keys_and_misses(usage, seconds),
+        false => Class {
+            touches_per_s: class.touches_per_s * storing,
+            ..class
+        }
+        .keys_and_misses(
+            Usage {
+                stores: 1.0,
+                renews: (usage.renews / storing).min(1.0),
+                deletes: usage.deletes / storing,
+                ..usage
+            },
+            seconds,
+        ),
+    };
+    [keys, misses / storing]
+}
+
+/// The time until a cache has nearly the memory with which LRU evicts after `age_s`.
+pub(super) fn fill_s(patterns: &[Pattern], age_s: f64) -> f64 {
+    let bytes = sum(patterns, |pattern, class| {
+        pattern.shape.memory_bytes * class.keys_and_misses(pattern.usage, age_s)[0]
+    });
+    shortest_s(|seconds| {
+        sum(patterns, |pattern, class| {
+            pattern.shape.memory_bytes * after(class, pattern.usage, seconds)[0]
+        }) >= FILLED * bytes
+    })
+}
+
+/// The time until that cache is full, has nearly its hit ratio, and has seen the TTLs that matter end.
+pub(super) fn warm_s(patterns: &[Pattern], age_s: f64) -> f64 {
+    let near_per_s = NEAR * patterns.iter().map(Pattern::reads_per_s).sum::<f64>();
+    let misses_per_s: f64 = patterns
+        .iter()
+        .map(|pattern| pattern.misses_per_s(age_s))
+        .sum();
+    let near_s = shortest_s(|seconds| {
+        seconds >= age_s
+            || sum(patterns, |pattern, class| {
+                after(class, pattern.usage, seconds)[1]
+            }) <= misses_per_s + near_per_s
+    });
+    let expiring = patterns.iter().filter(|pattern| {
+        let lasting = Pattern {
+            usage: Usage {
+                ttl_s: f64::INFINITY,
+                ..pattern.usage
+            },
+            ..(*pattern).clone()
+        };
+        pattern.misses_per_s(age_s) - lasting.misses_per_s(age_s) > near_per_s / 2.0
+    });
+    expiring
+        .map(|pattern| TTLS * pattern.usage.ttl_s)
+        .fold(near_s.max(fill_s(patterns, age_s)), f64::max)
+}

@@ -1,0 +1,70 @@
+//! Connects the miniature with the variants of a plan and with a recording.
+
+use super::caches::bytes_for_commands;
+use super::miniature::Miniature;
+use super::setting::{CacheSetting, CacheSize};
+use super::variants::expire_cycle;
+use super::{empty_bytes, room_for_keys, to_recording};
+use cachebench_model::plan::Plan;
+use cachebench_model::recording::records::{Recording, Repetition};
+use cachebench_model::server_memory::ServerMemory;
+use cachebench_sizing::model::Pattern;
+
+pub use super::passes::closed_loop_rates;
+
+/// The miniature of the variant with this index, whose keys take as much memory as on `server`.
+pub fn miniature<'a>(
+    plan: &Plan,
+    variant: usize,
+    setting: CacheSetting,
+    server: Option<ServerMemory>,
+    patterns: &'a [Pattern],
+) -> Miniature<'a> {
+    let variant = plan.variants.get(variant);
+    // Expired keys count in the memory even where they take no other key's room.
+    let limited = CacheSetting {
+        size: if setting.size == CacheSize::Unlimited {
+            CacheSize::Keys(1)
+        } else {
+            setting.size
+        },
+        ..setting
+    };
+    let mut room = room_for_keys(plan, variant, setting);
+    let mut reserved = 0;
+    if let CacheSize::Bytes { bytes, server } = &mut room.size {
+        reserved = bytes_for_commands(plan, *server).last().unwrap_or(0);
+        *bytes = bytes.saturating_sub(reserved);
+    }
+    Miniature {
+        patterns,
+        setting: room,
+        server,
+        empty_bytes: server.map_or(0, |server| empty_bytes(plan, variant, server) + reserved)
+            as f64,
+        cycle: variant.and_then(|variant| expire_cycle(plan, variant, limited, 1.0)),
+    }
+}
+
+/// Returns the recording of a simulation without requests, in which `complete` has given each variant its results.
+pub fn recording(
+    plan: &Plan,
+    settings: &[CacheSetting],
+    complete: &dyn Fn(usize, &mut Repetition),
+) -> Recording {
+    let nothing = vec![Vec::new(); plan.phases.len()];
+    let repetitions = settings.iter().enumerate().map(|(index, setting)| {
+        let mut repetition = to_recording::repetition(
+            plan,
+            &Default::default(),
+            index,
+            *setting,
+            1.0,
+            &nothing,
+            &[],
+        );
+        complete(index, &mut repetition);
+        repetition
+    });
+    to_recording::of_repetitions(plan.clone(), settings, 1.0, repetitions.collect(), None)
+}

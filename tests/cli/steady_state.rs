@@ -1,0 +1,60 @@
+//! Tests the ways to a steady state with equally popular keys, of which a warm cache hits the share that fits.
+
+use serde_json::Value;
+
+use crate::tool::Place;
+
+fn output(place: &Place, line: &str) -> Value {
+    let line = format!("{line} --out out --output-format json");
+    serde_json::from_str(&place.must_end(0, &line).stdout).unwrap()
+}
+
+#[track_caller]
+fn assert_hits(output: &Value, truth: f64, tolerance: f64) {
+    let metrics = output["metrics"]
+        .as_object()
+        .unwrap()
+        .values()
+        .next()
+        .unwrap();
+    let found = metrics["day.hit_ratio"].as_f64().unwrap();
+    assert!((found - truth).abs() < tolerance, "{found} for {truth}");
+}
+
+#[test]
+fn a_line_and_its_printed_workload_give_the_hit_ratio_of_500_million_keys() {
+    let place = Place::with("");
+    let line = "simulate --keys 500M --zipf 0";
+    let found = output(&place, &format!("{line} --capacity 200M"));
+    assert_hits(&found, 0.4, 0.005);
+    assert!(found["answer"].to_string().contains("--values 1kb"));
+    let printed = place.must_end(0, &format!("{line} --print-workload"));
+    std::fs::write(place.workload(), &printed.stdout).unwrap();
+    assert_hits(
+        &output(&place, "simulate workload.yaml --steady --capacity 200M"),
+        0.4,
+        0.005,
+    );
+}
+
+#[test]
+fn a_short_warm_up_is_named_first_and_an_automatic_one_is_long_enough() {
+    let answer = |command: &str, warm_up: &str| {
+        let reads = "keys: uniform, on_miss: set, pipeline: 16";
+        let place = Place::with(&format!(
+            "keys: 10k\nvalues: 1kb\npolicy: allkeys-lru\ncapacity: {{ keys: 6000 }}\nanswer: day.hit_ratio\n\
+             phases: [ read: {{ name: warm, warm_up: {warm_up}, {reads} }}, read: {{ name: day, count: 4k, {reads} }} ]"
+        ));
+        output(&place, &format!("{command} workload.yaml"))
+    };
+    for command in ["run", "simulate"] {
+        let short = answer(command, "true, count: 100")["answer"].to_string();
+        assert!(
+            short.starts_with("\"Not steady") && short.contains("about 60% once it is warm"),
+            "{short}"
+        );
+        let warm = answer(command, "auto");
+        assert_hits(&warm, 0.6, 0.03);
+        assert!(!warm["answer"].to_string().contains("Not steady"));
+    }
+}
