@@ -226,6 +226,7 @@ fn record(
         if method.is_steady || findings.as_ref().is_some_and(|findings| findings.is_steady) {
             let mut recording = computed::recording(method.caches(plan, settings))?;
             if findings.is_none() {
+                computed::check_writes(&recording)?;
                 computed::add_curves(method.caches(plan, settings), &mut recording);
             }
             Recording {

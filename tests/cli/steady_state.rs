@@ -28,6 +28,9 @@ fn a_line_and_its_printed_workload_give_the_hit_ratio_of_500_million_keys() {
     let found = output(&place, &format!("{line} --capacity 200M"));
     assert_hits(&found, 0.4, 0.005);
     assert!(found["answer"].to_string().contains("--values 1kb"));
+    place
+        .must_end(2, &format!("{line} --capacity 1gb --policy noeviction"))
+        .must_be(2, &["refuses writes"]);
     let printed = place.must_end(0, &format!("{line} --print-workload"));
     std::fs::write(place.workload(), &printed.stdout).unwrap();
     assert_hits(

@@ -143,6 +143,7 @@ pub(super) fn pattern(
         name: String::new(),
         options: Default::default(),
         usage: usage::of(group),
+        plain_deletes: usage::plain_deletes(group),
         saved_keys: group
             .iter()
             .filter(|stream| stream.is_saved)

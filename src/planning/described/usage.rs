@@ -61,6 +61,12 @@ pub(super) fn have_same_mix(stream: &Stream, other: &Stream) -> bool {
         .all(|(own, other)| (own - other).abs() < 0.01)
 }
 
+pub(super) fn plain_deletes(group: &[&Stream]) -> f64 {
+    let later = Vec::from_iter(group.iter().flat_map(|stream| &stream.later).copied());
+    let each = per_s(&later, |effect| (!is_touch(effect)).into()) / touches_per_s(&later);
+    if each.is_finite() { each } else { 0.0 }
+}
+
 pub(super) fn of(group: &[&Stream]) -> Usage {
     let later = Vec::from_iter(group.iter().flat_map(|stream| &stream.later).copied());
     let first = Vec::from_iter(group.iter().flat_map(|stream| &stream.first).copied());

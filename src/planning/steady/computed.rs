@@ -240,6 +240,24 @@ pub fn recording(caches: Caches<'_>) -> Result<Recording, SimulateError> {
     Ok(recording)
 }
 
+/// # Errors
+///
+/// When a cache refuses writes. Its hit ratio then depends on which keys came first.
+pub fn check_writes(recording: &Recording) -> Result<(), SimulateError> {
+    match recording
+        .variants
+        .iter()
+        .find(|variant| variant.steady_state().is_none())
+    {
+        Some(variant) => Err(SimulateError::Directive(format!(
+            "the cache `{}` fills up with keys that it may not evict and then refuses writes, so no steady state is computed; \
+ choose a policy such as allkeys-lru or a larger --capacity, or simulate a workload file without --steady",
+            variant.label
+        ))),
+        None => Ok(()),
+    }
+}
+
 /// Without a `steady` state, the cache refuses writes.
 fn complete(
     repetition: &mut Repetition,

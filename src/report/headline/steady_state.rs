@@ -193,9 +193,15 @@ fn tell_unsteady(run: &Run<'_>, draft: &mut Draft) -> Option<()> {
     if names_memory || !is_about_hits {
         draft.cite_derived("warm memory", &memory, format::bytes);
     }
-    draft.add(
-        "A phase with `warm_up: auto` waits for that, and `simulate --steady` computes it."
-            .to_owned(),
-    );
+    draft.add(advice(run).to_owned());
     Some(())
+}
+
+fn advice(run: &Run<'_>) -> &'static str {
+    match run.plan.phases.iter().any(|phase| phase.lasts_until_steady) {
+        true => "Measure for longer, or compute the steady state with `simulate --steady`.",
+        false => {
+            "A phase with `warm_up: auto` waits for that, and `simulate --steady` computes it."
+        }
+    }
 }

@@ -66,3 +66,21 @@ fn a_key_that_fits_misses_once_in_its_ttl_and_the_wait_for_its_next_read() {
         NeverSteady::RefusesWrites
     );
 }
+
+/// Each key is stored or deleted every 5,000 s, and 98% of them have been after 3.9 times as long.
+#[test]
+fn keys_that_are_rarely_stored_take_many_passes_to_get_warm() {
+    for sequence_jitter in [None, Some(0.0)] {
+        let usage = Usage {
+            stores: 0.1,
+            deletes: 0.1,
+            sequence_jitter,
+            ..Usage::default()
+        };
+        assert_near(
+            steady("allkeys-lru", 200_000_000, usage).unwrap().warm_s,
+            20_000.0,
+            0.25,
+        );
+    }
+}

@@ -34,34 +34,25 @@ fn sum(patterns: &[Pattern], figure: impl Fn(&Pattern, Class) -> f64) -> f64 {
 
 /// The keys and the misses per second of a class, so many seconds after the start of a cache that has evicted nothing.
 fn after(class: Class, usage: Usage, seconds: f64) -> [f64; 2] {
-    // Lookups that store nothing would keep a key in an LRU cache, but do not bring it in.
-    let storing = usage.stores.max(1e-9);
-    let [keys, misses] = match class.deaths_per_s > 0.0
-        || usage.ttl_s < seconds
-        || usage.sequence_jitter.is_some()
-    {
-        true => return class.keys_and_misses(usage, seconds),
-        false => Class {
-            touches_per_s: class.touches_per_s * storing,
-            ..class
-        }
-        .keys_and_misses(
-            Usage {
-                stores: 1.0,
-                renews: (usage.renews / storing).min(1.0),
-                deletes: usage.deletes / storing,
-                ..usage
-            },
-            seconds,
-        ),
-    };
-    [keys, misses / storing]
+    let is_filled_in_one_pass = usage.sequence_jitter.is_some() && usage.stores >= 1.0;
+    if class.deaths_per_s > 0.0 || usage.ttl_s < seconds || is_filled_in_one_pass {
+        return class.keys_and_misses(usage, seconds);
+    }
+    // A key forgets the empty start with its first store or delete.
+    let changes = (usage.stores + usage.deletes).max(1e-9);
+    let present = usage.stores / changes * -(-class.touches_per_s * changes * seconds).exp_m1();
+    [
+        class.keys * present,
+        class.keys * class.touches_per_s * usage.reads * (1.0 - present),
+    ]
 }
 
 /// The time until a cache has nearly the memory with which LRU evicts after `age_s`.
 pub(super) fn fill_s(patterns: &[Pattern], age_s: f64) -> f64 {
     let bytes = sum(patterns, |pattern, class| {
-        pattern.shape.memory_bytes * class.keys_and_misses(pattern.usage, age_s)[0]
+        pattern.shape.memory_bytes
+            * class.keys_and_misses(pattern.usage, age_s)[0]
+                .min(after(class, pattern.usage, FOREVER_S)[0])
     });
     shortest_s(|seconds| {
         sum(patterns, |pattern, class| {

@@ -41,6 +41,8 @@ pub struct DescribedPattern {
     pub options: PatternOptions,
     pub usage: Usage,
     pub classes: Vec<Class>,
+    /// The deletes that are no touch themselves, as `GETDEL` is, for each touch.
+    pub plain_deletes: f64,
     /// The keys that are there whatever the classes say, because the workload has saved them at its start.
     pub saved_keys: u64,
     /// Those that it stores at one time, even if they expire or are deleted later.
@@ -64,7 +66,7 @@ impl DescribedPattern {
 
     fn requests_per_s(&self) -> f64 {
         self.sum(|class| {
-            class.all_touches_per_s() + class.keys * class.touches_per_s * self.usage.deletes
+            class.all_touches_per_s() + class.keys * class.touches_per_s * self.plain_deletes
         })
     }
 

@@ -240,8 +240,20 @@ pub fn plan_differences(first: &Plan, other: &Plan) -> Vec<Difference> {
     of_each_plan(first, other, of_plans)
 }
 
+/// The length of an automatic warm-up follows from other settings, so it is no difference of its own.
+fn with_warm_ups_of(other: &Plan, mut plan: Plan) -> Plan {
+    for (own, other) in plan.phases.iter_mut().zip(&other.phases) {
+        if (own.lasts_until_steady || other.lasts_until_steady)
+            && let Some((own, other)) = own.load_mut().zip(other.load())
+        {
+            own.until = other.until;
+        }
+    }
+    plan
+}
+
 fn of_plans(first: &Plan, other: &Plan) -> Vec<Difference> {
-    let mut found = workload(first, other);
+    let mut found = workload(&with_warm_ups_of(other, first.clone()), other);
     if first.seed != other.seed {
         found.push(Difference {
             aspect: Aspect::Seed,

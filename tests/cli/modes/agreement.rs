@@ -123,7 +123,8 @@ fn figures(command: &str, yaml: &str) -> [f64; 3] {
 
 fn compare(seed: u64) {
     let drawn = Drawn::new(seed);
-    let [roomy_hit_ratio, all_bytes, all_keys] = figures("simulate", &drawn.yaml(1e9, 600));
+    // A cold key that only updates store takes 450 s on average to get into the cache.
+    let [roomy_hit_ratio, all_bytes, all_keys] = figures("simulate", &drawn.yaml(1e9, 1800));
     let yaml = drawn.yaml(0.75 * all_bytes, 60);
     let assert_near = |what: &str, found: f64, truth: f64, tolerance: f64| {
         assert!(
@@ -140,7 +141,7 @@ fn compare(seed: u64) {
         0.06 * run[2],
     );
 
-    let [tight_hit_ratio, ..] = figures("simulate", &drawn.yaml(0.75 * all_bytes, 600));
+    let [tight_hit_ratio, ..] = figures("simulate", &drawn.yaml(0.75 * all_bytes, 1800));
     let plan = answer("plan --traffic 1x", &yaml);
     for (cache, truth) in [
         ("order", roomy_hit_ratio),
@@ -180,4 +181,14 @@ fn a_few_workloads_mean_the_same_in_run_simulate_and_plan() {
 #[test]
 fn many_workloads_mean_the_same_in_run_simulate_and_plan() {
     (3..16).for_each(compare);
+}
+
+#[test]
+fn a_command_that_reads_and_deletes_is_one_request_in_a_plan() {
+    let yaml = "keys: 500\nphases: [ mix: { operations: { 'GETDEL {key}': 1, set: 1 }, keys: uniform, rate: 100/s, for: 1m } ]";
+    let plan = answer("plan --traffic 1x", yaml);
+    assert_eq!(
+        plan["basis"]["requests_per_s"].as_f64().unwrap().round() as u64,
+        100
+    );
 }
