@@ -137,8 +137,9 @@ impl Miniature<'_> {
     fn age_s(&self) -> f64 {
         let [least, most] = [1e-9, FOREVER_S].map(|age_s| self.need(&self.keys(age_s)));
         let room = self.room().min(least + 0.998 * (most - least));
-        // Just below the step at which a hash table would double.
-        shortest_s(|age_s| self.need(&self.keys(age_s)) >= room) * 0.999_99
+        // A full cache stays just below the step at which a hash table would double.
+        let below = if self.room() < most { 0.999_99 } else { 1.0 };
+        shortest_s(|age_s| self.need(&self.keys(age_s)) >= room) * below
     }
 
     /// The time in which the cache would get warm with LRU. This needs no simulation.
