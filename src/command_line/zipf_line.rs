@@ -9,7 +9,7 @@ use cachebench_model::stats::format;
 use cachebench_planning::steady::{Caches, computed};
 use cachebench_planning::zipf_share;
 use cachebench_simulator::miniature::{EXACT, ROUGH};
-use cachebench_simulator::{Policy, variants};
+use cachebench_simulator::{Policy, steady_caches, variants};
 use cachebench_support::input::BadInput;
 use cachebench_workload::{self as workload, Overrides};
 
@@ -238,7 +238,7 @@ impl Question {
         let policies = Vec::from_iter(
             policies
                 .iter()
-                .map(|policy| policy.name_on_servers().to_owned()),
+                .map(|policy| steady_caches::policy_name(*policy).to_owned()),
         );
         let (mut compared, mut command) =
             (Vec::new(), "cachebench simulate FILE --steady".to_owned());

@@ -51,7 +51,7 @@ impl Policy {
             })
     }
 
-    pub fn name_on_servers(self) -> &'static str {
+    pub(super) fn name_on_servers(self) -> &'static str {
         match self.name() {
             "lru" => "allkeys-lru-exact",
             "sieve" => "allkeys-sieve",
@@ -95,8 +95,7 @@ pub(super) const UNLIMITED_BYTES: u64 = 1 << 50;
 
 impl CacheSize {
     /// The size as reports show it.
-    #[must_use]
-    pub fn reported(self) -> Self {
+    pub(super) fn reported(self) -> Self {
         match self {
             Self::Bytes {
                 bytes: UNLIMITED_BYTES,
@@ -106,7 +105,7 @@ impl CacheSize {
         }
     }
 
-    pub fn server(self) -> Option<ServerMemory> {
+    pub(super) fn server(self) -> Option<ServerMemory> {
         match self {
             Self::Bytes { server, .. } => server,
             Self::Keys(_) | Self::Unlimited => None,

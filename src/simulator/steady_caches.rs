@@ -2,10 +2,10 @@
 
 use super::caches::bytes_for_commands;
 use super::miniature::Miniature;
-use super::setting::{CacheSetting, CacheSize};
+use super::setting::{CacheSetting, CacheSize, Policy};
 use super::variants::expire_cycle;
 use super::{empty_bytes, room_for_keys, to_recording};
-use cachebench_model::plan::Plan;
+use cachebench_model::plan::{Capacity, Plan};
 use cachebench_model::recording::records::{Recording, Repetition};
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_sizing::model::Pattern;
@@ -67,4 +67,15 @@ pub fn recording(
         repetition
     });
     to_recording::of_repetitions(plan.clone(), settings, 1.0, repetitions.collect(), None)
+}
+
+/// Returns a size of the same server as `size`, or `None` if that is unlimited.
+pub fn resized(size: CacheSize, capacity: Capacity) -> Option<CacheSize> {
+    (size.reported() != CacheSize::Unlimited)
+        .then(|| super::variants::size(capacity, size.server()))
+}
+
+/// The name of a policy in a workload. As a method, this would be part of the public interface.
+pub fn policy_name(policy: Policy) -> &'static str {
+    policy.name_on_servers()
 }

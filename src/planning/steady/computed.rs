@@ -8,9 +8,7 @@ use cachebench_model::plan::{Capacity, Expectation, Plan};
 use cachebench_model::recording::records::{Reads, Recording, Repetition, Sample, reads_by_space};
 use cachebench_model::recording::steady_state::Relation;
 use cachebench_simulator::miniature::{EXACT, NeverSteady, ROUGH, Steady};
-use cachebench_simulator::{
-    CacheSetting, CacheSize, Policy, SimulateError, steady_caches, variants,
-};
+use cachebench_simulator::{CacheSetting, CacheSize, Policy, SimulateError, steady_caches};
 
 /// A curve has so many sizes, each half of the next.
 const SIZES: u32 = 8;
@@ -129,8 +127,7 @@ pub fn add_curves(caches: Caches<'_>, recording: &mut Recording) {
                 .iter()
                 .filter(|other| other.policy == setting.policy)
         };
-        if same_policy().next() != Some(&setting) || setting.size.reported() == CacheSize::Unlimited
-        {
+        if same_policy().next() != Some(&setting) {
             return None;
         }
         let traffic = traffic(caches, variant).ok()?;
@@ -138,7 +135,7 @@ pub fn add_curves(caches: Caches<'_>, recording: &mut Recording) {
             let (Capacity::Keys(amount) | Capacity::Bytes(amount)) = capacity else {
                 return None;
             };
-            let size = variants::size(capacity, setting.size.server());
+            let size = steady_caches::resized(setting.size, capacity)?;
             same_policy()
                 .all(|known| known.size != size)
                 .then_some(())?;

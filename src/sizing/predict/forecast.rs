@@ -353,7 +353,12 @@ impl Predictor {
         for (row, (age, living)) in forecast.ages.iter().zip(living).enumerate() {
             let expiring = forecast.patterns.iter().map(|rows| rows[row].expiring);
             let waiting = expired::waiting(expiring, living.median(), age * sampled_eviction_age());
-            for (rows, keys) in forecast.patterns.iter_mut().zip(waiting) {
+            for (place, (rows, mut keys)) in forecast.patterns.iter_mut().zip(waiting).enumerate() {
+                // Expired keys are among those that a workload has saved, not beside them.
+                let absent = self.fitted.patterns[place].loaded_keys - rows[row].keys.median();
+                if self.fitted.patterns[place].loaded_keys > 0.0 && absent > -0.5 {
+                    keys = keys.min(absent.max(0.0));
+                }
                 rows[row].expired = Members::all(keys);
                 rows[row].keys.add_scaled(1.0, &Members::all(keys));
             }

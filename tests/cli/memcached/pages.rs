@@ -73,9 +73,9 @@ fn no_page_is_moved_while_a_slow_client_reads_a_key_of_others() {
     };
     write_theirs(&server, 1, 100_000);
     let mut reader = TcpStream::connect(("127.0.0.1", server.port)).unwrap();
-    reader
-        .write_all("get theirs-0\r\n".repeat(1000).as_bytes())
-        .unwrap();
+    // Between separate commands, the server can wait for a full socket without holding any reply.
+    let command = format!("get{}\r\n", " theirs-0".repeat(200));
+    reader.write_all(command.as_bytes()).unwrap();
     wait_until("the server holds replies back", || {
         server.stat("response_obj_count") > 1
     });
