@@ -18,6 +18,8 @@ use cachebench_traces::Traces;
 /// A simulation ends without a result if the replies of one cache exceed this, or if all caches together hold values with half as much.
 /// The number of requests alone does not limit the work, because collections can grow.
 const BYTES_MAX: u64 = 2 << 30;
+/// How often the memory is checked for a peak. A prime number does not fall into step with waves of expiry.
+const PEAK_CHECKS: f64 = 61.0;
 
 /// A plan whose phases from `first_measured` on run together for `seconds`.
 pub struct LongRun<'a> {
@@ -46,7 +48,7 @@ impl LongRun<'_> {
         }
         Some(
             caches
-                .iter()
+                .into_iter()
                 .map(|cache| cache.result(self.share, self.seconds / 2.0))
                 .collect(),
         )
@@ -75,6 +77,9 @@ impl LongRun<'_> {
             counted: vec![SimulatedPattern::default(); 1 << u8::BITS],
             halfway_ms: u64::MAX,
             halfway_bytes: None,
+            check_period_ms: (500.0 * self.seconds / PEAK_CHECKS) as u64,
+            next_check_ms: 0,
+            peak_bytes: 0,
         })
     }
 
@@ -113,11 +118,10 @@ impl LongRun<'_> {
         let mut steps = PlanSteps::chunk(self.plan, &traces, KeySampling::new(1.0)).ok()?;
         let mut reader = PlanSteps::new(self.plan, &traces, sizes);
         reader.requested = KeySampling::new(self.share);
-        let mut executors = Vec::from_iter(
-            caches
-                .iter()
-                .map(|_| Executor::new(Some(self.server), &self.plan.directives)),
-        );
+        let mut executors: Vec<_> = caches
+            .iter()
+            .map(|_| Executor::new(Some(self.server), &self.plan.directives))
+            .collect();
         while let Some(phase) = reader.next_turn().ok()? {
             while reader.read(&mut steps).ok()? {
                 let mut held_bytes = 0;
@@ -147,10 +151,13 @@ struct Measured {
     cache: SimulatedCache,
     /// For each key.
     pattern_of: Vec<u8>,
-    /// Its rates are still counts.
+    /// The misses and evictions are totals here. The keys and bytes are those at the peak of the second half.
     counted: Vec<SimulatedPattern>,
     halfway_ms: u64,
     halfway_bytes: Option<u64>,
+    check_period_ms: u64,
+    next_check_ms: u64,
+    peak_bytes: u64,
 }
 
 impl Measured {
@@ -174,18 +181,33 @@ impl Measured {
         self.counted_for(key).misses_per_s += f64::from(self.halfway_bytes.is_some());
     }
 
-    fn result(&self, share: f64, seconds: f64) -> SteadyCache {
+    /// Keys that were stored together expire together, so the last moment can have far fewer keys than must fit.
+    fn check_peak(&mut self) {
         let counts = self.cache.counts();
-        let mut patterns = self.counted.clone();
-        for (key, bytes) in self.cache.stored() {
-            let pattern = &mut patterns[usize::from(self.pattern_of[key as usize])];
-            pattern.keys += 1.0 / share;
-            pattern.bytes +=
-                (f64::from(bytes) + counts.table_bytes as f64 / counts.keys as f64) / share;
+        if counts.used_bytes <= self.peak_bytes {
+            return;
         }
+        self.peak_bytes = counts.used_bytes;
+        for pattern in &mut self.counted {
+            pattern.keys = 0.0;
+            pattern.bytes = 0.0;
+        }
+        for (key, bytes) in self.cache.stored() {
+            let pattern = &mut self.counted[usize::from(self.pattern_of[key as usize])];
+            pattern.keys += 1.0;
+            pattern.bytes += f64::from(bytes) + counts.table_bytes as f64 / counts.keys as f64;
+        }
+    }
+
+    fn result(mut self, share: f64, seconds: f64) -> SteadyCache {
+        self.check_peak();
+        let counts = self.cache.counts();
+        let mut patterns = self.counted;
         // The cache does not tell whether a key that has left was evicted or has expired.
         let evicted_share = counts.evicted as f64 / (counts.evicted + counts.expired).max(1) as f64;
         for pattern in &mut patterns {
+            pattern.keys /= share;
+            pattern.bytes /= share;
             pattern.misses_per_s /= share * seconds;
             pattern.evicted_per_s *= evicted_share / (share * seconds);
         }
@@ -206,8 +228,11 @@ impl Holder for Measured {
 
     fn advance_to(&mut self, now_ms: u64) {
         self.cache.advance_to(now_ms);
-        if now_ms > self.halfway_ms && self.halfway_bytes.is_none() {
-            self.halfway_bytes = Some(self.cache.counts().used_bytes);
+        if now_ms > self.halfway_ms.max(self.next_check_ms) {
+            self.halfway_bytes
+                .get_or_insert(self.cache.counts().used_bytes);
+            self.next_check_ms = now_ms + self.check_period_ms;
+            self.check_peak();
         }
     }
 

@@ -18,6 +18,8 @@ use cachebench_sizing::fit::simulation::{Simulator, SteadyCache, Unsettled};
 
 /// The sizes of the caches as shares of the unlimited one. Skewed traffic needs the small ones, and a sequence the large ones.
 const SIZES: [f64; 9] = [0.03, 0.1, 0.2, 0.35, 0.5, 0.65, 0.8, 0.9, 0.97];
+/// More sizes are added between two caches whose misses differ by more than this share of the smallest cache's.
+const MISSES_STEP: f64 = 0.1;
 /// The first attempt has at least so many requests for each key and in all, and lasts so many TTLs.
 const REQUESTS_PER_KEY: f64 = 30.0;
 const REQUESTS_MIN: f64 = 20_000.0;
@@ -50,7 +52,7 @@ pub(super) struct WorkloadSimulator {
     keys: f64,
     longest_ttl_s: f64,
     executes: bool,
-    has_births: bool,
+    has_new_keys: bool,
     /// The most requests that a cache gets, and that are drawn for it.
     simulated_max: f64,
     drawn_max: f64,
@@ -61,6 +63,23 @@ pub(super) struct WorkloadSimulator {
 fn scatter(cache: &SteadyCache) -> f64 {
     let keys: f64 = cache.patterns.iter().map(|pattern| pattern.keys).sum();
     2.0 / keys.max(100.0).sqrt()
+}
+
+fn still_changing(cache: SteadyCache, simulated_s: f64) -> Unsettled {
+    let reason = format!(
+        "after {} of simulated traffic its memory still {} by {} a minute",
+        format::long_seconds(simulated_s.ceil()),
+        if cache.gained_bytes > 0.0 {
+            "grows"
+        } else {
+            "shrinks"
+        },
+        format::redis_memory(60.0 * cache.gained_bytes.abs() / (simulated_s / 2.0))
+    );
+    Unsettled {
+        reason,
+        cache: Some(cache),
+    }
 }
 
 impl WorkloadSimulator {
@@ -129,7 +148,7 @@ impl WorkloadSimulator {
                 .filter(|ttl_s| ttl_s.is_finite())
                 .fold(0.0, f64::max),
             executes,
-            has_births: streams.all.iter().any(|stream| !stream.first.is_empty()),
+            has_new_keys: streams.all.iter().any(|stream| !stream.first.is_empty()),
             simulated_max,
             drawn_max: (simulated_max * fewest / SAMPLED_KEYS_MIN).clamp(simulated_max, DRAWN_MAX),
             known: RefCell::default(),
@@ -175,7 +194,7 @@ impl WorkloadSimulator {
             cache,
         };
         let affordable = self.drawn_max - self.earlier_requests;
-        if self.has_births {
+        if self.has_new_keys {
             return Err(Unsettled {
                 reason: "a longer simulation would run out of names for its `new` keys".to_owned(),
                 cache: None,
@@ -207,34 +226,42 @@ impl WorkloadSimulator {
         while cache.gained_bytes.abs() > steady.max(scatter(&cache)) * cache.bytes() {
             let more = (4.0 * requests).min(affordable);
             let Some(later) = (more > requests).then(|| unlimited(more)).flatten() else {
-                let half_s = requests / (factor * self.per_s) / 2.0;
-                let reason = format!(
-                    "after {} of simulated traffic its memory still {} by {} a minute",
-                    format::long_seconds((2.0 * half_s).ceil()),
-                    if cache.gained_bytes > 0.0 {
-                        "grows"
-                    } else {
-                        "shrinks"
-                    },
-                    format::redis_memory(60.0 * cache.gained_bytes.abs() / half_s)
-                );
-                return Err(Unsettled {
-                    reason,
-                    cache: Some(cache),
-                });
+                return Err(still_changing(cache, requests / (factor * self.per_s)));
             };
             (requests, cache) = (more, later);
         }
-        match self.run(
-            factor,
-            requests,
-            policy,
-            &SIZES.map(|share| share * cache.bytes()),
-        ) {
-            Some(limited) => Ok([limited, vec![cache]].concat()),
-            None => Err(too_long(Some(cache))),
+        let limited = |sizes: &[f64]| {
+            self.run(factor, requests, policy, sizes)
+                .ok_or_else(|| too_long(Some(cache.clone())))
+        };
+        let mut caches = limited(&SIZES.map(|share| share * cache.bytes()))?;
+        let more_sizes = sizes_at_cliffs(&caches, &cache);
+        if !more_sizes.is_empty() {
+            caches.extend(limited(&more_sizes)?);
+            caches.sort_by(|a, b| a.bytes().total_cmp(&b.bytes()));
         }
+        caches.push(cache);
+        Ok(caches)
     }
+}
+
+/// Returns sizes between those of the caches where the misses fall steeply, as they do when a sequence begins to fit.
+fn sizes_at_cliffs(limited: &[SteadyCache], unlimited: &SteadyCache) -> Vec<f64> {
+    let mut sizes = Vec::new();
+    let most_misses = limited
+        .iter()
+        .map(SteadyCache::misses_per_s)
+        .fold(f64::MIN_POSITIVE, f64::max);
+    for (smaller, larger) in limited
+        .iter()
+        .zip(limited.iter().skip(1).chain([unlimited]))
+    {
+        let steps =
+            ((smaller.misses_per_s() - larger.misses_per_s()) / (MISSES_STEP * most_misses)).ceil();
+        let step_bytes = (larger.bytes() - smaller.bytes()) / steps;
+        sizes.extend((1..steps as u32).map(|step| smaller.bytes() + f64::from(step) * step_bytes));
+    }
+    sizes
 }
 
 /// Returns `plan` up to the phase `last`, without the work that changes no key.
@@ -255,5 +282,27 @@ impl Simulator for WorkloadSimulator {
             .entry((factor.to_bits(), policy.to_owned()))
             .or_insert_with(|| self.settle(factor, policy))
             .clone()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sizes_are_added_only_where_the_misses_fall_steeply() {
+        let cache = |bytes, misses_per_s| SteadyCache {
+            patterns: vec![cachebench_sizing::fit::simulation::SimulatedPattern {
+                bytes,
+                misses_per_s,
+                ..Default::default()
+            }],
+            ..SteadyCache::default()
+        };
+        let limited = [cache(100.0, 100.0), cache(200.0, 98.0), cache(300.0, 60.0)];
+        assert_eq!(
+            sizes_at_cliffs(&limited, &cache(400.0, 60.0)),
+            [225.0, 250.0, 275.0]
+        );
     }
 }

@@ -329,3 +329,12 @@ fn a_slower_phase_with_more_keys_leaves_the_plan_undecided() {
     assert_eq!(details.verdict, Some(Verdict::Undecided));
     assert!(details.caveat.unwrap().contains("`wide` reads more"));
 }
+
+#[test]
+fn keys_that_expire_in_waves_are_planned_at_their_peak() {
+    // All 4,000 keys are stored in 20 s. They expire after 21 s, just after they were read again, and return a pass later.
+    let planned = plan_of(
+        "keys: { count: 4000, ttl: 21s }\nphases: [ read: { on_miss: set, rate: 200/s, for: 10m } ]",
+    );
+    assert_near(planned.answer.basis.keys as f64, 4000.0, 0.05);
+}

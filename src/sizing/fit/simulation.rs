@@ -20,6 +20,13 @@ pub struct SteadyCache {
 }
 
 impl SteadyCache {
+    pub fn misses_per_s(&self) -> f64 {
+        self.patterns
+            .iter()
+            .map(|pattern| pattern.misses_per_s)
+            .sum()
+    }
+
     pub fn bytes(&self) -> f64 {
         self.patterns.iter().map(|pattern| pattern.bytes).sum()
     }

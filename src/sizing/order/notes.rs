@@ -253,7 +253,8 @@ fn first_evictions(situation: &Situation<'_>, details: &Details) -> Option<Strin
 
 fn other_policy(situation: &Situation<'_>, outcome: &Outcome) -> Option<String> {
     let policy = &outcome.scenario().policy;
-    (policy.differs_from_lru() && can_simulate(situation.predictor.replay, policy)).then(|| {
+    let predictor = situation.predictor;
+    (policy.differs_from_lru() && predictor.simulated.is_none() && can_simulate(predictor.replay, policy)).then(|| {
         format!(
             "The hit ratios include how `{}` differs from LRU in a simulation with its default settings. The start of the sale and \
              the memory of each pattern are computed for LRU.",

@@ -30,10 +30,12 @@ impl Simulated {
     ) -> Result<(Vec<SteadyCache>, f64), Unsettled> {
         let is_near_sale =
             (scenario.factor / self.sale_factor).ln().abs() < scenario.factor.ln().abs();
-        let factor = match is_near_sale {
-            _ if self.is_per_visitor => 1.0,
-            true => busier * self.sale_factor,
-            false => busier,
+        let factor = if self.is_per_visitor {
+            1.0
+        } else if is_near_sale {
+            busier * self.sale_factor
+        } else {
+            busier
         };
         Ok((
             self.simulator
@@ -41,6 +43,33 @@ impl Simulated {
             factor,
         ))
     }
+}
+
+/// Gives each simulated cache a row, because the ages are too coarse for a cliff. Returns each row's share of the unlimited cache.
+fn add_rows(
+    forecast: &mut Forecast,
+    simulated_shares: impl Iterator<Item = f64>,
+) -> Option<Vec<f64>> {
+    let keys = forecast.sum(|row| &row.keys, Members::ZERO, |_| true);
+    let all_keys = keys.last()?.median();
+    let mut shares: Vec<f64> = keys
+        .iter()
+        .map(|keys| (keys.median() / all_keys).min(1.0))
+        .collect();
+    for share in simulated_shares {
+        let row = shares.partition_point(|other| *other < share);
+        if row == 0 || share >= 1.0 {
+            continue;
+        }
+        shares.insert(row, share);
+        forecast.ages.insert(row, forecast.ages[row - 1]);
+        forecast.memory.insert(row, forecast.memory[row]);
+        forecast.policy_effects.insert(row, 0.0);
+        for rows in &mut forecast.patterns {
+            rows.insert(row, rows[row]);
+        }
+    }
+    Some(shares)
 }
 
 impl Predictor {
@@ -129,10 +158,12 @@ impl Predictor {
                 ..SteadyCache::default()
             },
         );
-        let sizes = Vec::from_iter(caches.iter().map(SteadyCache::bytes));
-        let keys = forecast.sum(|row| &row.keys, Members::ZERO, |_| true);
-        for (age, own) in keys.iter().enumerate() {
-            let share = (own.median() / keys.last()?.median()).min(1.0);
+        let sizes: Vec<f64> = caches.iter().map(SteadyCache::bytes).collect();
+        let shares = add_rows(
+            forecast,
+            sizes.iter().map(|bytes| bytes / unlimited.bytes()),
+        )?;
+        for (age, share) in shares.into_iter().enumerate() {
             let bytes = share * unlimited.bytes();
             let larger = (1..sizes.len())
                 .find(|cache| share < 1.0 && sizes[*cache] > bytes)
