@@ -184,12 +184,13 @@ fn of_plan(arguments: &Arguments, plan: Plan, assumptions: Vec<String>) -> anyho
         if !method.is_steady {
             needs::check_caps(&plan, 0).map_err(BadInput)?;
         }
-        let (settings, findings) = match is_as_written {
-            true => (
+        let (settings, findings) = if is_as_written {
+            (
                 variants::of_workload(&plan, server).map_err(BadInput::from)?,
                 None,
-            ),
-            false => arguments.caches(&mut plan, method)?,
+            )
+        } else {
+            arguments.caches(&mut plan, method)?
         };
         if has_one_load && !method.is_steady {
             arguments.warn_of_unused_server(&settings, findings.is_some());
@@ -341,14 +342,13 @@ fn save_and_print(recording: &Recording, arguments: &Arguments) -> anyhow::Resul
     let caches = RangedCache::all(recording);
     let answer = report::headline::of(recording).text();
     let memory_note = report::whose_bytes::note(recording);
-    let report = match arguments.is_workload() {
-        true => report::describe(recording, &Figures::new(recording), None),
-        false => {
-            let mut report = simulation.describe(&answer, memory_note, &caches);
-            (report.sections).push(report::policy_names::section(recording));
-            (report.sections).push(report::replayed_log::section(recording));
-            report
-        }
+    let report = if arguments.is_workload() {
+        report::describe(recording, &Figures::new(recording), None)
+    } else {
+        let mut report = simulation.describe(&answer, memory_note, &caches);
+        (report.sections).push(report::policy_names::section(recording));
+        (report.sections).push(report::replayed_log::section(recording));
+        report
     };
     let report = report::key_patterns::added_to(report, &key_patterns);
     let written = super::report::describe_files(folder, &files);
@@ -468,13 +468,14 @@ impl Arguments {
         plan: &mut Plan,
         method: Method,
     ) -> anyhow::Result<(Vec<CacheSetting>, Option<Findings>)> {
-        let (policies, mut sizes, traces) = (self.policies()?, self.sizes()?, self.trace.traces());
+        let policies = self.policies()?;
+        let mut sizes = self.sizes()?;
+        let traces = self.trace.traces();
         let with = |plan: &mut Plan, sizes: &[Capacity]| {
-            let sizes = Vec::from_iter(
-                sizes
-                    .iter()
-                    .map(|size| variants::size(*size, method.server)),
-            );
+            let sizes: Vec<_> = sizes
+                .iter()
+                .map(|size| variants::size(*size, method.server))
+                .collect();
             Ok(
                 variants::choose(plan, traces, method.server, &policies, &sizes, method.share)
                     .map_err(BadInput::from)?,

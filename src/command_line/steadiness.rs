@@ -19,7 +19,7 @@ fn answered(recording: &Recording) -> Option<Answered> {
     let plan = &recording.plan;
     let headline = unsteady::applies(recording).then(|| headline::of(recording))?;
     let deciding = headline.series.first().and_then(|series| series.metric);
-    let metrics = Vec::from_iter(plan.answer_metrics().chain(deciding));
+    let metrics: Vec<_> = plan.answer_metrics().chain(deciding).collect();
     let of_hits = metrics.iter().filter_map(|metric| match metric {
         AnyMetric::Phase(phase, _, PhaseMeasure::HitRatio | PhaseMeasure::Misses) => Some(*phase),
         _ => None,
@@ -76,35 +76,37 @@ pub(super) fn judge_run(recording: &mut Recording, plan: &Plan) {
     let Some(answered) = answered(recording).filter(|_| recording.parts.is_empty()) else {
         return;
     };
-    let all = Vec::from_iter((0..recording.variants.len()).map(|variant| {
-        let own = plan.of_variant(variant);
-        let shown = recording.server_of(&recording.variants[variant].label);
-        let server = Some(if is_embedded(own) {
-            ServerMemory::Embedded
-        } else {
-            ServerMemory::closest(&shown.name, &shown.version)
-        });
-        let mut settings = variants::of_workload(own, server).ok()?;
-        let setting = settings.get_mut(variant)?;
-        // What the workload leaves open is as the server has shown it.
-        if let (None, Some(policy)) = (
-            directive(own, own.variants.get(variant)?, POLICY),
-            shown.configuration.get(POLICY),
-        ) {
-            setting.policy = Policy::named(policy).ok()?;
-        }
-        if let (Capacity::AsConfigured, bytes @ 1..) = (
-            own.capacity,
-            recording.variants[variant]
-                .repetitions
-                .first()?
-                .maxmemory_bytes,
-        ) && own.target.is_external()
-        {
-            setting.size = variants::size(Capacity::Bytes(bytes), server);
-        }
-        Some((own, settings, server))
-    }));
+    let all: Vec<_> = (0..recording.variants.len())
+        .map(|variant| {
+            let own = plan.of_variant(variant);
+            let shown = recording.server_of(&recording.variants[variant].label);
+            let server = Some(if is_embedded(own) {
+                ServerMemory::Embedded
+            } else {
+                ServerMemory::closest(&shown.name, &shown.version)
+            });
+            let mut settings = variants::of_workload(own, server).ok()?;
+            let setting = settings.get_mut(variant)?;
+            // What the workload leaves open is as the server has shown it.
+            if let (None, Some(policy)) = (
+                directive(own, own.variants.get(variant)?, POLICY),
+                shown.configuration.get(POLICY),
+            ) {
+                setting.policy = Policy::named(policy).ok()?;
+            }
+            if let (Capacity::AsConfigured, bytes @ 1..) = (
+                own.capacity,
+                recording.variants[variant]
+                    .repetitions
+                    .first()?
+                    .maxmemory_bytes,
+            ) && own.target.is_external()
+            {
+                setting.size = variants::size(Capacity::Bytes(bytes), server);
+            }
+            Some((own, settings, server))
+        })
+        .collect();
     unsteady::mark(recording, answered, |variant| {
         let (plan, settings, server) = all.get(variant)?.as_ref()?;
         Some((

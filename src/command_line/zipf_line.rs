@@ -185,11 +185,11 @@ impl Question {
             compared.push(format!("ttl: [{}]", self.ttls.join(", ")));
         }
         if self.exponents.len() > 1 {
-            let all = Vec::from_iter(
-                self.exponents
-                    .iter()
-                    .map(|exponent| format!("zipf {exponent}: {}", distribution(exponent))),
-            );
+            let all: Vec<_> = self
+                .exponents
+                .iter()
+                .map(|exponent| format!("zipf {exponent}: {}", distribution(exponent)))
+                .collect();
             compared.push(format!("keys.item.distribution: {{ {} }}", all.join(", ")));
         }
         let mut lines = vec![
@@ -235,13 +235,12 @@ impl Question {
         sizes: &[String],
         objectives: &[String],
     ) -> String {
-        let policies = Vec::from_iter(
-            policies
-                .iter()
-                .map(|policy| steady_caches::policy_name(*policy).to_owned()),
-        );
-        let (mut compared, mut command) =
-            (Vec::new(), "cachebench simulate FILE --steady".to_owned());
+        let policies: Vec<_> = policies
+            .iter()
+            .map(|policy| steady_caches::policy_name(*policy).to_owned())
+            .collect();
+        let mut compared = Vec::new();
+        let mut command = "cachebench simulate FILE --steady".to_owned();
         for (name, values) in [("policy", &policies[..]), ("capacity", sizes)]
             .into_iter()
             .filter(|(_, values)| !values.is_empty())
@@ -302,7 +301,8 @@ impl Question {
                 format::percent(least)
             )).into());
         }
-        let (mut low, mut high) = (0.0, EXPONENT_MAX);
+        let mut low = 0.0;
+        let mut high = EXPONENT_MAX;
         while high - low > 0.002 {
             let middle = f64::midpoint(low, high);
             *(if with(middle, if high - low > 0.01 { ROUGH } else { EXACT })? < hit_ratio {

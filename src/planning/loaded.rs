@@ -115,7 +115,8 @@ impl Loaded {
         let converted = described::convert(plan, self.server, &self.rules, self.given.requests_per_s)
         .ok_or_else(|| BadInput("the workload has 0 reads and stores no keys; add a phase such as `read: { on_miss: set }`".to_owned()))?;
         if let Some(capture) = self.sampled.capture.take() {
-            let (sample, given) = (&capture.sample, &mut self.given);
+            let sample = &capture.sample;
+            let given = &mut self.given;
             given.hit_ratio = given.hit_ratio.or(sample.hit_ratio);
             given.maxmemory_bytes = given.maxmemory_bytes.or(sample.maxmemory_bytes);
             given.policy = given
@@ -135,13 +136,12 @@ impl Loaded {
             self.doubts
                 .push("the sizes of the collections are unknown".to_owned());
         }
-        let patterns = Vec::from_iter(
-            converted
-                .workload
-                .patterns
-                .iter()
-                .map(|pattern| pattern.name.clone()),
-        );
+        let patterns: Vec<_> = converted
+            .workload
+            .patterns
+            .iter()
+            .map(|pattern| pattern.name.clone())
+            .collect();
         let groups = Groups::of_patterns(patterns.clone());
         self.sizes = self
             .sizes

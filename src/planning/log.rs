@@ -214,7 +214,8 @@ mod tests {
 
     /// Products are cached with one command. Search results, which nobody reads, are stored with `commands`.
     fn lfu_minus_lru(commands: &[&str]) -> f64 {
-        let (mut log, mut cached) = (String::new(), std::collections::HashSet::new());
+        let mut log = String::new();
+        let mut cached = std::collections::HashSet::new();
         for request in 0..6000_u64 {
             let product = cachebench_traffic::rng::mix(request) % 1000;
             let mut sent = vec![format!("GET product:{product}")];

@@ -289,12 +289,11 @@ impl Groups {
 
 /// Returns a function that gives the place of the longest pattern of a name. A pattern is that of a key space, or the glob of an option.
 pub(super) fn classifier(patterns: &[String]) -> impl Fn(&[u8]) -> u8 + use<> {
-    let mut globs = Vec::from_iter(
-        patterns
-            .iter()
-            .map(|name| [as_glob(name), name.clone().into_bytes()])
-            .zip(0..=u8::MAX),
-    );
+    let mut globs: Vec<_> = patterns
+        .iter()
+        .map(|name| [as_glob(name), name.clone().into_bytes()])
+        .zip(0..=u8::MAX)
+        .collect();
     globs.sort_by_key(|([_, name], _)| std::cmp::Reverse(name.len()));
     move |name| {
         let found = globs

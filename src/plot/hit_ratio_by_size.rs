@@ -217,8 +217,9 @@ fn lines<'a>(recording: &'a Recording, hits: Selector<'_>) -> (Vec<Line<'a>>, us
         let points = curve
             .map(|(size, hit_ratio)| (*size as f64, *hit_ratio))
             .chain([(size, hit_ratio)]);
-        let points =
-            Vec::from_iter(points.map(|(size, hit_ratio)| (size.log10(), Some(hit_ratio))));
+        let points: Vec<_> = points
+            .map(|(size, hit_ratio)| (size.log10(), Some(hit_ratio)))
+            .collect();
         let known = lines.iter().position(|line| line.policy == policy);
         match known.and_then(|known| lines.get_mut(known)) {
             Some(line) => line.points.extend(points),

@@ -357,8 +357,10 @@ fn methods(points: &[Point], recordings: &[(String, Recording)], metric: AnyMetr
 fn changes_between(values: &[f64], methods: &[usize]) -> Vec<ChangePoint> {
     let mut changes = Vec::new();
     for method in std::collections::BTreeSet::from_iter(methods) {
-        let own = Vec::from_iter((0..values.len()).filter(|index| methods[*index] == *method));
-        let found = change_points(&Vec::from_iter(own.iter().map(|index| values[*index])));
+        let own: Vec<_> = (0..values.len())
+            .filter(|index| methods[*index] == *method)
+            .collect();
+        let found = change_points(&own.iter().map(|index| values[*index]).collect::<Vec<_>>());
         changes.extend(found.into_iter().map(|change| ChangePoint {
             index: own[change.index],
             ..change
@@ -764,12 +766,17 @@ events: [ { phase: mix, at: 7s, kill: master 1 } ]
 
     #[test]
     fn runs_that_were_measured_alike_are_compared_across_others() {
-        let values = Vec::from_iter((0..40).map(
-            |run| if run % 2 == 1 && run > 20 { 2.0 } else { 1.0 } + f64::from(run % 7) / 100.0,
-        ));
+        let values: Vec<_> = (0..40)
+            .map(
+                |run| if run % 2 == 1 && run > 20 { 2.0 } else { 1.0 } + f64::from(run % 7) / 100.0,
+            )
+            .collect();
         let changes = changes_between(&values, &[0, 1].repeat(20));
         assert_eq!(
-            Vec::from_iter(changes.iter().map(|change| change.index)),
+            changes
+                .iter()
+                .map(|change| change.index)
+                .collect::<Vec<_>>(),
             [21]
         );
     }

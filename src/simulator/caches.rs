@@ -156,9 +156,9 @@ pub(super) fn run(
         requests.expiry = None;
     }
     let mut turns = Vec::new();
-    let reserved = Vec::from_iter(
-        bytes_for_commands(plan, requests.sizes.server).map(|bytes| sampling.share_of(bytes)),
-    );
+    let reserved: Vec<_> = bytes_for_commands(plan, requests.sizes.server)
+        .map(|bytes| sampling.share_of(bytes))
+        .collect();
     while let Some(phase) = requests.next_turn().map_err(SimulateError::Trace)? {
         for cache in caches.iter_mut() {
             match cache {
@@ -222,7 +222,11 @@ fn lazy_freeing(plan: &Plan, requests: &PlanRequests<'_>, caches: &[Simulated]) 
         }
         _ => None,
     };
-    Vec::from_iter(caches.iter().find_map(warning))
+    caches
+        .iter()
+        .find_map(warning)
+        .into_iter()
+        .collect::<Vec<_>>()
 }
 
 fn must_part(requests: &PlanRequests<'_>, caches: &[Simulated]) -> bool {

@@ -117,7 +117,7 @@ impl KeyForms {
 
 /// The names of the keys in a command. One that the command uses in two ways appears twice.
 pub(super) fn named_keys(words: &[impl AsRef<[u8]>]) -> Vec<Vec<u8>> {
-    let words = Vec::from_iter(words.iter().map(|word| word.as_ref().to_vec()));
+    let words: Vec<_> = words.iter().map(|word| word.as_ref().to_vec()).collect();
     let command = Request {
         at_ns: 0,
         database: 0,
@@ -133,7 +133,7 @@ pub(super) fn named_keys(words: &[impl AsRef<[u8]>]) -> Vec<Vec<u8>> {
 }
 
 fn form_texts(operation: &Operation) -> Vec<String> {
-    let names = named_keys(&Vec::from_iter(operation.words.iter().flat_map(texts)));
+    let names = named_keys(&operation.words.iter().flat_map(texts).collect::<Vec<_>>());
     // Only the workload can tell the key of an unknown command.
     if names.is_empty() && operation.names_its_keys() && operation.effect != Effect::Other {
         return vec![NAME.to_string()];
@@ -161,7 +161,8 @@ fn random_names(operation: &Operation, form: &str, keys: u64) -> u64 {
 
 /// Returns the words of a command that `argument` stands for, with placeholders for the key.
 fn texts(argument: &Argument) -> Vec<Vec<u8>> {
-    let (key, value) = (NAME.to_string().into_bytes(), b"value".to_vec());
+    let key = NAME.to_string().into_bytes();
+    let value = b"value".to_vec();
     match argument {
         Argument::One(parts) => {
             let text: String = parts.iter().map(text).collect();

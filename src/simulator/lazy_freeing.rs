@@ -17,9 +17,10 @@ impl LazyFreeing {
         let own = directives
             .iter()
             .rfind(|one| one.name == "lazyfree-lazy-eviction");
-        match server == Some(ServerMemory::Valkey91) && own.is_none_or(|one| one.value != "no") {
-            true => Self::Unused,
-            false => Self::Off,
+        if server == Some(ServerMemory::Valkey91) && own.is_none_or(|one| one.value != "no") {
+            Self::Unused
+        } else {
+            Self::Off
         }
     }
 

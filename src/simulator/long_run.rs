@@ -55,7 +55,8 @@ impl LongRun<'_> {
     }
 
     fn cache(&self, policy: &str, bytes: f64) -> Option<Measured> {
-        let (variant, policy) = (self.plan.variants.first()?, Policy::named(policy).ok()?);
+        let variant = self.plan.variants.first()?;
+        let policy = Policy::named(policy).ok()?;
         let Policy::Eviction(eviction) = policy else {
             return None;
         };
@@ -92,7 +93,8 @@ impl LongRun<'_> {
     }
 
     fn request_whole_keys(&self, caches: &mut [Measured], sizes: ValueSizes) -> Option<()> {
-        let (traces, mut chunk) = (Traces::default(), Vec::new());
+        let traces = Traces::default();
+        let mut chunk = Vec::new();
         let mut requests = PlanRequests::new(self.plan, &traces, sizes);
         (requests.sampling, requests.expiry) = (KeySampling::new(self.share), None);
         requests.classify(Some(self.pattern_of));

@@ -161,14 +161,13 @@ impl<'a> Search<'a> {
         if self.steady_caches.is_some() {
             // A step from 10 to 11 would be far coarser than the result.
             let fifths = |pair: &[u64]| {
-                Vec::from_iter(
-                    (0..if 50 * (pair[1] - pair[0]) > pair[0] {
-                        5
-                    } else {
-                        1
-                    })
-                        .map(|part| pair[0] + (pair[1] - pair[0]) * part / 5),
-                )
+                (0..if 50 * (pair[1] - pair[0]) > pair[0] {
+                    5
+                } else {
+                    1
+                })
+                    .map(|part| pair[0] + (pair[1] - pair[0]) * part / 5)
+                    .collect::<Vec<_>>()
             };
             sizes = sizes.windows(2).flat_map(fifths).collect();
             sizes.dedup();

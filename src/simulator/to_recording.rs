@@ -43,7 +43,8 @@ pub(super) fn recording(
         .iter()
         .enumerate()
         .map(|(index, setting)| repetition(&plan, traces, index, *setting, share, phases, caches));
-    let (repetitions, rejected) = (repetitions.collect(), rejected(&plan, phases));
+    let repetitions = repetitions.collect();
+    let rejected = rejected(&plan, phases);
     let mut recording = of_repetitions(plan, settings, share, repetitions, rejected);
     recording.warnings.splice(..0, remarks);
     recording.masked()

@@ -33,11 +33,11 @@ pub fn assumed(plan: &Plan) -> f64 {
 
 /// The rate of the virtual clock in the variant with this index. It is the same as if the variant ran alone.
 pub fn of_variant(plan: &Plan, index: usize) -> Option<f64> {
-    let limits = Vec::from_iter(
-        plan.variants
-            .iter()
-            .map(|variant| written_limit(plan, variant)),
-    );
+    let limits: Vec<_> = plan
+        .variants
+        .iter()
+        .map(|variant| written_limit(plan, variant))
+        .collect();
     of_cache(plan, &limits, index)
 }
 

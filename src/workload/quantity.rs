@@ -580,11 +580,12 @@ impl FromText for WarmUp {
     const EXPECTED: &'static str = "true, false or auto";
 
     fn from_text(text: &str) -> Result<Self, String> {
-        match text.eq_ignore_ascii_case("auto") {
-            true => Ok(Self::Auto),
-            false => bool::from_text(text)
+        if text.eq_ignore_ascii_case("auto") {
+            Ok(Self::Auto)
+        } else {
+            bool::from_text(text)
                 .map(Self::from)
-                .map_err(|_| invalid::<Self>(text)),
+                .map_err(|_| invalid::<Self>(text))
         }
     }
 }

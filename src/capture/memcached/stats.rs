@@ -14,6 +14,14 @@ const FIELDS_MAX: usize = 20_000;
 /// `gat`, `gats` and `mg` with a new TTL are reads, which memcached counts as touches.
 pub(super) const HITS: &[&str] = &["get_hits", "touch_hits"];
 pub(super) const READS: &[&str] = &["get_hits", "touch_hits", "get_misses", "touch_misses"];
+const DELETES_AND_COUNTERS: &[&str] = &[
+    "delete_hits",
+    "delete_misses",
+    "incr_hits",
+    "incr_misses",
+    "decr_hits",
+    "decr_misses",
+];
 /// A smaller share of doubtful reads cannot move a hit ratio by a point.
 const DOUBTFUL_SHARE_MIN: f64 = 0.01;
 
@@ -119,14 +127,7 @@ impl Stats {
 
     /// Says how many of the reads in a log between two outputs are none, if it names so many `deletions`.
     pub(super) fn false_reads_remark(&self, deletions: u64) -> Option<String> {
-        let changes = self.difference(&[
-            "delete_hits",
-            "delete_misses",
-            "incr_hits",
-            "incr_misses",
-            "decr_hits",
-            "decr_misses",
-        ]);
+        let changes = self.difference(DELETES_AND_COUNTERS);
         let unnamed = changes.saturating_sub(deletions) as f64;
         let share = unnamed / (unnamed + self.difference(READS) as f64);
         (share >= DOUBTFUL_SHARE_MIN).then(|| format!(
@@ -140,17 +141,7 @@ impl Stats {
     }
 
     pub(super) fn commands_per_s(&self) -> Option<f64> {
-        self.per_s(&[
-            "cmd_get",
-            "cmd_set",
-            "cmd_touch",
-            "delete_hits",
-            "delete_misses",
-            "incr_hits",
-            "incr_misses",
-            "decr_hits",
-            "decr_misses",
-        ])
+        self.per_s(&[&["cmd_get", "cmd_set", "cmd_touch"], DELETES_AND_COUNTERS].concat())
     }
 
     pub(super) fn keys(&self) -> Option<u64> {

@@ -76,7 +76,8 @@ pub(super) struct Pair {
 
 impl Pair {
     pub(super) fn masked_plans(&self) -> [Plan; 2] {
-        let (mut baseline, mut candidate) = (self.baseline.clone(), self.candidate.clone());
+        let mut baseline = self.baseline.clone();
+        let mut candidate = self.candidate.clone();
         baseline
             .spawn_command
             .note_differences(&mut candidate.spawn_command);

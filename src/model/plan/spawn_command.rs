@@ -146,7 +146,8 @@ mod tests {
             (false, vec!["ARENAS"]),
             (true, vec!["ARENAS", "LICENSE_KEY"]),
         ] {
-            let (mut before, mut now) = (command("1"), command("2"));
+            let mut before = command("1");
+            let mut now = command("2");
             if are_both_at_hand {
                 before.note_differences(&mut now);
             }

@@ -77,11 +77,10 @@ impl<'a> Description<'a> {
     }
 
     pub(super) fn name(&self, stage: &Stage<'_>) -> String {
-        Vec::from_iter(
-            stage
-                .iter()
-                .map(|sender| format!("`{}`", self.plan.phases[sender.phase].name)),
-        )
-        .join(" with ")
+        stage
+            .iter()
+            .map(|sender| format!("`{}`", self.plan.phases[sender.phase].name))
+            .collect::<Vec<_>>()
+            .join(" with ")
     }
 }

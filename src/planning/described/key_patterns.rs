@@ -46,7 +46,8 @@ pub(super) fn of(
             None => groups.push((name, vec![stream])),
         }
     }
-    let (mut patterns, mut all_names) = (Vec::new(), Vec::new());
+    let mut patterns = Vec::new();
+    let mut all_names = Vec::new();
     for (name, group) in groups {
         let names = some_names(effects, group[0]);
         let whole = pattern(plan, effects, &group, &names);
@@ -85,7 +86,7 @@ pub(super) fn of(
     (patterns, all_names)
 }
 
-/// Whether an option names some keys of a stream that may be more or less popular than its others.
+/// Whether a pattern in the options matches only a part of a stream whose keys differ in popularity.
 pub(super) fn is_split_unevenly(
     plan: &Plan,
     effects: &mut KeyEffects,
@@ -119,7 +120,8 @@ pub(super) fn pattern(
 ) -> DescribedPattern {
     let stream = group[0];
     let values = ValueGenerator::of(&plan.keys, &plan.values, plan.seed);
-    let (mut key_bytes, mut value_bytes) = (Vec::new(), 0);
+    let mut key_bytes = Vec::new();
+    let mut value_bytes = 0;
     for key in some_keys(stream, SIZES) {
         let length = values.length(key) as u64;
         key_bytes.push(f64::from(effects.bytes(

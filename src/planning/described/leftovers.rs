@@ -84,9 +84,9 @@ pub(super) fn add(
                 .filter(|stream| stream.shape == shape)
                 .map(|stream| &stream.keys),
         );
-        let ends = Vec::from_iter(BTreeSet::from_iter(
-            ranges.flat_map(|keys| [keys.start, keys.end]),
-        ));
+        let ends: Vec<_> = BTreeSet::from_iter(ranges.flat_map(|keys| [keys.start, keys.end]))
+            .into_iter()
+            .collect();
         for piece in ends.windows(2) {
             if let Some(fullest) = own
                 .clone()
@@ -126,10 +126,8 @@ pub(super) fn add(
 
 /// The keys are all within one stream, or in none. Returns their TTL if they are read and never stored again.
 fn add_piece(measured: &mut Streams, left: Left) -> Option<f64> {
-    let (loaded, ttl) = (
-        left.share * (left.keys.end - left.keys.start) as f64,
-        left.effect.creates?,
-    );
+    let loaded = left.share * (left.keys.end - left.keys.start) as f64;
+    let ttl = left.effect.creates?;
     let has_keys = |stream: &&mut Stream| {
         stream.shape == left.effect.shape && stream.keys.contains(&left.keys.start)
     };
@@ -150,10 +148,8 @@ fn add_piece(measured: &mut Streams, left: Left) -> Option<f64> {
         return None;
     };
     stream.loaded += loaded;
-    let (outlasts, runs_out) = (
-        ttl == Ttl::None && stream.ttl() != Ttl::None,
-        ttl != Ttl::None && stream.store().is_none(),
-    );
+    let outlasts = ttl == Ttl::None && stream.ttl() != Ttl::None;
+    let runs_out = ttl != Ttl::None && stream.store().is_none();
     measured.note(outlasts, "another phase stores the same keys without a TTL");
     runs_out.then(|| Ttls::of(ttl).mean_s)
 }

@@ -53,10 +53,8 @@ pub(crate) fn convert(
     let mut description = Description::of(plan, Some(server.memory()), given_per_s);
     let busiest = stages::busiest(plan, &description.stages)?;
     let (mut streams, expiring_s) = description.with_leftovers(busiest, description.stages.len());
-    let (mut notes, wider) = (
-        Vec::from_iter(choice(&description, busiest)),
-        wider_stage(&description, busiest),
-    );
+    let mut notes = Vec::from_iter(choice(&description, busiest));
+    let wider = wider_stage(&description, busiest);
     let Description {
         effects, stages, ..
     } = &mut description;
@@ -78,7 +76,8 @@ pub(crate) fn convert(
     let (patterns, names) = key_patterns::of(plan, effects, &streams, rules, is_simulated);
     let mut simulation = None;
     if is_simulated {
-        let (stages, server) = (&stages[..=busiest], server.memory());
+        let stages = &stages[..=busiest];
+        let server = server.memory();
         let simulator = WorkloadSimulator::new(plan, stages, effects, &streams, &patterns, server)?;
         simulation = Some(Simulation {
             simulator: Rc::new(simulator),

@@ -22,11 +22,10 @@ pub(super) fn of(plan: &Plan, given_per_s: Option<f64>) -> Vec<Stage<'_>> {
     let indices = Vec::from_iter(0..plan.phases.len());
     let stages = indices.chunk_by(|_, next| plan.phases[*next].beside);
     let stages = stages.map(|phases| {
-        Vec::from_iter(
-            phases
-                .iter()
-                .filter_map(|phase| Sender::new(plan, *phase, given_per_s)),
-        )
+        phases
+            .iter()
+            .filter_map(|phase| Sender::new(plan, *phase, given_per_s))
+            .collect::<Vec<_>>()
     });
     stages.filter(|stage| !stage.is_empty()).collect()
 }

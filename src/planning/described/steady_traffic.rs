@@ -50,13 +50,12 @@ impl SteadyTraffic {
         let stage = &description.stages[place];
         note_obstacles(&mut streams, plan, stage);
         let draws = |stage: &Stage<'_>| {
-            Vec::from_iter(
-                description
-                    .streams(stage)
-                    .all
-                    .into_iter()
-                    .map(|stream| (stream.shape, stream.keys, stream.members)),
-            )
+            description
+                .streams(stage)
+                .all
+                .into_iter()
+                .map(|stream| (stream.shape, stream.keys, stream.members))
+                .collect::<Vec<_>>()
         };
         let is_alike = |other: &&Stage<'_>| draws(other) == draws(stage);
         let alike = description.stages[..place].iter().filter(is_alike);

@@ -145,7 +145,8 @@ impl Streams {
             streams.obstacle = streams.obstacle.or(own.obstacle);
             for stream in own.all {
                 // Two sequences do not add up to a faster one.
-                let (is_sequence, before) = (stream.is_sequence(), streams.all.len());
+                let is_sequence = stream.is_sequence();
+                let before = streams.all.len();
                 streams.add(stream);
                 streams.note(is_sequence && streams.all.len() == before, DRAWN_TWICE);
             }
@@ -181,15 +182,18 @@ impl Streams {
         for (space, own) in traffic.spaces.iter().enumerate() {
             for class in &own.classes {
                 let [later, first] = [&class.later, &class.first].map(|rates| {
-                    Vec::from_iter(rates.iter().filter_map(|(operation, per_s)| {
-                        let effect = *effects
-                            .of_request(sender.phase, usize::from(*operation), space)
-                            .first()?;
-                        Some(Requests {
-                            effect,
-                            per_s: per_s * factor,
+                    rates
+                        .iter()
+                        .filter_map(|(operation, per_s)| {
+                            let effect = *effects
+                                .of_request(sender.phase, usize::from(*operation), space)
+                                .first()?;
+                            Some(Requests {
+                                effect,
+                                per_s: per_s * factor,
+                            })
                         })
-                    }))
+                        .collect::<Vec<_>>()
                 });
                 if let Some(any) = later.first().or(first.first()).copied() {
                     self.all.push(Stream {
@@ -238,9 +242,10 @@ impl Streams {
                         effect: *effect,
                         per_s: sender.per_s * operation.share * share * f64::from(operation.keys()),
                     };
-                    self.add(match effects.shapes[effect.shape].form.is_constant() {
-                        true => Stream::new(0..1, UNIFORM, requests),
-                        false => Stream::new(keys.clone(), members.clone(), requests),
+                    self.add(if effects.shapes[effect.shape].form.is_constant() {
+                        Stream::new(0..1, UNIFORM, requests)
+                    } else {
+                        Stream::new(keys.clone(), members.clone(), requests)
                     });
                 }
             }
@@ -249,7 +254,8 @@ impl Streams {
 
     /// For each key space, the keys that the operation with this index draws from it, and their share of its requests.
     fn ranges(&mut self, plan: &Plan, load: &Load, index: usize) -> Vec<(Range<u64>, f64)> {
-        let (operation, spaces) = (&load.operations[index], space_ranges(plan));
+        let operation = &load.operations[index];
+        let spaces = space_ranges(plan);
         let is_chosen_by_key = load
             .options
             .chosen_by_key
@@ -261,7 +267,7 @@ impl Streams {
             Some(space) if !is_chosen_by_key => (spaces[space].clone(), &[][..]),
             _ => (load.keys.clone(), load.weighted_spaces(&plan.keys)),
         };
-        let parts = Vec::from_iter(spaces.iter().map(|keys| common(keys, &drawn)));
+        let parts: Vec<_> = spaces.iter().map(|keys| common(keys, &drawn)).collect();
         let is_even = matches!(
             load.order,
             KeyDistribution::Sequential | KeyDistribution::Uniform

@@ -26,16 +26,17 @@ fn touches_per_s(all: &[Requests]) -> f64 {
 }
 
 pub(super) fn classes(stream: &Stream) -> Vec<Class> {
-    let (later, births) = (touches_per_s(&stream.later), touches_per_s(&stream.first));
+    let later = touches_per_s(&stream.later);
+    let new_per_s = touches_per_s(&stream.first);
     match &stream.members {
-        _ if later + births == 0.0 => Vec::new(),
+        _ if later + new_per_s == 0.0 => Vec::new(),
         Members::Passing { alive } => {
             // A key without a lifetime gets no second request, so any length of its life gives the same cache.
-            let keys = if *alive > 0.0 { *alive } else { births };
+            let keys = if *alive > 0.0 { *alive } else { new_per_s };
             vec![Class {
                 keys,
                 touches_per_s: later / keys,
-                deaths_per_s: births / keys,
+                deaths_per_s: new_per_s / keys,
             }]
         }
         Members::Lasting { order, .. } => {
@@ -61,15 +62,28 @@ pub(super) fn have_same_mix(stream: &Stream, other: &Stream) -> bool {
         .all(|(own, other)| (own - other).abs() < 0.01)
 }
 
+/// The requests for keys that are not new.
+fn later_requests(group: &[&Stream]) -> Vec<Requests> {
+    group
+        .iter()
+        .flat_map(|stream| &stream.later)
+        .copied()
+        .collect()
+}
+
 pub(super) fn plain_deletes(group: &[&Stream]) -> f64 {
-    let later = Vec::from_iter(group.iter().flat_map(|stream| &stream.later).copied());
+    let later = later_requests(group);
     let each = per_s(&later, |effect| (!is_touch(effect)).into()) / touches_per_s(&later);
     if each.is_finite() { each } else { 0.0 }
 }
 
 pub(super) fn of(group: &[&Stream]) -> Usage {
-    let later = Vec::from_iter(group.iter().flat_map(|stream| &stream.later).copied());
-    let first = Vec::from_iter(group.iter().flat_map(|stream| &stream.first).copied());
+    let later = later_requests(group);
+    let first: Vec<_> = group
+        .iter()
+        .flat_map(|stream| &stream.first)
+        .copied()
+        .collect();
     let first = if first.is_empty() { &later } else { &first };
     let mean = |all: &[Requests], count: fn(&KeyEffect) -> f64| {
         per_s(all, count) / touches_per_s(all).max(f64::MIN_POSITIVE)
@@ -120,13 +134,11 @@ impl Ttls {
                 max.saturating_sub(min).as_secs_f64() / 4.0,
             ),
             _ => {
-                let (generator, mut random) = (
-                    TtlDistribution::new(ttl),
-                    cachebench_traffic::Stream::new(1, 0, 0, 0),
-                );
-                let drawn = Vec::from_iter(
-                    (0..DRAWS).map(|_| generator.draw_ms(&mut random) as f64 / 1000.0),
-                );
+                let generator = TtlDistribution::new(ttl);
+                let mut random = cachebench_traffic::Stream::new(1, 0, 0, 0);
+                let drawn: Vec<_> = (0..DRAWS)
+                    .map(|_| generator.draw_ms(&mut random) as f64 / 1000.0)
+                    .collect();
                 let mean_s = drawn.iter().sum::<f64>() / DRAWS as f64;
                 (
                     mean_s,

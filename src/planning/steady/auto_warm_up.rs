@@ -38,9 +38,10 @@ pub fn resolve(
     waits: bool,
 ) -> Vec<String> {
     let mut warnings = Vec::new();
-    for phase in Vec::from_iter(
-        (0..plan.phases.len()).filter(|phase| plan.phases[*phase].lasts_until_steady),
-    ) {
+    for phase in (0..plan.phases.len())
+        .filter(|phase| plan.phases[*phase].lasts_until_steady)
+        .collect::<Vec<_>>()
+    {
         let caches = Caches {
             plan,
             settings,

@@ -63,21 +63,21 @@ impl Caches<'_> {
 
     /// Does `work` for each variant, on all cores.
     pub(super) fn for_each<T: Send>(&self, work: impl Fn(usize) -> T + Sync) -> Vec<T> {
-        let (count, work) = (self.settings.len(), &work);
+        let count = self.settings.len();
+        let work = &work;
         let threads = thread::available_parallelism()
             .map_or(1, usize::from)
             .min(count);
         let mut all: Vec<(usize, T)> = thread::scope(|scope| {
             let start = |first| {
                 scope.spawn(move || {
-                    Vec::from_iter(
-                        (first..count)
-                            .step_by(threads)
-                            .map(|variant| (variant, work(variant))),
-                    )
+                    (first..count)
+                        .step_by(threads)
+                        .map(|variant| (variant, work(variant)))
+                        .collect::<Vec<_>>()
                 })
             };
-            let started = Vec::from_iter((0..threads).map(start)).into_iter();
+            let started = (0..threads).map(start).collect::<Vec<_>>().into_iter();
             started
                 .flat_map(|thread| {
                     thread
@@ -105,10 +105,8 @@ pub(super) fn is_about_a_change(plan: &Plan) -> bool {
 }
 
 pub(super) fn state(traffic: &SteadyTraffic, steady: &Steady, relation: Relation) -> SteadyState {
-    let (reads_per_s, misses_per_s) = (
-        traffic.reads_per_s(),
-        steady.misses_per_s.iter().sum::<f64>(),
-    );
+    let reads_per_s = traffic.reads_per_s();
+    let misses_per_s = steady.misses_per_s.iter().sum::<f64>();
     SteadyState {
         relation,
         hit_ratio: (reads_per_s > 0.0).then(|| 1.0 - misses_per_s / reads_per_s),

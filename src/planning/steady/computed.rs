@@ -148,11 +148,12 @@ pub fn add_curves(caches: Caches<'_>, recording: &mut Recording) {
                 state(&traffic, &steady, Relation::Computed).hit_ratio?,
             ))
         };
-        Some(Vec::from_iter(
+        Some(
             sizes(caches, variant, &traffic)
                 .into_iter()
-                .filter_map(point),
-        ))
+                .filter_map(point)
+                .collect::<Vec<_>>(),
+        )
     });
     for (variant, curve) in recording.variants.iter_mut().zip(curves) {
         let mut phases = variant
@@ -197,7 +198,8 @@ pub fn recording(caches: Caches<'_>) -> Result<Recording, SimulateError> {
         }
     });
     let results = results.into_iter().collect::<Result<Vec<_>, _>>()?;
-    let (mut plan, mut warnings) = (caches.plan.clone(), Vec::new());
+    let mut plan = caches.plan.clone();
+    let mut warnings = Vec::new();
     let phase = results.first().map_or(0, |(traffic, _)| traffic.phase);
     for unchecked in plan.expect.extract_if(.., |expectation| {
         !expectation
@@ -282,8 +284,9 @@ fn complete(
         hits: record.hits,
         misses: record.misses,
     } = reads(&|_| true);
-    let by_space =
-        Vec::from_iter((0..plan.keys.spaces.len()).map(|space| reads(&|own| own == space)));
+    let by_space: Vec<_> = (0..plan.keys.spaces.len())
+        .map(|space| reads(&|own| own == space))
+        .collect();
     record
         .reads_by_space
         .extend(reads_by_space(&plan.keys, &by_space));

@@ -40,45 +40,43 @@ pub fn mark<'a>(
     caches_of: impl Fn(usize) -> Option<(Caches<'a>, usize)>,
 ) {
     let is_real = recording.server.clock != "virtual";
-    let judged = Vec::from_iter(
-        recording
-            .variants
-            .iter()
-            .enumerate()
-            .map(|(variant, record)| {
-                let (caches, place) = caches_of(variant)?;
-                let phase = record.repetitions.first()?.phases.get(answered.phase)?;
-                let requests = caches
-                    .plan
-                    .phases
-                    .get(answered.phase)?
-                    .load()?
-                    .until
-                    .count()
-                    .unwrap_or(phase.operations);
-                let measured_per_s = (is_real && phase.elapsed_s > 0.0)
-                    .then(|| requests.max(1) as f64 / phase.elapsed_s);
-                let traffic = caches.traffic(place, Some(answered.phase), measured_per_s)?;
-                (traffic.obstacle.is_none() && !traffic.changes).then_some(Judged {
-                    caches,
-                    place,
-                    traffic,
-                    record,
-                    answered,
-                })
-            }),
-    );
+    let judged: Vec<_> = recording
+        .variants
+        .iter()
+        .enumerate()
+        .map(|(variant, record)| {
+            let (caches, place) = caches_of(variant)?;
+            let phase = record.repetitions.first()?.phases.get(answered.phase)?;
+            let requests = caches
+                .plan
+                .phases
+                .get(answered.phase)?
+                .load()?
+                .until
+                .count()
+                .unwrap_or(phase.operations);
+            let measured_per_s = (is_real && phase.elapsed_s > 0.0)
+                .then(|| requests.max(1) as f64 / phase.elapsed_s);
+            let traffic = caches.traffic(place, Some(answered.phase), measured_per_s)?;
+            (traffic.obstacle.is_none() && !traffic.changes).then_some(Judged {
+                caches,
+                place,
+                traffic,
+                record,
+                answered,
+            })
+        })
+        .collect();
     let is_unsteady = |state: &SteadyState| state.relation.is_unsteady();
     if !judged.iter().flatten().any(|judged| {
         judged.may_be_young() && judged.state(ROUGH).as_ref().is_some_and(is_unsteady)
     }) {
         return;
     }
-    let states = Vec::from_iter(
-        judged
-            .iter()
-            .map(|judged| judged.as_ref()?.state(judged.as_ref()?.effort())),
-    );
+    let states: Vec<_> = judged
+        .iter()
+        .map(|judged| judged.as_ref()?.state(judged.as_ref()?.effort()))
+        .collect();
     if states.iter().flatten().any(is_unsteady) {
         for (variant, state) in recording.variants.iter_mut().zip(states) {
             if let Some(state) = state {
@@ -123,7 +121,8 @@ impl Judged<'_> {
     }
 
     fn state(&self, effort: f64) -> Option<SteadyState> {
-        let (plan, setting) = (self.caches.plan, self.caches.settings[self.place]);
+        let plan = self.caches.plan;
+        let setting = self.caches.settings[self.place];
         let steady = self
             .caches
             .miniature(self.place, setting, &self.traffic)

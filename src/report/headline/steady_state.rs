@@ -63,10 +63,8 @@ fn roughly(seconds: f64) -> String {
 }
 
 fn tell_computed(run: &Run<'_>, first: &SteadyState, draft: &mut Draft) {
-    let (warm_ups, say) = (
-        entries(run, |state| Some(warm_up(state).0)),
-        warm_up(first).1,
-    );
+    let warm_ups = entries(run, |state| Some(warm_up(state).0));
+    let say = warm_up(first).1;
     let misses = entries(run, |state| {
         state
             .warm_up_s
@@ -127,9 +125,10 @@ fn about(hit_ratio: f64) -> String {
 /// When a figure was `measured`, whose value in the steady `state` is that of `warm`.
 fn moment(warm: &Entry<'_>, measured: f64, state: &SteadyState) -> &'static str {
     let evicted = warm.variant.value(Selector::Run(RunMeasure::EvictedKeys));
-    match measured < warm.value && evicted.is_none_or(|keys| keys < state.keys as f64) {
-        true => "while the cache was still filling",
-        false => "before the cache had settled",
+    if measured < warm.value && evicted.is_none_or(|keys| keys < state.keys as f64) {
+        "while the cache was still filling"
+    } else {
+        "before the cache had settled"
     }
 }
 
@@ -138,17 +137,16 @@ fn tell_unsteady(run: &Run<'_>, draft: &mut Draft) -> Option<()> {
         |relation| !entries(run, |state| (state.relation == relation).then_some(0.0)).is_empty();
     let is_about_hits = has(Relation::OtherHitRatio)
         && !(has(Relation::LessMemory) && draft.topic == super::Topic::Memory);
-    let (hit_ratios, memory) = (
-        entries(run, |state| state.hit_ratio),
-        entries(run, |state| Some(state.used_memory_bytes as f64)),
-    );
+    let hit_ratios = entries(run, |state| state.hit_ratio);
+    let memory = entries(run, |state| Some(state.used_memory_bytes as f64));
     let (phase, _) = memory.first()?.variant.record.steady_state()?;
-    let (warm, selector) = match is_about_hits {
-        true => (
+    let (warm, selector) = if is_about_hits {
+        (
             &hit_ratios,
             Scope::phase(&phase.name).metric(PhaseMeasure::HitRatio),
-        ),
-        false => (&memory, Selector::Run(RunMeasure::UsedMemory)),
+        )
+    } else {
+        (&memory, Selector::Run(RunMeasure::UsedMemory))
     };
     let gap = |entry: &Entry<'_>| {
         (entry.value - entry.variant.value(selector).unwrap_or(entry.value)).abs()
@@ -162,9 +160,10 @@ fn tell_unsteady(run: &Run<'_>, draft: &mut Draft) -> Option<()> {
         .plan
         .answer_metrics()
         .any(|metric| metric.phase().is_none());
-    let (found, unit, say_figure): (_, _, fn(f64) -> String) = match is_about_hits {
-        true => (format::percent(measured), " hits", about),
-        false => (format::bytes(measured), "", format::bytes),
+    let (found, unit, say_figure): (_, _, fn(f64) -> String) = if is_about_hits {
+        (format::percent(measured), " hits", about)
+    } else {
+        (format::bytes(measured), "", format::bytes)
     };
     let mut steady = say_figure(worst.value);
     if is_about_hits && names_memory {
@@ -198,10 +197,9 @@ fn tell_unsteady(run: &Run<'_>, draft: &mut Draft) -> Option<()> {
 }
 
 fn advice(run: &Run<'_>) -> &'static str {
-    match run.plan.phases.iter().any(|phase| phase.lasts_until_steady) {
-        true => "Measure for longer, or compute the steady state with `simulate --steady`.",
-        false => {
-            "A phase with `warm_up: auto` waits for that, and `simulate --steady` computes it."
-        }
+    if run.plan.phases.iter().any(|phase| phase.lasts_until_steady) {
+        "Measure for longer, or compute the steady state with `simulate --steady`."
+    } else {
+        "A phase with `warm_up: auto` waits for that, and `simulate --steady` computes it."
     }
 }

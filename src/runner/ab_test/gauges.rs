@@ -134,10 +134,8 @@ impl Gauges {
     pub(super) fn read(&mut self, sides: &mut AbServers<'_>, before: &[Before]) -> Vec<Usage> {
         let usage = sides.0.iter_mut().zip(before).enumerate();
         let usage = usage.map(|(index, (instance, before))| {
-            let (is_spawned, side) = (
-                instance.side.plan.target.is_spawned(),
-                &mut instance.state.server,
-            );
+            let is_spawned = instance.side.plan.target.is_spawned();
+            let side = &mut instance.state.server;
             // First, so that the CPU time does not include the work for INFO.
             let cpu_s = side.cpu_times().since_s(&before.cpu_times);
             let stall_ns = self.stalls_ns.get_mut(index).map_or(0, std::mem::take);

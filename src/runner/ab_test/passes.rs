@@ -97,7 +97,8 @@ pub(super) fn drawn_requests(load: &Load, record: Option<&PhaseRecord>) -> u64 {
                 .iter()
                 .enumerate()
                 .filter(|(index, operation)| operation.share > 0.0 && !follows(*index));
-            let (mut answered, mut share) = (0, 0.0);
+            let mut answered = 0;
+            let mut share = 0.0;
             for (_, operation) in drawn {
                 answered += record.operations_by_kind.get(&operation.name).unwrap_or(&0);
                 share += operation.share;
@@ -133,7 +134,8 @@ struct Period {
 impl Period {
     /// Takes the results of the latest time slices.
     fn add(&mut self, turns: &mut InterleavedLoad, usage: Vec<Usage>) -> Result<(), LoadError> {
-        let (played, operations) = (turns.take_results()?, turns.take_operations());
+        let played = turns.take_results()?;
+        let operations = turns.take_operations();
         let counts = played.first().map(|turn| turn.counts).unwrap_or_default();
         let kinds = operations.first().into_iter().flatten();
         self.of_baseline.add(&ReplyMix {
@@ -229,7 +231,8 @@ impl<'a> AbRun<'a> {
     }
 
     fn restore(&mut self, pass: &mut Pass, sides: &mut AbServers<'a>) -> Result<(), RunError> {
-        let (began, is_machine_busy) = (Instant::now(), pass.is_machine_busy);
+        let began = Instant::now();
+        let is_machine_busy = pass.is_machine_busy;
         pass.turns.disconnect();
         if !sides.flush() {
             self.look_at_allowances(sides, pass.began.elapsed())?;
@@ -275,7 +278,8 @@ impl<'a> AbRun<'a> {
         length: Duration,
     ) -> Result<Period, RunError> {
         let has_commands = compared_commands(&self.load) > 0 && !self.gauges.is_one_server;
-        let (mut period, mut left_s) = (Period::default(), length.as_secs_f64());
+        let mut period = Period::default();
+        let mut left_s = length.as_secs_f64();
         while left_s > 0.0 || period.played.is_empty() {
             if self.left_in(pass) == 0 {
                 self.restore(pass, sides)?;

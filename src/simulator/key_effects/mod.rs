@@ -124,9 +124,9 @@ impl KeyEffects {
             names: KeyNames::new(&plan.keys),
             values: ValueGenerator::of(&plan.keys, &plan.values, plan.seed),
         };
-        let trials = Vec::from_iter(
-            generated(plan).flat_map(|(phase, load)| all.trials(plan, &forms, phase, load)),
-        );
+        let trials: Vec<_> = generated(plan)
+            .flat_map(|(phase, load)| all.trials(plan, &forms, phase, load))
+            .collect();
         trials.iter().for_each(|trial| all.find_created_keys(trial));
         for trial in &trials {
             let effects = all.effects_of(trial);
@@ -183,7 +183,7 @@ impl KeyEffects {
         self.probe.add_phase(plan, phase, load);
 
         let separate = load.cycle.iter().flat_map(|cycle| &cycle.separate);
-        let ranges = Vec::from_iter(separate.map(|own| &own.keys).chain([&load.keys]));
+        let ranges: Vec<_> = separate.map(|own| &own.keys).chain([&load.keys]).collect();
         let mut trials = Vec::new();
         for (space, keys) in space_ranges(plan).into_iter().enumerate() {
             let is_reached = ranges
@@ -292,7 +292,8 @@ impl KeyEffects {
         let has_failed = self.probe.executor.errors > errors;
         let observed = |(index, named): (&usize, &Named)| {
             let name = named.name(&mut self.probe, trial.sent.key, numbers);
-            let (observed, shape) = (self.probe.observed(&name), &mut self.shapes[*index]);
+            let observed = self.probe.observed(&name);
+            let shape = &mut self.shapes[*index];
             if shape.created.is_none() && observed.exists {
                 shape.has_unknown_size |= has_failed;
             } else {
@@ -336,7 +337,8 @@ impl KeyEffects {
         for (place, shape) in trial.shapes.keys().copied().enumerate() {
             let [missing, existing] =
                 [&missing, &existing].map(|both| [both[0][place], both[1][place]]);
-            let (miss, hit) = (missing[0], existing[0]);
+            let miss = missing[0];
+            let hit = existing[0];
             let keeps_ttl = hit.ttl_ms == Some(OLD_TTL_MS);
             let effect = KeyEffect {
                 shape,

@@ -49,7 +49,10 @@ fn commands_set_the_ttl_that_they_name() {
         let all = of_operations(&format!("one: {{ {operation} }}"));
         let steps = all.of_request(0, 0, 0)[0].steps().unwrap();
         assert_eq!(
-            Vec::from_iter(steps.iter().map(|step| (step.kind, step.ttl))),
+            steps
+                .iter()
+                .map(|step| (step.kind, step.ttl))
+                .collect::<Vec<_>>(),
             [(kind, ttl)],
             "{operation}"
         );

@@ -57,19 +57,26 @@ impl Evicting<'_> {
 
     fn start(&self, scale: Scale) -> (Requests, SimulatedCache) {
         let classes = scale.classes(self.patterns);
-        let real_sizes = Vec::from_iter(self.patterns.iter().map(|pattern| {
-            if self.counts_keys {
-                vec![KEY_UNITS]
-            } else {
-                sizes(pattern)
-            }
-        }));
+        let real_sizes: Vec<_> = self
+            .patterns
+            .iter()
+            .map(|pattern| {
+                if self.counts_keys {
+                    vec![KEY_UNITS]
+                } else {
+                    sizes(pattern)
+                }
+            })
+            .collect();
         let scaled = |class: &ScaledClass| {
-            Vec::from_iter(real_sizes[class.pattern].iter().map(|size| {
-                (f64::from(*size) * class.weight * scale.share)
-                    .round()
-                    .max(1.0) as u32
-            }))
+            real_sizes[class.pattern]
+                .iter()
+                .map(|size| {
+                    (f64::from(*size) * class.weight * scale.share)
+                        .round()
+                        .max(1.0) as u32
+                })
+                .collect::<Vec<_>>()
         };
         let size = |class: &ScaledClass| {
             if self.counts_keys {
@@ -138,7 +145,8 @@ impl Evicting<'_> {
         let chance = |periods: &[Vec<f64>]| {
             2.0 * (mean(periods) / scale.share / periods.len() as f64).sqrt()
         };
-        let (mut periods, mut length) = (Vec::new(), PERIODS);
+        let mut periods = Vec::new();
+        let mut length = PERIODS;
         let drift = loop {
             periods.resize_with(length, || {
                 let mut misses = vec![0.0; self.patterns.len()];

@@ -161,7 +161,8 @@ impl Miniature<'_> {
         let Policy::Eviction(policy) = self.setting.policy else {
             return Err(NeverSteady::NeedsFuture);
         };
-        let (room, mut keys) = (self.room(), self.keys(FOREVER_S));
+        let room = self.room();
+        let mut keys = self.keys(FOREVER_S);
         if self.cycle.is_some() {
             keys.iter_mut()
                 .zip(expired_keys(self.patterns))
@@ -223,12 +224,12 @@ impl Miniature<'_> {
 
     /// Gives the rest of the room to the keys that nobody requests. Returns whether they fill it.
     fn add_unused(&self, keys: &mut [f64]) -> bool {
-        let all = Vec::from_iter(
-            self.patterns
-                .iter()
-                .zip(&*keys)
-                .map(|(pattern, keys)| keys.max(pattern.stored_keys(FOREVER_S))),
-        );
+        let all: Vec<_> = self
+            .patterns
+            .iter()
+            .zip(&*keys)
+            .map(|(pattern, keys)| keys.max(pattern.stored_keys(FOREVER_S)))
+            .collect();
         let share =
             ((self.room() - self.need(keys)) / (self.need(&all) - self.need(keys))).min(1.0);
         keys.iter_mut()
@@ -243,7 +244,8 @@ impl Miniature<'_> {
         patterns: &'p [Pattern],
         policy: eviction::SimulatedPolicy,
     ) -> Option<Evicting<'p>> {
-        let (age_s, counts_keys) = (self.age_s(), self.counts_keys());
+        let age_s = self.age_s();
+        let counts_keys = self.counts_keys();
         let size = |pattern: &Pattern| {
             if counts_keys {
                 1.0

@@ -33,7 +33,7 @@ impl Requests {
         clock_ms: f64,
         staggered_s: f64,
     ) -> Self {
-        let rates = Vec::from_iter(classes.iter().map(ScaledClass::events_per_s));
+        let rates: Vec<_> = classes.iter().map(ScaledClass::events_per_s).collect();
         Self {
             turns: vec![0; classes.len()],
             classes,
@@ -92,7 +92,9 @@ impl Requests {
             *key = next;
             self.class_of.push(place as u32);
         }
-        let (key, at_s, expires) = (*key, self.sent as f64 / self.per_s, usage.ttl_s.is_finite());
+        let key = *key;
+        let at_s = self.sent as f64 / self.per_s;
+        let expires = usage.ttl_s.is_finite();
         let part = match usage.sequence_jitter {
             _ if key == next && at_s < self.staggered_s && class.deaths_per_s == 0.0 => self.unit(),
             Some(jitter) => 1.0 + jitter * (2.0 * self.unit() - 1.0),

@@ -105,10 +105,11 @@ impl Scale {
             ..real_usage
         };
         let keys = (real.keys * self.share).round().max(1.0);
-        // New keys keep their share of the births, however few of them are in use at one time.
-        let (weight, pace) = match real.deaths_per_s > 0.0 {
-            true => (1.0 / self.share, real.keys * self.share / keys / slower),
-            false => (real.keys / keys, 1.0 / slower),
+        // The rate of new keys is scaled exactly, although the number of keys in use is rounded.
+        let (weight, pace) = if real.deaths_per_s > 0.0 {
+            (1.0 / self.share, real.keys * self.share / keys / slower)
+        } else {
+            (real.keys / keys, 1.0 / slower)
         };
         let deaths_per_s = real.deaths_per_s * pace;
         let hot_per_s = self

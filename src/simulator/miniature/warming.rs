@@ -12,7 +12,8 @@ pub(super) const FOREVER_S: f64 = 1e13;
 
 /// Returns the shortest time that `is_enough`, to within a millionth.
 pub(super) fn shortest_s(is_enough: impl Fn(f64) -> bool) -> f64 {
-    let (mut low, mut high) = (1e-7, FOREVER_S);
+    let mut low = 1e-7;
+    let mut high = FOREVER_S;
     while high > low * 1.000_001 {
         let middle = (low * high).sqrt();
         *(if is_enough(middle) {

@@ -161,7 +161,9 @@ impl Described {
 impl Fitted {
     /// Takes the sizes of keys from a simulated cache, unless a sample shows them. Returns for each pattern its size divided by the simulated one.
     pub(crate) fn resize(&mut self, sources: &Sources<'_>, cache: &SteadyCache) -> Vec<f64> {
-        let (mut factors, mut keys, mut bytes) = (Vec::new(), 0.0, 0.0);
+        let mut factors = Vec::new();
+        let mut keys = 0.0;
+        let mut bytes = 0.0;
         for (pattern, simulated) in self.patterns.iter_mut().zip(&cache.patterns) {
             let shape = &mut pattern.shape;
             let mean = if simulated.keys > 0.0 {

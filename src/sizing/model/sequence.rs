@@ -14,13 +14,12 @@ pub(super) fn stored_and_absent(
 ) -> [f64; 2] {
     let touching = 1.0 / (1.0 + usage.deletes);
     let period_s = touching / touches_per_s;
-    let (renewing, storing) = (
-        usage.renews * touching,
-        (usage.stores * touching).max(1e-30),
-    );
+    let renewing = usage.renews * touching;
+    let storing = (usage.stores * touching).max(1e-30);
     let keeping = (touching - renewing).clamp(0.0, 1.0 - 1e-12);
     // From a write until the key is written again or gone: the requests that find it, and the time.
-    let (mut found, mut stay_s) = (0.0, 0.0);
+    let mut found = 0.0;
+    let mut stay_s = 0.0;
     for part in 0..TTLS {
         let ttl_s =
             usage.ttl_s * (1.0 + jitter * (f64::from(2 * part + 1) / f64::from(TTLS) - 1.0));

@@ -105,32 +105,35 @@ pub(crate) fn waiting(
 /// Returns the expired keys of each pattern on a server that evicts none.
 pub fn expired_keys(patterns: &[Pattern]) -> Vec<f64> {
     let mut living = 0.0;
-    let expiring = Vec::from_iter(patterns.iter().map(|Pattern { usage, classes, .. }| {
-        let grid = Grid {
-            classes: Vec::new(),
-            usage: *usage,
-            ttls: vec![(usage.ttl_s, 1.0)],
-        };
-        let mut all = Expiring::default();
-        for class in if usage.ttl_s.is_finite() {
-            &classes[..]
-        } else {
-            &[]
-        } {
-            let rates = Rates {
-                touches: class.touches_per_s,
-                deaths: class.deaths_per_s,
-                first_reads: usage.first_reads,
+    let expiring: Vec<_> = patterns
+        .iter()
+        .map(|Pattern { usage, classes, .. }| {
+            let grid = Grid {
+                classes: Vec::new(),
+                usage: *usage,
+                ttls: vec![(usage.ttl_s, 1.0)],
             };
-            let effect = grid.effect(rates, 2.0 * usage.ttl_s);
-            living += class.keys * effect.keys;
-            all.add(
-                class.keys * effect.expired_per_s,
-                &Expiring::of(&grid, rates),
-            );
-        }
-        all
-    }));
+            let mut all = Expiring::default();
+            for class in if usage.ttl_s.is_finite() {
+                &classes[..]
+            } else {
+                &[]
+            } {
+                let rates = Rates {
+                    touches: class.touches_per_s,
+                    deaths: class.deaths_per_s,
+                    first_reads: usage.first_reads,
+                };
+                let effect = grid.effect(rates, 2.0 * usage.ttl_s);
+                living += class.keys * effect.keys;
+                all.add(
+                    class.keys * effect.expired_per_s,
+                    &Expiring::of(&grid, rates),
+                );
+            }
+            all
+        })
+        .collect();
     waiting(expiring.into_iter(), living, f64::INFINITY)
 }
 

@@ -257,12 +257,13 @@ impl Predictor {
                 kept_s = kept_s.or(Some(0.0));
             } else if pattern.options.is_kept || scenario.policy.evicts_nothing() {
                 // Other policies than LRU evict young keys too, so they spare a key only if they evict none.
-                let spared_s = match scenario.policy.differs_from_lru()
+                let spared_s = if scenario.policy.differs_from_lru()
                     || scenario.policy.evicts_nothing()
                     || pattern.loaded_keys > 0.0
                 {
-                    true => f64::INFINITY,
-                    false => KEPT_TTLS * grid.longest_ttl_s(),
+                    f64::INFINITY
+                } else {
+                    KEPT_TTLS * grid.longest_ttl_s()
                 };
                 kept_s = Some(spared_s.max(kept_s.unwrap_or(0.0)));
             }

@@ -8,7 +8,7 @@ use crate::model::members::Members;
 
 /// Every third row is simulated, which is one for each doubling of the eviction age.
 const ROWS_PER_TRIAL: usize = 3;
-/// So is each row that adds this share of the memory, because one doubling can lead from half of the keys to all of them.
+/// A row is also simulated if it adds this share of the memory, because one doubling can lead from half of the keys to all of them.
 const STEEP_SHARE: f64 = 0.08;
 /// The policy makes no difference in a cache that evicts fewer keys than this for each miss.
 const EVICTED_SHARE_MIN: f64 = 0.001;

@@ -174,10 +174,8 @@ impl Predictor {
                     (1.0 - part) * of(&caches[larger - 1].patterns[place])
                         + part * of(&caches[larger].patterns[place])
                 };
-                let (misses, evicted) = (
-                    figure(|pattern| pattern.misses_per_s),
-                    figure(|pattern| pattern.evicted_per_s),
-                );
+                let misses = figure(|pattern| pattern.misses_per_s);
+                let evicted = figure(|pattern| pattern.evicted_per_s);
                 let row: &mut Row = &mut rows[age];
                 row.keys = Members::all(copies * figure(|pattern| pattern.keys));
                 row.bytes = Members::all(

@@ -26,8 +26,9 @@ impl Predictor {
             .partition_point(|memory| memory.median() < bytes);
         let age_s = self.idle_s(&forecast, row.min(forecast.ages.len() - 1));
         let patterns = &self.fitted.patterns;
-        let places =
-            Vec::from_iter((0..patterns.len()).filter(|place| !forecast.protected[*place]));
+        let places: Vec<_> = (0..patterns.len())
+            .filter(|place| !forecast.protected[*place])
+            .collect();
         let (names, commands): (Vec<_>, Vec<_>) = patterns
             .iter()
             .map(|pattern| (pattern.name.clone(), pattern.population.grid.usage.commands))

@@ -88,7 +88,8 @@ fn in_word(before: &str, word: &str) -> Vec<Range<usize>> {
 
 /// Splits at the spaces outside of quotes. Unlike a parser, it keeps the places, and accepts an open quote and the commas of a list.
 fn shell_words(line: &str) -> impl Iterator<Item = &str> {
-    let (mut quote, mut is_escaped) = (None, false);
+    let mut quote = None;
+    let mut is_escaped = false;
     let words = line.split(move |letter: char| {
         match letter {
             _ if std::mem::take(&mut is_escaped) => return false,

@@ -149,7 +149,8 @@ fn ports_in(table: &str) -> BTreeSet<u16> {
 fn listening_port(line: &str) -> Option<u16> {
     const LISTENING: &str = "0A";
     let mut words = line.split_whitespace().skip(1);
-    let (address, state) = (words.next()?, words.nth(1)?);
+    let address = words.next()?;
+    let state = words.nth(1)?;
     if state != LISTENING {
         return None;
     }

@@ -240,7 +240,7 @@ pub fn plan_differences(first: &Plan, other: &Plan) -> Vec<Difference> {
     of_each_plan(first, other, of_plans)
 }
 
-/// The length of an automatic warm-up follows from other settings, so it is no difference of its own.
+/// Copies the lengths of automatic warm-ups from `other`. They are derived from other settings, so they must not count as a difference.
 fn with_warm_ups_of(other: &Plan, mut plan: Plan) -> Plan {
     for (own, other) in plan.phases.iter_mut().zip(&other.phases) {
         if (own.lasts_until_steady || other.lasts_until_steady)

@@ -33,10 +33,8 @@ impl Drawn {
                     any(&["60b", "150b"])
                 ),
             });
-        let (ttl, order) = (
-            any(&["none", "70s", "40s ± 30%"]),
-            any(&["uniform", "{ zipfian: 0.7 }", "hotspot"]),
-        );
+        let ttl = any(&["none", "70s", "40s ± 30%"]);
+        let order = any(&["uniform", "{ zipfian: 0.7 }", "hotspot"]);
         let is_traffic = seed.is_multiple_of(2);
         let keys = if is_traffic {
             let uses = any(&[
@@ -132,7 +130,8 @@ fn compare(seed: u64) {
             "{what} is {found} for {truth} in\n{yaml}"
         );
     };
-    let (run, simulated) = (figures("run", &yaml), figures("simulate", &yaml));
+    let run = figures("run", &yaml);
+    let simulated = figures("simulate", &yaml);
     assert_near("the simulated hit ratio", simulated[0], run[0], 0.025);
     assert_near(
         "the simulated number of keys",

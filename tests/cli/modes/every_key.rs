@@ -50,14 +50,16 @@ fn accepted(place: &Place, server: &Server, seeds: Range<u64>) -> Vec<String> {
     let text = include_str!("every_key.yaml")
         .replace("SERVER", server.url().trim_start_matches("redis://"));
     let template: Value = serde_saphyr::from_str(&text).unwrap();
-    let mut files = Vec::from_iter(seeds.map(|seed| {
-        let name = format!("{seed}.yaml");
-        write(
-            &name,
-            &draw(&template["workload"], &mut Random::seed_from_u64(seed)).to_string(),
-        );
-        name
-    }));
+    let mut files: Vec<_> = seeds
+        .map(|seed| {
+            let name = format!("{seed}.yaml");
+            write(
+                &name,
+                &draw(&template["workload"], &mut Random::seed_from_u64(seed)).to_string(),
+            );
+            name
+        })
+        .collect();
     let checked = Ending::of(place.command("check --output-format json").args(&files));
     let checked: Value = serde_json::from_str(&checked.stdout).expect(&checked.stderr);
     let mut results = checked["files"].as_array().unwrap().iter();
@@ -81,11 +83,10 @@ fn add_keys(value: &Value, select: fn(&Value) -> &Value, keys: &mut BTreeSet<Str
 
 #[test]
 fn every_workload_key_is_drawn_in_a_valid_workload() {
-    let (place, server) = (
-        Place::with(""),
-        Server::start(Kind::Cachebench, &[]).unwrap(),
-    );
-    let (mut known, mut drawn) = (BTreeSet::new(), BTreeSet::new());
+    let place = Place::with("");
+    let server = Server::start(Kind::Cachebench, &[]).unwrap();
+    let mut known = BTreeSet::new();
+    let mut drawn = BTreeSet::new();
     add_keys(
         &cachebench::workload::schema::workload(),
         |schema| &schema["properties"],
@@ -102,10 +103,8 @@ fn every_workload_key_is_drawn_in_a_valid_workload() {
 }
 
 fn use_in_each_subcommand(seeds: Range<u64>) {
-    let (place, server) = (
-        Place::with(""),
-        Server::start(Kind::Cachebench, &[]).unwrap(),
-    );
+    let place = Place::with("");
+    let server = Server::start(Kind::Cachebench, &[]).unwrap();
     let lines = [
         ("summary", "run FILE --out FILE-run"),
         ("summary", "report FILE-run --out FILE-report"),
@@ -122,7 +121,8 @@ fn use_in_each_subcommand(seeds: Range<u64>) {
     for (schema, line) in lines {
         let schema =
             serde_json::from_str(&place.must_end(0, &format!("schema {schema}")).stdout).unwrap();
-        let (validator, mut answers) = (jsonschema::validator_for(&schema).unwrap(), 0);
+        let validator = jsonschema::validator_for(&schema).unwrap();
+        let mut answers = 0;
         for file in &files {
             let ending = Ending::of(
                 place
