@@ -149,7 +149,16 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
                 ))?;
                 return Ok(Exit::Done);
             }
-            (question.plan(&arguments.overrides())?, question.assumptions)
+            let plan = question.plan(&arguments.overrides())?;
+            let mut assumptions = question.assumptions;
+            let counts_keys = arguments
+                .capacity
+                .iter()
+                .any(|size| matches!(workload::capacity(size), Ok(Capacity::Keys(_))));
+            if counts_keys && arguments.counts_living_keys() && arguments.line.has_ttl() {
+                assumptions.push("Expired keys do not count towards a size in keys; with `--memory-like`, they count until that server finds them.".to_owned());
+            }
+            (plan, assumptions)
         }
         Some(source) => match arguments.sources(source) {
             Some(sources) => return of_capture(arguments, source, &sources),
@@ -180,6 +189,7 @@ fn of_plan(arguments: &Arguments, plan: Plan, assumptions: Vec<String>) -> anyho
             share: arguments.sample,
             server,
             is_steady: arguments.is_steady(),
+            counts_living_keys: arguments.counts_living_keys(),
         };
         if !method.is_steady {
             needs::check_caps(&plan, 0).map_err(BadInput)?;
@@ -249,7 +259,11 @@ fn record(
             )?
         };
     if let Some(findings) = findings {
+        let is_steady = findings.is_steady;
         findings.add_to(&mut recording, plan, settings)?;
+        if is_steady {
+            computed::leave_out_refusing(&mut recording)?;
+        }
     }
     Ok(recording)
 }
@@ -510,6 +524,11 @@ impl Arguments {
         } else {
             Vec::new()
         })
+    }
+
+    /// The default server of `--keys` only says whose memory is counted.
+    fn counts_living_keys(&self) -> bool {
+        self.source.is_none() && self.server.is_none()
     }
 
     fn is_steady(&self) -> bool {

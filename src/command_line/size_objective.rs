@@ -38,6 +38,7 @@ pub(super) struct Method {
     pub(super) server: Option<ServerMemory>,
     /// Whether the user has asked for the steady state.
     pub(super) is_steady: bool,
+    pub(super) counts_living_keys: bool,
 }
 
 impl Method {
@@ -50,6 +51,7 @@ impl Method {
             plan,
             settings,
             server: self.server,
+            counts_living_keys: self.counts_living_keys,
         }
     }
 }

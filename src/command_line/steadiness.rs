@@ -53,16 +53,7 @@ pub(super) type Simulated = (Plan, Vec<CacheSetting>, Option<ServerMemory>);
 /// The variants of `recording` are those of all `passes`.
 pub(super) fn judge_simulation(recording: &mut Recording, passes: &[Simulated]) {
     let all = passes.iter().flat_map(|(plan, settings, server)| {
-        (0..settings.len()).map(move |place| {
-            (
-                Caches {
-                    plan,
-                    settings,
-                    server: *server,
-                },
-                place,
-            )
-        })
+        (0..settings.len()).map(move |place| (Caches::new(plan, settings, *server), place))
     });
     // A sample can leave variants out.
     if all.clone().count() == recording.variants.len()
@@ -109,13 +100,6 @@ pub(super) fn judge_run(recording: &mut Recording, plan: &Plan) {
         .collect();
     unsteady::mark(recording, answered, |variant| {
         let (plan, settings, server) = all.get(variant)?.as_ref()?;
-        Some((
-            Caches {
-                plan,
-                settings,
-                server: *server,
-            },
-            variant,
-        ))
+        Some((Caches::new(plan, settings, *server), variant))
     });
 }

@@ -83,6 +83,10 @@ pub(super) struct Question {
 }
 
 impl ZipfArgs {
+    pub(super) fn has_ttl(&self) -> bool {
+        !self.ttl.is_empty()
+    }
+
     pub(super) fn question(
         &self,
         today: &TodayArgs,
@@ -285,6 +289,7 @@ impl Question {
             anyhow::Ok(
                 computed::hit_ratio(
                     Caches {
+                        counts_living_keys: false,
                         plan: &plan,
                         settings: &settings,
                         server,

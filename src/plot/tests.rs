@@ -406,3 +406,22 @@ fn maxmemory_of_a_cluster_covers_all_nodes() {
     }
     assert!(text_of(&recording, "memory").contains(&format!("maxmemory × {nodes}")));
 }
+
+#[test]
+fn a_fast_warm_up_does_not_set_the_axis_of_the_timeline() {
+    let is_cut = |is_warm_up| {
+        let mut recording = fixture::zipf_read();
+        recording.plan.phases.truncate(1);
+        recording.plan.phases[0].is_warm_up = is_warm_up;
+        let timeline = &mut recording.variants[0].repetitions[0].timeline;
+        for interval in timeline.iter_mut().filter(|interval| interval.phase == 0) {
+            interval.operations *= 100;
+        }
+        super::timeline::draw(&recording)
+            .unwrap()
+            .unwrap()
+            .how_to_read
+            .contains("exceed an axis")
+    };
+    assert_eq!([true, false].map(is_cut), [true, false]);
+}

@@ -61,3 +61,17 @@ fn a_short_warm_up_is_named_first_and_an_automatic_one_is_long_enough() {
         assert!(!warm["answer"].to_string().contains("Not steady"));
     }
 }
+
+#[test]
+fn a_search_computes_the_steady_state_of_a_workload_that_is_too_large_to_warm_up() {
+    let place = Place::with(
+        "keys: 500M\nphases: [ read: { name: day, keys: uniform, on_miss: set, count: 1M } ]",
+    );
+    let found = output(
+        &place,
+        "simulate workload.yaml --objective hit_ratio>=30% --capacity 200M --policy allkeys-lru,noeviction",
+    );
+    assert_hits(&found, 0.4, 0.005);
+    assert_eq!(found["caches"].as_array().unwrap().len(), 1);
+    assert!(found["warnings"].to_string().contains("refuses writes"));
+}

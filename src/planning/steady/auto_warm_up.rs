@@ -42,11 +42,7 @@ pub fn resolve(
         .filter(|phase| plan.phases[*phase].lasts_until_steady)
         .collect::<Vec<_>>()
     {
-        let caches = Caches {
-            plan,
-            settings,
-            server,
-        };
+        let caches = Caches::new(plan, settings, server);
         let needs = caches.for_each(|variant| {
             let traffic = caches.traffic(variant, Some(phase), None)?;
             let setting = settings[variant];

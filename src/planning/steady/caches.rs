@@ -9,7 +9,7 @@ use cachebench_model::plan::{Expectation, MEMORY_LIKE, Phase, Plan};
 use cachebench_model::recording::steady_state::{Relation, SteadyState};
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_simulator::miniature::{Miniature, Steady};
-use cachebench_simulator::{CacheSetting, steady_caches};
+use cachebench_simulator::{CacheSetting, CacheSize, steady_caches};
 use cachebench_workload::directive;
 
 /// The caches of a plan, one for each of its variants.
@@ -19,9 +19,20 @@ pub struct Caches<'a> {
     pub settings: &'a [CacheSetting],
     /// Whose memory counts where neither a size in bytes nor `memory-like` says it.
     pub server: Option<ServerMemory>,
+    /// Whether a size in keys counts only those that have not expired, as in a library. A server keeps expired keys until it finds them.
+    pub counts_living_keys: bool,
 }
 
-impl Caches<'_> {
+impl<'a> Caches<'a> {
+    pub fn new(plan: &'a Plan, settings: &'a [CacheSetting], server: Option<ServerMemory>) -> Self {
+        Self {
+            plan,
+            settings,
+            server,
+            counts_living_keys: false,
+        }
+    }
+
     fn server(&self, variant: usize) -> Option<ServerMemory> {
         let like = directive(self.plan, self.plan.variants.get(variant)?, MEMORY_LIKE);
         like.and_then(ServerMemory::named).or(self.server)
@@ -52,13 +63,18 @@ impl Caches<'_> {
         setting: CacheSetting,
         traffic: &'t SteadyTraffic,
     ) -> Miniature<'t> {
-        steady_caches::miniature(
+        let miniature = steady_caches::miniature(
             self.plan,
             variant,
             setting,
             self.server(variant),
             &traffic.patterns,
-        )
+        );
+        if self.counts_living_keys && matches!(setting.size, CacheSize::Keys(_)) {
+            miniature.without_expired_keys()
+        } else {
+            miniature
+        }
     }
 
     /// Does `work` for each variant, on all cores.

@@ -5,13 +5,18 @@ use crate::described::steady_traffic::SteadyTraffic;
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure, RunMeasure};
 use cachebench_model::plan::modes::Mode;
 use cachebench_model::plan::{Capacity, Expectation, Plan};
-use cachebench_model::recording::records::{Reads, Recording, Repetition, Sample, reads_by_space};
+use cachebench_model::recording::records::{
+    Reads, Recording, Repetition, Sample, VariantRecord, reads_by_space,
+};
 use cachebench_model::recording::steady_state::Relation;
+use cachebench_model::recording::warning::Warning;
 use cachebench_simulator::miniature::{EXACT, NeverSteady, ROUGH, Steady};
 use cachebench_simulator::{CacheSetting, CacheSize, Policy, SimulateError, steady_caches};
 
 /// A curve has so many sizes, each half of the next.
 const SIZES: u32 = 8;
+/// A search simulates its warm-up a dozen times, which takes about a minute with so many requests.
+const SIMULATED_WARM_UP_MAX: f64 = 1e7;
 
 fn refusal(obstacle: &str) -> SimulateError {
     SimulateError::Directive(format!(
@@ -50,11 +55,21 @@ fn is_computed(metric: AnyMetric, phase: usize) -> bool {
 }
 
 /// Whether the steady state tells all that the plan asks, so that a search for a size needs no other simulation. A workload with a
-/// warm-up of its own length keeps its simulation, because released results have the metrics of each phase.
+/// warm-up of its own length is still simulated if that is quick, because released results have the metrics of each phase.
 pub fn answers(caches: Caches<'_>) -> bool {
     let plan = caches.plan;
+    let is_slow_to_simulate = |traffic: &SteadyTraffic| {
+        let unlimited = CacheSetting {
+            size: CacheSize::Unlimited,
+            ..caches.settings[0]
+        };
+        let warm_s = caches.miniature(0, unlimited, traffic).warm_with_lru_s();
+        warm_s > traffic.warmed_s && warm_s * traffic.per_s > SIMULATED_WARM_UP_MAX
+    };
+    let is_automatic = plan.phases.iter().any(|phase| phase.lasts_until_steady);
     let tells_all = |traffic: SteadyTraffic| {
-        !traffic.changes
+        (is_automatic || is_slow_to_simulate(&traffic))
+            && !traffic.changes
             && plan
                 .expect
                 .iter()
@@ -64,8 +79,7 @@ pub fn answers(caches: Caches<'_>) -> bool {
                 .answer_metrics()
                 .all(|metric| is_computed(metric, traffic.phase))
     };
-    plan.phases.iter().any(|phase| phase.lasts_until_steady)
-        && !is_about_a_change(plan)
+    !is_about_a_change(plan)
         && !plan.survival.probe
         && caches
             .settings
@@ -255,6 +269,30 @@ pub fn check_writes(recording: &Recording) -> Result<(), SimulateError> {
         ))),
         None => Ok(()),
     }
+}
+
+/// Replaces the caches that refuse writes by a warning, because they have no figures.
+///
+/// # Errors
+///
+/// When all caches refuse writes.
+pub fn leave_out_refusing(recording: &mut Recording) -> Result<(), SimulateError> {
+    let refuses = |variant: &VariantRecord| variant.steady_state().is_none();
+    if recording.variants.iter().all(refuses) {
+        return check_writes(recording);
+    }
+    while let Some(index) = recording.variants.iter().position(refuses) {
+        let label = recording.variants.remove(index).label;
+        recording.plan.variants.remove(index);
+        recording
+            .expectations
+            .retain(|verdict| verdict.variant != label);
+        recording.warnings.push(Warning::remark(&format!("`{label}` is left out, because it fills up with keys that it may not evict, and then refuses writes")));
+    }
+    for objective in &mut recording.plan.expect {
+        objective.variants.truncate(recording.variants.len());
+    }
+    Ok(())
 }
 
 /// Without a `steady` state, the cache refuses writes.

@@ -29,6 +29,7 @@ fn caches_with_millions_of_keys_have_their_known_hit_ratios() {
         let plan = cachebench_workload::parse(&yaml).unwrap();
         let found = computed::hit_ratio(
             Caches {
+                counts_living_keys: false,
                 plan: &plan,
                 settings: &setting(policy, capacity),
                 server: None,
@@ -59,6 +60,7 @@ fn remark(plan: &Plan) -> Option<(Relation, f64)> {
         unsteady::mark(&mut recording, answered, |variant| {
             Some((
                 Caches {
+                    counts_living_keys: false,
                     plan,
                     settings: &settings,
                     server: None,

@@ -9,6 +9,7 @@ use cachebench_model::plan::{Better, Plan, Unit};
 use cachebench_model::recording::metric::{Scope, Selector};
 use cachebench_model::recording::pauses::{single_pause_s, usual_p99_s};
 use cachebench_model::recording::records::VariantRecord;
+use cachebench_model::recording::steady_state::Relation;
 use cachebench_model::stats::{Summary, welch};
 
 /// An answer picks the best of several variants, so the usual 95% would crown one of a few equal variants too often.
@@ -21,6 +22,8 @@ const RATE_FACTOR: f64 = 1.5;
 const AMOUNT_FACTOR: f64 = 1.05;
 /// The time to a goal does not depend on speed, but is known only to an interval of the timeline.
 const GOAL_FACTOR: f64 = 1.2;
+/// A computed steady state is about as exact as a measurement of so many reads, however long its phase is.
+const COMPUTED_READS: f64 = 50_000.0;
 
 #[derive(Debug, Clone)]
 pub(crate) struct Subject<'a> {
@@ -274,6 +277,13 @@ impl<'a> Subject<'a> {
     fn trials(&self, variant: &VariantRecord) -> f64 {
         let value = |selector: Selector<'_>| selector.value(variant).unwrap_or(0.0);
         match self.selector {
+            Selector::Requests(_, PhaseMeasure::HitRatio)
+                if variant
+                    .steady_state()
+                    .is_some_and(|(_, state)| state.relation == Relation::Computed) =>
+            {
+                COMPUTED_READS
+            }
             Selector::Requests(scope, PhaseMeasure::HitRatio) => {
                 value(scope.metric(PhaseMeasure::Hits)) + value(scope.metric(PhaseMeasure::Misses))
             }

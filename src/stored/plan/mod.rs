@@ -33,6 +33,9 @@ struct Later {
     /// The indices of the phases that learn from their trace what follows a miss.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     learning_phases: Vec<usize>,
+    /// The indices of the phases with `warm_up: auto`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    automatic_warm_ups: Vec<usize>,
     /// The phases with large collections, scripts from files, or replies that are counted by value.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     handled_phases: Vec<handled::HandledPhase>,
@@ -56,6 +59,9 @@ impl Later {
         Self {
             handled_phases: all().filter_map(handled::HandledPhase::if_needed).collect(),
             stop_if: plan.stop_if.clone(),
+            automatic_warm_ups: all()
+                .filter_map(|(index, phase)| phase.lasts_until_steady.then_some(index))
+                .collect(),
             allows_scripts: plan.allows_scripts,
             allows_modules: plan.allows_modules,
             spawn_command: plan.spawn_command.clone(),
@@ -229,6 +235,7 @@ fn single(stored: frozen::Plan) -> Plan {
         keys, values, settle, phases, events, read_back, survival, variants, repeat, expect, mut notes,
     } = stored;
     let Later {
+        automatic_warm_ups,
         traces,
         learning_phases,
         stop_if,
@@ -262,6 +269,7 @@ fn single(stored: frozen::Plan) -> Plan {
         trace.restore(&mut plan.phases);
     }
     for (index, phase) in plan.phases.iter_mut().enumerate() {
+        phase.lasts_until_steady = automatic_warm_ups.contains(&index);
         if let Some(trace) = phase.load_mut().and_then(|load| load.recorded.as_mut()) {
             trace.learns = learning_phases.contains(&index);
         }

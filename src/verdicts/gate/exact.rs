@@ -86,6 +86,9 @@ pub fn compare(
             // A trace that repeats its reads has more hits, and a shorter one has fewer.
             Some(PhaseMeasure::Hits) => true,
             None if one.is_requests() => true,
+            _ if one.metric == AnyMetric::Run(RunMeasure::EvictedKeys) => {
+                warm_up::has_other_length(&baseline.plan, &candidate.plan)
+            }
             _ => is_changed && one.better() == Better::Neither,
         };
         !follows_change || one.tolerance(allowances).is_some()

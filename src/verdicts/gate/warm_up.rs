@@ -29,6 +29,16 @@ fn is_exempt(plan: &Plan, phase: &Phase) -> bool {
             .any(|other| !other.is_warm_up && reads(other))
 }
 
+/// Whether an automatic warm-up has changed its length, so that totals of the whole run are not comparable.
+pub(super) fn has_other_length(baseline: &Plan, candidate: &Plan) -> bool {
+    let length = |phase: &Phase| phase.load().map(|load| load.until);
+    baseline
+        .phases
+        .iter()
+        .zip(&candidate.phases)
+        .any(|(before, now)| now.lasts_until_steady && length(before) != length(now))
+}
+
 /// Whether `figure` stays out of the comparison with a baseline.
 pub(super) fn skips_figure(plan: &Plan, figure: &Figure, allowances: &[Allowance]) -> bool {
     let phase = figure

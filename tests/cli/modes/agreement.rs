@@ -1,4 +1,4 @@
-//! Draws ordinary workloads. `simulate` must have the figures of `run`, and `plan` those of a long simulation.
+//! Draws ordinary workloads. `simulate` must have the figures of `run`, and `plan` and `--steady` those of a long simulation.
 
 use std::fs;
 
@@ -141,6 +141,11 @@ fn compare(seed: u64) {
     );
 
     let [tight_hit_ratio, ..] = figures("simulate", &drawn.yaml(0.75 * all_bytes, 1800));
+    // Counters have no computed steady state, because `EXPIRE NX` depends on the key.
+    if !yaml.contains("INCR") {
+        let [steady, ..] = figures("simulate --steady", &yaml);
+        assert_near("the steady hit ratio", steady, tight_hit_ratio, 0.01);
+    }
     let plan = answer("plan --traffic 1x", &yaml);
     for (cache, truth) in [
         ("order", roomy_hit_ratio),
