@@ -86,12 +86,18 @@ pub(super) fn search(
         let (mut trial, any) = (plan.clone(), [unit(1)]);
         let settings = caches(&mut trial, if given.is_empty() { &any } else { given })?;
         let is_steady = method.is_steady || computed::answers(method.caches(&trial, &settings));
-        let compute = |plan: &Plan, settings: &[CacheSetting]| {
-            computed::recording(method.caches(plan, settings))
-        };
+        let compute =
+            |plan: &Plan, settings: &[CacheSetting]| computed::trial(method.caches(plan, settings));
         if !is_steady {
-            // The search lengthens it as far as its sizes need.
-            auto_warm_up::resolve(&mut trial, &settings, method.server, false);
+            // The sizes are not known yet, and the largest cache needs the longest warm-up.
+            let unlimited: Vec<_> = settings
+                .iter()
+                .map(|setting| CacheSetting {
+                    size: CacheSize::Unlimited,
+                    ..*setting
+                })
+                .collect();
+            auto_warm_up::resolve(&mut trial, &unlimited, method.server, false);
         }
         let mut search = Search::new(
             &trial,

@@ -78,7 +78,8 @@ impl LongRun<'_> {
             counted: vec![SimulatedPattern::default(); 1 << u8::BITS],
             halfway_ms: u64::MAX,
             halfway_bytes: None,
-            check_period_ms: (500.0 * self.seconds / PEAK_CHECKS) as u64,
+            half_ms: 500.0 * self.seconds,
+            weight: 0.0,
             next_check_ms: 0,
             peak_bytes: 0,
         })
@@ -157,7 +158,9 @@ struct Measured {
     counted: Vec<SimulatedPattern>,
     halfway_ms: u64,
     halfway_bytes: Option<u64>,
-    check_period_ms: u64,
+    half_ms: f64,
+    /// What a miss or an eviction counts for now.
+    weight: f64,
     next_check_ms: u64,
     peak_bytes: u64,
 }
@@ -180,7 +183,7 @@ impl Measured {
     }
 
     fn count_miss(&mut self, key: u32) {
-        self.counted_for(key).misses_per_s += f64::from(self.halfway_bytes.is_some());
+        self.counted_for(key).misses_per_s += self.weight;
     }
 
     /// Keys that were stored together expire together, so the last moment can have far fewer keys than must fit.
@@ -230,10 +233,13 @@ impl Holder for Measured {
 
     fn advance_to(&mut self, now_ms: u64) {
         self.cache.advance_to(now_ms);
+        // With a Welch window, the mean hardly depends on where a wave of misses is cut off.
+        let done = (now_ms.saturating_sub(self.halfway_ms) as f64 / self.half_ms).min(1.0);
+        self.weight = 6.0 * done * (1.0 - done);
         if now_ms > self.halfway_ms.max(self.next_check_ms) {
             self.halfway_bytes
                 .get_or_insert(self.cache.counts().used_bytes);
-            self.next_check_ms = now_ms + self.check_period_ms;
+            self.next_check_ms = now_ms + (self.half_ms / PEAK_CHECKS) as u64;
             self.check_peak();
         }
     }
@@ -251,7 +257,7 @@ impl Holder for Measured {
 
     fn take_evicted(&mut self) -> Option<u32> {
         let key = self.cache.take_evicted()?;
-        self.counted_for(key).evicted_per_s += f64::from(self.halfway_bytes.is_some());
+        self.counted_for(key).evicted_per_s += self.weight;
         Some(key)
     }
 }

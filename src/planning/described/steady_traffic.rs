@@ -59,7 +59,7 @@ impl SteadyTraffic {
         };
         let is_alike = |other: &&Stage<'_>| draws(other) == draws(stage);
         let alike = description.stages[..place].iter().filter(is_alike);
-        let warmed_s = alike
+        let warmed_s: f64 = alike
             .map(|other| {
                 stages::seconds(other) * (stages::per_s(other) / stages::per_s(stage)).min(1.0)
             })
@@ -68,14 +68,16 @@ impl SteadyTraffic {
             .stages
             .iter()
             .filter(|other| description.is_measured(other));
+        let is_warmed_up = warmed_s > 0.0 && plan.phases.iter().any(|phase| phase.is_warm_up);
         let changes = measured
             .any(|other| !is_alike(&other) || stages::per_s(other) != stages::per_s(stage))
             || stage
                 .iter()
                 .any(|sender| matches!(sender.load.pace, Rate::Profile(_)))
-            || streams.all.iter().any(|stream| {
-                stream.is_sequence() && sender.requests <= stream.count() as f64 + 0.5
-            });
+            || !is_warmed_up
+                && streams.all.iter().any(|stream| {
+                    stream.is_sequence() && sender.requests <= stream.count() as f64 + 0.5
+                });
         Some(Self {
             spaces: streams
                 .all

@@ -15,6 +15,9 @@ use cachebench_simulator::{CacheSetting, CacheSize, Policy, SimulateError, stead
 
 /// A curve has so many sizes, each half of the next.
 const SIZES: u32 = 8;
+/// The absolute error of a ratio and the relative error of a count from a rough miniature.
+const ROUGH_RATIO_ERROR: f64 = 0.01;
+const ROUGH_COUNT_ERROR: f64 = 0.1;
 /// A search simulates its warm-up a dozen times, which takes about a minute with so many requests.
 const SIMULATED_WARM_UP_MAX: f64 = 1e7;
 
@@ -203,9 +206,39 @@ pub fn hit_ratio(caches: Caches<'_>, effort: f64) -> Result<f64, SimulateError> 
 ///
 /// When the traffic or a cache has no steady state. A cache that refuses writes is a result.
 pub fn recording(caches: Caches<'_>) -> Result<Recording, SimulateError> {
+    with_effort(caches, EXACT)
+}
+
+/// Like [`recording`], but only exact enough to decide the expectations.
+///
+/// # Errors
+///
+/// Those of [`recording`].
+pub fn trial(caches: Caches<'_>) -> Result<Recording, SimulateError> {
+    let rough = with_effort(caches, ROUGH)?;
+    let mut sides = rough
+        .expectations
+        .iter()
+        .filter_map(|verdict| verdict.left.zip(verdict.right));
+    let is_close = sides.any(|(left, right)| {
+        let error = if left.max(right) <= 1.0 {
+            ROUGH_RATIO_ERROR
+        } else {
+            ROUGH_COUNT_ERROR * right
+        };
+        (left - right).abs() < error
+    });
+    if is_close {
+        recording(caches)
+    } else {
+        Ok(rough)
+    }
+}
+
+fn with_effort(caches: Caches<'_>, effort: f64) -> Result<Recording, SimulateError> {
     let results = caches.for_each(|variant| {
         let traffic = traffic(caches, variant)?;
-        match caches.miniature(variant, caches.settings[variant], &traffic).steady(EXACT) {
+        match caches.miniature(variant, caches.settings[variant], &traffic).steady(effort) {
             Err(NeverSteady::Grows) => Err(SimulateError::Directive("new keys without a TTL pile up for ever in an unlimited cache; give them a `ttl`, or add --capacity".to_owned())),
             Err(NeverSteady::NeedsFuture) => Err(SimulateError::Directive("belady has no steady state, because it needs all future requests; leave it out".to_owned())),
             steady => Ok((traffic, steady.ok())),

@@ -170,12 +170,7 @@ impl Miniature<'_> {
             return Err(NeverSteady::NeedsFuture);
         };
         let room = self.room();
-        let mut keys = self.keys(FOREVER_S);
-        if self.cycle.is_some() {
-            keys.iter_mut()
-                .zip(expired_keys(self.patterns))
-                .for_each(|(keys, expired)| *keys += expired);
-        }
+        let mut keys = self.keys_without_eviction();
         let misses_per_s = self
             .patterns
             .iter()
@@ -228,6 +223,35 @@ impl Miniature<'_> {
                 self.bytes(&keys)
             };
         Ok(steady)
+    }
+
+    /// The keys of each pattern that must fit if none is to be evicted or refused.
+    fn keys_without_eviction(&self) -> Vec<f64> {
+        let mut keys = self.keys(FOREVER_S);
+        for ((keys, pattern), expired) in keys
+            .iter_mut()
+            .zip(self.patterns)
+            .zip(expired_keys(self.patterns))
+        {
+            let has_waves = warming::has_lasting_waves(pattern.usage);
+            // A cache that cannot evict must get past the first wave.
+            if !pattern.is_preloaded
+                && (has_waves || self.is_protected(pattern) && self.room().is_finite())
+            {
+                *keys = keys.max(warming::first_peak(pattern));
+            }
+            if self.cycle.is_some() {
+                *keys += expired;
+            }
+            if pattern
+                .classes
+                .iter()
+                .all(|class| class.deaths_per_s == 0.0)
+            {
+                *keys = keys.min(pattern.classes.iter().map(|class| class.keys).sum());
+            }
+        }
+        keys
     }
 
     /// Gives the rest of the room to the keys that nobody requests. Returns whether they fill it.

@@ -96,6 +96,7 @@ impl Requests {
         let at_s = self.sent as f64 / self.per_s;
         let expires = usage.ttl_s.is_finite();
         let part = match usage.sequence_jitter {
+            _ if super::warming::has_lasting_waves(usage) => 1.0,
             _ if key == next && at_s < self.staggered_s && class.deaths_per_s == 0.0 => self.unit(),
             Some(jitter) => 1.0 + jitter * (2.0 * self.unit() - 1.0),
             None => 1.0,

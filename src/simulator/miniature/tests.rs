@@ -54,11 +54,13 @@ fn a_key_that_fits_misses_once_in_its_ttl_and_the_wait_for_its_next_read() {
         ttl_s: 3000.0,
         ..Usage::default()
     };
-    let roomy = steady("noeviction", 80_000_000, usage).unwrap();
+    let roomy = steady("allkeys-lru", 80_000_000, usage).unwrap();
     assert_near(roomy.misses_per_s[0], 1e8 / 4000.0, 0.001);
     assert_near(roomy.keys, 75e6, 0.01);
+    // Before the first key expires, 95% of them have been read.
+    assert!(steady("noeviction", 96_000_000, usage).is_ok());
     assert_eq!(
-        steady("noeviction", 70_000_000, usage).unwrap_err(),
+        steady("noeviction", 94_000_000, usage).unwrap_err(),
         NeverSteady::RefusesWrites
     );
     assert_eq!(
@@ -83,4 +85,21 @@ fn keys_that_are_rarely_stored_take_many_passes_to_get_warm() {
             0.25,
         );
     }
+}
+
+/// Every second pass hits, but only if all keys of the pass before it fit.
+#[test]
+fn a_sequence_that_expires_in_waves_needs_room_for_its_peak() {
+    let usage = Usage {
+        ttl_s: 1050.0,
+        sequence_jitter: Some(0.0),
+        ..Usage::default()
+    };
+    let misses = |room| {
+        steady("allkeys-lru-exact", room, usage)
+            .unwrap()
+            .misses_per_s[0]
+    };
+    assert_near(misses(101_000_000), 50_000.0, 0.01);
+    assert_near(misses(70_000_000), 100_000.0, 0.01);
 }

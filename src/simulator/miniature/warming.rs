@@ -48,6 +48,24 @@ fn after(class: Class, usage: Usage, seconds: f64) -> [f64; 2] {
     ]
 }
 
+/// Whether the keys are stored in one pass and expire together, again and again.
+pub(super) fn has_lasting_waves(usage: Usage) -> bool {
+    usage.sequence_jitter == Some(0.0) && usage.stores >= 1.0 && usage.renews + usage.deletes == 0.0
+}
+
+/// The keys just before the first of them expires, which are more than in the steady state.
+pub(super) fn first_peak(pattern: &Pattern) -> f64 {
+    let ttl_s = pattern.usage.ttl_s.min(FOREVER_S);
+    let peak = |class: &Class| {
+        if has_lasting_waves(pattern.usage) {
+            class.keys * (class.touches_per_s * ttl_s).min(1.0)
+        } else {
+            after(*class, pattern.usage, ttl_s)[0]
+        }
+    };
+    pattern.classes.iter().map(peak).sum()
+}
+
 /// The time until a cache has nearly the memory with which LRU evicts after `age_s`.
 pub(super) fn fill_s(patterns: &[Pattern], age_s: f64) -> f64 {
     let bytes = sum(patterns, |pattern, class| {
