@@ -107,6 +107,9 @@ pub(super) fn search(
             &begin,
             is_steady.then_some(&compute),
         );
+        if method.is_steady {
+            search = search.without_margin();
+        }
         let least = match given.is_empty() {
             true => search.sizes(),
             false => search.warm_given().map(|()| Vec::new()),

@@ -1,6 +1,7 @@
 //! Describes a load for the load generator: one phase of one repetition on one server.
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 use std::time::{Duration, Instant};
 
 use super::cluster::Library;
@@ -60,6 +61,8 @@ pub struct Job<'a> {
     pub subscribers: Option<SubscriberShare>,
     /// How the server's virtual clock advances; `None` for a real clock.
     pub virtual_time: Option<VirtualTime>,
+    /// The requests with which all workers have advanced that clock; 0 at the start.
+    pub timed_requests: Arc<AtomicU64>,
 }
 
 impl Job<'_> {
@@ -101,7 +104,7 @@ impl Job<'_> {
     /// Returns the object that sends the time to a server with a virtual clock.
     pub(super) fn time_teller(&self) -> Option<TimeTeller> {
         let time = self.virtual_time?;
-        Some(TimeTeller::new(time, self.traffic.worker_count()))
+        Some(TimeTeller::new(time, Arc::clone(&self.timed_requests)))
     }
 
     /// Returns the schedule of worker `worker` for a phase that starts at `began_ns`.

@@ -68,6 +68,7 @@ impl<'a> Job<'a> {
             origin,
             subscribers,
             virtual_time,
+            timed_requests: Arc::default(),
         }
     }
 }

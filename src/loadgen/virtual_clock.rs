@@ -4,6 +4,9 @@
 //! see the same time at the same request in every run, no matter how requests are grouped. So the time is sent between
 //! the requests, with a command that has no reply.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
 use super::server_address::LoginCommand;
 use cachebench_model::plan::Load;
 use cachebench_traffic::phase::encode::{append_command, append_number};
@@ -43,8 +46,8 @@ pub(super) fn declared_pipeline(load: &Load) -> LoginCommand {
 pub(super) struct TimeTeller {
     began_us: u64,
     told_us: u64,
-    /// Number of requests that this worker has sent so far. `interval_us` is the virtual time between two of them.
-    requests: u64,
+    /// Number of requests that have been sent so far. `interval_us` is the virtual time between two of them.
+    requests: Arc<AtomicU64>,
     interval_us: f64,
     command: Vec<u8>,
     /// The length of all commands so far, which are no part of the workload.
@@ -52,9 +55,9 @@ pub(super) struct TimeTeller {
 }
 
 impl TimeTeller {
-    /// Creates the state for sending the virtual time from one of `workers` workers, which share the nominal request
-    /// rate.
-    pub(super) fn new(time: VirtualTime, workers: u64) -> Self {
+    /// All workers of a phase count their `requests` together. With a count of its own, a fast worker would take the clock to the end
+    /// of the phase, and it would stand still for the others.
+    pub(super) fn new(time: VirtualTime, requests: Arc<AtomicU64>) -> Self {
         let mut command = Vec::new();
         append_command(TELL, &mut command);
         command.extend_from_slice(b"*3\r\n$5\r\nDEBUG\r\n$10\r\nADVANCE-TO\r\n$");
@@ -63,8 +66,8 @@ impl TimeTeller {
         Self {
             began_us: time.began_us,
             told_us: 0,
-            requests: 0,
-            interval_us: workers.max(1) as f64 * 1e6 / time.nominal_rate,
+            requests,
+            interval_us: 1e6 / time.nominal_rate,
             command,
             sent_bytes: 0,
         }
@@ -78,8 +81,8 @@ impl TimeTeller {
 
     /// Sets the server's virtual clock for the next request, if requests are sent at the nominal rate.
     pub(super) fn pass(&mut self, out: &mut Vec<u8>) {
-        let since_us = (self.requests as f64 * self.interval_us) as u64;
-        self.requests += 1;
+        let before = self.requests.fetch_add(1, Ordering::Relaxed);
+        let since_us = (before as f64 * self.interval_us) as u64;
         self.tell(since_us / STEP_US * STEP_US, out);
     }
 
@@ -112,7 +115,7 @@ mod tests {
 
     #[test]
     fn the_virtual_time_is_sent_without_expecting_a_reply() {
-        let (mut teller, mut out) = (TimeTeller::new(SOME_TIME, 1), Vec::new());
+        let (mut teller, mut out) = (TimeTeller::new(SOME_TIME, Arc::default()), Vec::new());
         teller.pass_to(999_999, &mut out);
         assert!(out.is_empty(), "less than a millisecond");
         teller.pass_to(2_500_000_000, &mut out);
@@ -125,11 +128,14 @@ mod tests {
     }
 
     #[test]
-    fn two_workers_at_a_thousand_a_second_take_a_second_for_five_hundred_each() {
-        let (mut teller, mut out) = (TimeTeller::new(SOME_TIME, 2), Vec::new());
-        (0..500).for_each(|_| teller.pass(&mut out));
-        assert_eq!(teller.told_us, 990_000);
-        teller.pass(&mut out);
-        assert_eq!(teller.told_us, 1_000_000);
+    fn the_clock_follows_the_requests_of_all_workers_however_fast_each_is() {
+        let requests = Arc::default();
+        let mut fast = TimeTeller::new(SOME_TIME, Arc::clone(&requests));
+        let mut slow = TimeTeller::new(SOME_TIME, requests);
+        let mut out = Vec::new();
+        (0..500).for_each(|_| fast.pass(&mut out));
+        assert_eq!(fast.told_us, 490_000);
+        (0..501).for_each(|_| slow.pass(&mut out));
+        assert_eq!(slow.told_us, 1_000_000);
     }
 }

@@ -1,6 +1,7 @@
 //! The forms of the key names in the commands of a workload, and the numbers of their keys.
 
 use cachebench_model::plan::{Argument, ArgumentPart, Effect, Operation, Plan};
+use cachebench_traces::execution::Executable;
 use cachebench_traces::key_uses::key_uses;
 use cachebench_traces::trace::{Action, Key, Request};
 use cachebench_traffic::KeyNames;
@@ -134,8 +135,11 @@ pub(super) fn named_keys(words: &[impl AsRef<[u8]>]) -> Vec<Vec<u8>> {
 
 fn form_texts(operation: &Operation) -> Vec<String> {
     let names = named_keys(&operation.words.iter().flat_map(texts).collect::<Vec<_>>());
-    // Only the workload can tell the key of an unknown command.
-    if names.is_empty() && operation.names_its_keys() && operation.effect != Effect::Other {
+    // Only the workload can tell the key of an unknown command, and only its execution what a script does.
+    let is_script =
+        Executable::of(&[operation.command()]).is_some_and(Executable::uses_unnamed_keys);
+    let uses_key = operation.effect != Effect::Other || is_script;
+    if names.is_empty() && operation.names_its_keys() && uses_key {
         return vec![NAME.to_string()];
     }
     names

@@ -277,7 +277,7 @@ fn room_for_keys(plan: &Plan, variant: Option<&Variant>, setting: CacheSetting) 
 fn empty_bytes(plan: &Plan, variant: Option<&Variant>, server: ServerMemory) -> u64 {
     let masters = plan.masters_of(variant);
     masters * server.empty_bytes_in_run(plan.max_clients() + OWN_CLIENTS)
-        + u64::from(plan.target_of(variant).is_cluster()) * server.cluster_bytes(masters)
+        + u64::from(plan.has_hash_slots()) * server.cluster_bytes(masters)
 }
 
 /// Removes the variants whose caches hold too few sampled keys, with a warning for each.

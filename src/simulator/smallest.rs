@@ -51,6 +51,7 @@ pub struct Search<'a> {
     warm_up: Option<WarmUp>,
     is_steady: bool,
     steady_caches: Option<Simulate<'a>>,
+    usable: f64,
 }
 
 #[derive(Default)]
@@ -84,6 +85,16 @@ impl<'a> Search<'a> {
             },
             steady_caches,
             is_steady: true,
+            usable: USABLE,
+        }
+    }
+
+    /// Finds the size at which the objective is just met, and adds nothing for the difference to a run.
+    #[must_use]
+    pub fn without_margin(self) -> Self {
+        Self {
+            usable: 1.0,
+            ..self
         }
     }
 
@@ -291,7 +302,7 @@ impl<'a> Search<'a> {
         let setting = self.settings[variant];
         let size = match setting.size {
             CacheSize::Bytes { server, .. } => CacheSize::Bytes {
-                bytes: server.map_or(amount, |_| (amount as f64 * USABLE).ceil() as u64),
+                bytes: server.map_or(amount, |_| (amount as f64 * self.usable).ceil() as u64),
                 server,
             },
             CacheSize::Keys(_) | CacheSize::Unlimited => CacheSize::Keys(amount),

@@ -380,6 +380,7 @@ impl Trial<'_> {
             origin: Instant::now(),
             subscribers: None,
             virtual_time,
+            timed_requests: Default::default(),
         };
         let replaying = match self.trace {
             Some(trace) => (trace.open)(&job)?,

@@ -34,6 +34,17 @@ impl Plan {
         self.target.is_cluster() && self.deployment().servers == Servers::Plain
     }
 
+    /// Whether a hash tag puts all keys of a key space on one of several masters, so that these do not act like one cache.
+    pub fn has_key_space_on_one_master(&self) -> bool {
+        let mut spaces = self.keys.spaces.iter();
+        let has_tag = if self.keys.spaces.is_empty() {
+            self.keys.name.has_common_hash_tag()
+        } else {
+            spaces.any(|space| space.spelt.has_common_hash_tag())
+        };
+        has_tag && self.has_hash_slots() && self.masters_of(None) > 1
+    }
+
     /// Whether the phase with this index has events, or Sentinels or an external cluster may fail over in it.
     pub fn may_have_events_in(&self, phase: usize) -> bool {
         self.events.iter().any(|event| event.phase == phase)

@@ -40,10 +40,15 @@ pub enum Relation {
     OtherHitRatio,
     /// The memory was still growing.
     LessMemory,
+    /// The cache was warm, but keys that were stored together expire together, and the phase has seen only a part of such a cycle.
+    ExpiryWaves,
 }
 
 impl Relation {
     pub fn is_unsteady(self) -> bool {
-        matches!(self, Self::OtherHitRatio | Self::LessMemory)
+        matches!(
+            self,
+            Self::OtherHitRatio | Self::LessMemory | Self::ExpiryWaves
+        )
     }
 }

@@ -124,7 +124,8 @@ pub(super) fn add(
     expiring.into_iter().reduce(f64::min)
 }
 
-/// The keys are all within one stream, or in none. Returns their TTL if they are read and never stored again.
+/// The keys are all within one stream, or in none. Returns their TTL if they expire sooner than the keys of the stream, and no miss
+/// stores them again.
 fn add_piece(measured: &mut Streams, left: Left) -> Option<f64> {
     let loaded = left.share * (left.keys.end - left.keys.start) as f64;
     let ttl = left.effect.creates?;
@@ -149,7 +150,8 @@ fn add_piece(measured: &mut Streams, left: Left) -> Option<f64> {
     };
     stream.loaded += loaded;
     let outlasts = ttl == Ttl::None && stream.ttl() != Ttl::None;
-    let runs_out = ttl != Ttl::None && stream.store().is_none();
+    let is_refilled = stream.effects().any(|effect| effect.is_refill);
+    let runs_out = !is_refilled && Ttls::of(ttl).mean_s < Ttls::of(stream.ttl()).mean_s;
     measured.note(outlasts, "another phase stores the same keys without a TTL");
     runs_out.then(|| Ttls::of(ttl).mean_s)
 }

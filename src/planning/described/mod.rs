@@ -15,7 +15,8 @@ mod usage;
 use std::rc::Rc;
 
 use crate::patterns::PatternRules;
-use cachebench_model::plan::{Plan, Rate};
+use cachebench_model::ServerMemoryExt as _;
+use cachebench_model::plan::{Plan, Rate, Ttl};
 use cachebench_model::server_memory::ServerVersion;
 use cachebench_model::stats::format;
 use cachebench_simulator::variants::parameters;
@@ -23,9 +24,11 @@ use cachebench_sizing::fit::described::Described;
 use cachebench_sizing::fit::simulation::Simulation;
 use description::Description;
 use simulated::WorkloadSimulator;
-use streams::Streams;
+use streams::{Stream, Streams};
 
 const NEVER_REFILLED: &str = "The workload does not store a key after a miss, but the plan assumes that the application does.";
+const WAVES: &str = "Keys that are read in a sequence expire together, so their misses come in waves. The hit ratio and the database load \
+                     are means over many waves. A TTL with jitter, such as `10m ± 20%`, spreads the misses.";
 const USUAL_PARAMETERS: &str = "The plan assumes the default `maxmemory-samples`, `lfu-log-factor` and `lfu-decay-time`, and not those of the \
                                 workload. `cachebench simulate` follows them.";
 
@@ -68,6 +71,14 @@ pub(crate) fn convert(
         expiring_s.map(expiry),
         wider.clone(),
     ];
+    let doubts = [
+        (wider.is_some(), "another phase may need more memory"),
+        (
+            plan.has_key_space_on_one_master(),
+            "a hash tag puts a whole key space on one master",
+        ),
+    ];
+    notes.extend(streams.all.iter().any(has_waves).then(|| WAVES.to_owned()));
     let is_simulated = streams.obstacle.is_some()
         || streams
             .all
@@ -90,12 +101,16 @@ pub(crate) fn convert(
     {
         notes.push(USUAL_PARAMETERS.to_owned());
     }
+    let masters = plan.masters_of(None);
     let mut stored = streams.all.iter().filter(|stream| stream.store().is_some());
     Some(Converted {
         workload: Described {
             patterns,
             seconds: stages.iter().map(stages::seconds).sum(),
             simulation,
+            masters,
+            cluster_bytes: u64::from(plan.has_hash_slots())
+                * server.memory().cluster_bytes(masters),
             miniature: cachebench_simulator::miniature::misses_per_s,
         },
         names,
@@ -103,13 +118,26 @@ pub(crate) fn convert(
         has_unknown_sizes: stored.any(|stream| effects.shapes[stream.shape].has_unknown_size),
         caveats: caveats.into_iter().flatten().collect(),
         notes,
-        doubts: Vec::from_iter(wider.and(Some("another phase may need more memory".to_owned()))),
+        doubts: doubts
+            .into_iter()
+            .filter(|(applies, _)| *applies)
+            .map(|(_, doubt)| doubt.to_owned())
+            .collect(),
     })
+}
+
+/// Whether the keys are stored in one pass, and then expire together again and again.
+fn has_waves(stream: &Stream) -> bool {
+    stream.is_sequence()
+        && matches!(stream.ttl(), Ttl::After(_))
+        && stream
+            .effects()
+            .all(|effect| effect.is_refill && effect.new_ttl.is_none())
 }
 
 fn expiry(ttl_s: f64) -> String {
     format!(
-        "Keys that the workload reads expire after {}, and nothing stores them again. The plan holds only until then.",
+        "Keys that the workload reads expire after {}, and a miss does not store them again. The plan holds only until then.",
         format::long_seconds(ttl_s)
     )
 }

@@ -8,7 +8,7 @@ use super::stages::{self, Stage};
 use super::streams::Streams;
 use super::usage::Ttls;
 use crate::patterns::classifier;
-use cachebench_model::plan::{Action, PhaseEnd, Plan, Rate};
+use cachebench_model::plan::{Action, KeyChoice, KeyDistribution, Load, PhaseEnd, Plan, Rate};
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_model::stats::format;
 use cachebench_simulator::key_effects::KeyEffects;
@@ -63,6 +63,16 @@ pub(super) struct WorkloadSimulator {
 fn scatter(cache: &SteadyCache) -> f64 {
     let keys: f64 = cache.patterns.iter().map(|pattern| pattern.keys).sum();
     2.0 / keys.max(100.0).sqrt()
+}
+
+/// Whether the load reads its newest keys most. That ends when the inserts have reached the end of the key space.
+fn follows_inserts(load: &Load) -> bool {
+    let mut operations = load.operations.iter();
+    operations.any(|operation| operation.key == KeyChoice::New)
+        && matches!(
+            load.order,
+            KeyDistribution::Latest { .. } | KeyDistribution::Exponential(_)
+        )
 }
 
 fn still_changing(cache: SteadyCache, simulated_s: f64) -> Unsettled {
@@ -148,7 +158,8 @@ impl WorkloadSimulator {
                 .filter(|ttl_s| ttl_s.is_finite())
                 .fold(0.0, f64::max),
             executes,
-            has_new_keys: streams.all.iter().any(|stream| !stream.first.is_empty()),
+            has_new_keys: streams.all.iter().any(|stream| !stream.first.is_empty())
+                || measured.iter().any(|sender| follows_inserts(sender.load)),
             simulated_max,
             drawn_max: (simulated_max * fewest / SAMPLED_KEYS_MIN).clamp(simulated_max, DRAWN_MAX),
             known: RefCell::default(),

@@ -121,6 +121,10 @@ fn note_obstacles(streams: &mut Streams, plan: &Plan, stage: &Stage<'_>) {
             "the slab classes of memcached are not scaled down",
         ),
         (
+            plan.has_key_space_on_one_master(),
+            "a hash tag puts a whole key space on one master",
+        ),
+        (
             plan.existing_keys.is_some(),
             "its keys are those of a server",
         ),

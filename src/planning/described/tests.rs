@@ -338,3 +338,74 @@ fn keys_that_expire_in_waves_are_planned_at_their_peak() {
     );
     assert_near(planned.answer.basis.keys as f64, 4000.0, 0.05);
 }
+
+fn parsed(yaml: &str) -> Plan {
+    cachebench_workload::parse(yaml).unwrap()
+}
+
+/// On three masters of Redis 7.0 with 3 MiB each, a run gets 36% hits in a cluster, and 57% with client-side sharding.
+#[test]
+fn each_of_todays_masters_takes_the_memory_of_an_empty_server() {
+    for (target, truth) in [
+        ("embedded-cluster: { masters", 0.36),
+        ("embedded: { servers", 0.57),
+    ] {
+        let plan = parsed(&format!(
+            "target: {{ {target}: 3, memory-like: redis-7.0, maxmemory: 3mb, maxmemory-policy: allkeys-lru }} }}\nkeys: 8000\nvalues: 1kb\n\
+             phases: [ read: {{ keys: uniform, on_miss: set, rate: 1000/s, for: 1m }} ]"
+        ));
+        let today = planned_for(plan, Given::default(), 1.0, Some(350.0))
+            .details
+            .todays_server
+            .unwrap();
+        assert_eq!(today.memory, Verdict::NotEnough);
+        assert!(
+            (truth - 0.2..truth + 0.02).contains(&today.hit_ratio.value),
+            "{today:?}"
+        );
+    }
+}
+
+fn converted(yaml: &str) -> super::Converted {
+    super::convert(
+        &parsed(yaml),
+        ServerVersion::USUAL,
+        &PatternRules::default(),
+        None,
+    )
+    .unwrap()
+}
+
+#[test]
+fn a_script_stores_its_key_with_its_ttl() {
+    let script = r#"'EVAL "return redis.call(''set'', KEYS[1], 1, ''EX'', 5)" 1 {key}'"#;
+    let found = converted(&format!(
+        "keys: 5000\nphases: [ mix: {{ keys: uniform, rate: 200/s, for: 1m, operations: {{ get: 1, {script}: 1 }} }} ]"
+    ));
+    assert_eq!(found.caveats, [""; 0]);
+    assert_eq!(found.workload.patterns[0].usage.ttl_s, 5.0);
+}
+
+#[test]
+fn rare_writes_do_not_hide_that_saved_keys_expire() {
+    let found = converted(
+        "keys: 5000\nphases: [ save: { ttl: 20s }, mix: { keys: uniform, rate: 200/s, for: 1m, operations: { get: 99, set: 1 } } ]",
+    );
+    assert!(
+        found.caveats[0].contains("expire after 20 s"),
+        "{:?}",
+        found.caveats
+    );
+}
+
+#[test]
+fn a_plan_is_in_doubt_if_a_hash_tag_uses_only_one_master() {
+    let doubts = |name: &str| {
+        converted(&format!(
+            "target: embedded-cluster\nkeys: {{ count: 500, name: '{name}' }}\nphases: [ read: {{ keys: uniform, on_miss: set }} ]"
+        ))
+        .doubts
+    };
+    assert_eq!(doubts("{{shop}}:{i}").len(), 1);
+    assert_eq!(doubts("{{shop:{i}}}").len(), 0);
+}

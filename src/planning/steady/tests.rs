@@ -98,3 +98,17 @@ fn an_automatic_warm_up_fills_the_cache_or_says_that_its_limit_is_too_low() {
     assert_eq!(resolved("warm_up: auto"), (Some(10_000), 0));
     assert_eq!(resolved("warm_up: auto, count: 4000"), (Some(4000), 1));
 }
+
+/// Each of 1,000 keys is read every 10 s and misses once in 1,010 s, so 99% hit on average. Between two waves, all do.
+#[test]
+fn a_phase_between_two_waves_of_expiry_gets_a_remark_however_long_the_warm_up() {
+    let remark_after = |warm_up_s: u32, day_s: u32| {
+        let reads = "keys: uniform, on_miss: set, rate: 100/s, ttl: 1000s";
+        let yaml = format!(
+            "keys: 1000\nphases: [ read: {{ {reads}, warm_up: true, for: {warm_up_s}s }}, read: {{ name: day, {reads}, for: {day_s}s }} ]"
+        );
+        remark(&cachebench_workload::parse(&yaml).unwrap())
+    };
+    assert_eq!(remark_after(5400, 200), Some((Relation::ExpiryWaves, 99.0)));
+    assert_eq!(remark_after(5400, 2020), None);
+}

@@ -3,13 +3,16 @@
 use super::caches::{Caches, is_about_a_change, state};
 use crate::described::steady_traffic::SteadyTraffic;
 use cachebench_model::plan::Plan;
-use cachebench_model::recording::records::{Outcome, Recording, VariantRecord};
+use cachebench_model::recording::records::{Outcome, Recording, Sample, VariantRecord};
 use cachebench_model::recording::steady_state::{Relation, SteadyState};
 use cachebench_simulator::miniature::{EXACT, ROUGH};
+use cachebench_sizing::model::Pattern;
 
 /// The error of a miniature's hit ratio and of its memory, which are no sign of a short warm-up.
 const HIT_RATIO_ERROR: f64 = 0.0075;
 const MEMORY_ERROR: f64 = 0.07;
+/// The share of the misses by which the formulas for a cache that evicts nothing can be off.
+const MISSES_ERROR: f64 = 0.2;
 /// After so many times the predicted warm-up, a difference has another cause.
 const WARM_UPS: f64 = 2.0;
 /// No policy has taken more than so many times as long as LRU, apart from the minutes in which LFU counters settle.
@@ -69,7 +72,8 @@ pub fn mark<'a>(
         .collect();
     let is_unsteady = |state: &SteadyState| state.relation.is_unsteady();
     if !judged.iter().flatten().any(|judged| {
-        judged.may_be_young() && judged.state(ROUGH).as_ref().is_some_and(is_unsteady)
+        (judged.may_be_young() || judged.may_have_waves())
+            && judged.state(ROUGH).as_ref().is_some_and(is_unsteady)
     }) {
         return;
     }
@@ -120,41 +124,76 @@ impl Judged<'_> {
             }
     }
 
-    fn state(&self, effort: f64) -> Option<SteadyState> {
-        let plan = self.caches.plan;
-        let setting = self.caches.settings[self.place];
-        let steady = self
-            .caches
-            .miniature(self.place, setting, &self.traffic)
-            .steady(effort)
-            .ok()?;
-        let mut state = state(&self.traffic, &steady, Relation::Reached);
-        let counted = self
-            .record
-            .reads_in(|name| name == plan.phases[self.answered.phase].name);
-        let reads = (counted.hits + counted.misses) as f64;
-        let differs = |steady: f64| {
-            let measured = counted.hits as f64 / reads;
-            let variance = (steady * (1.0 - steady)).max(measured * (1.0 - measured));
-            (measured - steady).abs() > HIT_RATIO_ERROR + 3.0 * (variance / reads).sqrt()
+    fn samples(&self) -> impl Iterator<Item = &Sample> {
+        let repetitions = self.record.repetitions.iter();
+        repetitions.flat_map(|repetition| &repetition.samples)
+    }
+
+    fn has_evicted(&self) -> bool {
+        self.samples().any(|sample| sample.evicted_keys > 0)
+    }
+
+    /// Popular keys are all stored at the start. Unless they are evicted or renewed, they expire together for many TTLs.
+    fn may_have_waves(&self) -> bool {
+        let expires_together = |pattern: &Pattern| {
+            pattern.usage.ttl_s < self.warmed_s()
+                && pattern.usage.renews < 1.0
+                && pattern
+                    .classes
+                    .iter()
+                    .all(|class| class.deaths_per_s == 0.0)
         };
-        // The number of keys is comparable on any server, and in a simulation that counts no bytes.
-        let samples = self
-            .record
-            .repetitions
-            .iter()
-            .flat_map(|repetition| &repetition.samples);
-        let has_evicted = samples.clone().any(|sample| sample.evicted_keys > 0);
-        let lacks_keys = samples.map(|sample| sample.keys).max().is_some_and(|keys| {
-            (keys as f64) < (1.0 - MEMORY_ERROR) * steady.keys - 3.0 * steady.keys.sqrt()
-        });
-        state.relation = match state.hit_ratio {
-            _ if self.warmed_s() >= WARM_UPS * steady.warm_s => Relation::Reached,
-            Some(hit_ratio) if self.answered.hit_ratio && differs(hit_ratio) => {
-                Relation::OtherHitRatio
+        !self.has_evicted() && self.traffic.patterns.iter().any(expires_together)
+    }
+
+    /// By how much the measured hit ratio is above the `steady` one, without the part that chance explains.
+    fn excess_hits(&self, steady: f64) -> f64 {
+        let phase = &self.caches.plan.phases[self.answered.phase];
+        let counted = self.record.reads_in(|name| name == phase.name);
+        let reads = (counted.hits + counted.misses) as f64;
+        let measured = counted.hits as f64 / reads;
+        let variance = (steady * (1.0 - steady)).max(measured * (1.0 - measured));
+        let chance = 3.0 * (variance / reads).sqrt();
+        ((measured - steady).abs() - chance)
+            .max(0.0)
+            .copysign(measured - steady)
+    }
+
+    fn state(&self, effort: f64) -> Option<SteadyState> {
+        let setting = self.caches.settings[self.place];
+        let miniature = self.caches.miniature(self.place, setting, &self.traffic);
+        let steady = miniature.steady(effort).ok()?;
+        let mut state = state(&self.traffic, &steady, Relation::Reached);
+        let (excess_hits, miss_ratio) = match state.hit_ratio {
+            Some(hit_ratio) if self.answered.hit_ratio => {
+                (self.excess_hits(hit_ratio), 1.0 - hit_ratio)
             }
-            _ if self.answered.memory && lacks_keys && !has_evicted => Relation::LessMemory,
-            _ => Relation::Reached,
+            _ => (0.0, 0.0),
+        };
+        // The last keys that are still missing after a warm-up can only lower the hit ratio, so a higher one has no such excuse.
+        let is_in_a_wave = self.may_have_waves()
+            && !steady.is_full
+            && self.warmed_s() >= steady.warm_s
+            && excess_hits.abs() > MISSES_ERROR * miss_ratio
+            && !(-HIT_RATIO_ERROR..=0.0).contains(&excess_hits);
+        // The number of keys is comparable on any server, and in a simulation that counts no bytes.
+        let lacks_keys = self
+            .samples()
+            .map(|sample| sample.keys)
+            .max()
+            .is_some_and(|keys| {
+                (keys as f64) < (1.0 - MEMORY_ERROR) * steady.keys - 3.0 * steady.keys.sqrt()
+            });
+        state.relation = if is_in_a_wave {
+            Relation::ExpiryWaves
+        } else if self.warmed_s() >= WARM_UPS * steady.warm_s {
+            Relation::Reached
+        } else if excess_hits.abs() > HIT_RATIO_ERROR {
+            Relation::OtherHitRatio
+        } else if self.answered.memory && lacks_keys && !self.has_evicted() {
+            Relation::LessMemory
+        } else {
+            Relation::Reached
         };
         Some(state)
     }

@@ -135,7 +135,7 @@ fn moment(warm: &Entry<'_>, measured: f64, state: &SteadyState) -> &'static str 
 fn tell_unsteady(run: &Run<'_>, draft: &mut Draft) -> Option<()> {
     let has =
         |relation| !entries(run, |state| (state.relation == relation).then_some(0.0)).is_empty();
-    let is_about_hits = has(Relation::OtherHitRatio)
+    let is_about_hits = (has(Relation::OtherHitRatio) || has(Relation::ExpiryWaves))
         && !(has(Relation::LessMemory) && draft.topic == super::Topic::Memory);
     let hit_ratios = entries(run, |state| state.hit_ratio);
     let memory = entries(run, |state| Some(state.used_memory_bytes as f64));
@@ -151,7 +151,12 @@ fn tell_unsteady(run: &Run<'_>, draft: &mut Draft) -> Option<()> {
     let gap = |entry: &Entry<'_>| {
         (entry.value - entry.variant.value(selector).unwrap_or(entry.value)).abs()
     };
-    let worst = warm.iter().max_by(|a, b| gap(a).total_cmp(&gap(b)))?;
+    let is_unsteady = |entry: &&Entry<'_>| {
+        let state = entry.variant.record.steady_state();
+        state.is_some_and(|(_, state)| state.relation.is_unsteady())
+    };
+    let unsteady = warm.iter().filter(is_unsteady);
+    let worst = unsteady.max_by(|a, b| gap(a).total_cmp(&gap(b)))?;
     let (measured, (_, state)) = (
         worst.variant.value(selector)?,
         worst.variant.record.steady_state()?,
@@ -180,11 +185,21 @@ fn tell_unsteady(run: &Run<'_>, draft: &mut Draft) -> Option<()> {
     } else {
         draft.forget_sentence_with(&format!(": {found}."));
     }
+    let has_waves = state.relation == Relation::ExpiryWaves;
+    let outlook = if has_waves {
+        format!(
+            ", because keys that were stored together expire in waves; about {steady} on average"
+        )
+    } else {
+        let moment = moment(worst, measured, state);
+        format!(
+            " {moment}; about {steady} once it is warm, after {}",
+            say(length)
+        )
+    };
     draft.begin_with(format!(
-        "Not steady: {found}{unit}{} {}; about {steady} once it is warm, after {}.",
-        run.with(&[worst.variant.label]),
-        moment(worst, measured, state),
-        say(length)
+        "Not steady: {found}{unit}{}{outlook}.",
+        run.with(&[worst.variant.label])
     ));
     if is_about_hits {
         draft.cite_derived("once warm", &hit_ratios, about);
@@ -192,12 +207,14 @@ fn tell_unsteady(run: &Run<'_>, draft: &mut Draft) -> Option<()> {
     if names_memory || !is_about_hits {
         draft.cite_derived("warm memory", &memory, format::bytes);
     }
-    draft.add(advice(run).to_owned());
+    draft.add(advice(run, has_waves).to_owned());
     Some(())
 }
 
-fn advice(run: &Run<'_>) -> &'static str {
-    if run.plan.phases.iter().any(|phase| phase.lasts_until_steady) {
+fn advice(run: &Run<'_>, has_waves: bool) -> &'static str {
+    if has_waves {
+        "Measure for several TTLs, or compute the steady state with `simulate --steady`."
+    } else if run.plan.phases.iter().any(|phase| phase.lasts_until_steady) {
         "Measure for longer, or compute the steady state with `simulate --steady`."
     } else {
         "A phase with `warm_up: auto` waits for that, and `simulate --steady` computes it."

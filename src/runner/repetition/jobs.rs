@@ -60,6 +60,7 @@ pub(crate) fn job<'a>(
         origin: state.origin,
         subscribers: state.subscribers,
         virtual_time,
+        timed_requests: Default::default(),
     }
 }
 

@@ -33,6 +33,9 @@ pub struct Described {
     pub seconds: f64,
     pub simulation: Option<Simulation>,
     pub miniature: Miniature,
+    /// The number of today's masters, and the memory that cluster mode takes on all of them.
+    pub masters: u64,
+    pub cluster_bytes: u64,
 }
 
 #[derive(Debug, Clone)]
@@ -252,7 +255,8 @@ impl Fitted {
             },
             counted_misses: None,
             disagreement: None,
-            masters: 1.0,
+            masters: workload.masters as f64,
+            cluster_bytes: workload.cluster_bytes as f64,
         };
         fitted.spread_constant_traffic();
         fitted

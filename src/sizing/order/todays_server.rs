@@ -40,7 +40,9 @@ impl Situation<'_> {
         {
             Some(full) => full,
             None if maxmemory_bytes == 0 => f64::INFINITY,
-            None => maxmemory_bytes as f64 - sale.server_bytes * fitted.masters,
+            None => {
+                maxmemory_bytes as f64 - sale.server_bytes * fitted.masters - fitted.cluster_bytes
+            }
         };
         let (point, holds_keys) = (sale.curve.at(bytes), bytes >= sale.least_bytes);
         let [value, low, high] = [

@@ -149,6 +149,15 @@ pub(super) const CLUSTER: Setting = row(
     At::Target,
     [Yes, POOLED, ONLY_TRAFFIC, Yes, Yes, Yes, ONLY_SHARDS],
 );
+const ONE_MASTER: Decision = Warns(
+    "puts all these keys on one master, but they are counted as if they could use the memory of all masters, so the hit ratio can be \
+        far too high; use `cachebench run`, or make the number of the key a part of the tag",
+);
+pub(super) const COMMON_TAG: Setting = row(
+    "one hash tag for a whole key space",
+    At::Keys,
+    [Yes, ONE_MASTER, ONE_MASTER, Yes, Yes, Above, Above],
+);
 pub(super) const SHARDS: Setting = row(
     "a `target` with sharded `servers`",
     At::Target,

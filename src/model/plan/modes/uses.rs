@@ -144,6 +144,7 @@ impl Uses {
         self.add(&row::OWN_SERVER, !is_external);
         self.add(&row::MEMCACHED, plan.is_on_memcached());
         self.add(&row::CLUSTER, plan.has_hash_slots());
+        self.add(&row::COMMON_TAG, plan.has_key_space_on_one_master());
         self.add(&row::SHARDS, is_sharded);
         self.add(&row::REPLICAS, is_replicated);
         self.add(&row::CONFIG_SET, is_external && plan.sets_directives());
