@@ -205,7 +205,8 @@ fn of_plan(arguments: &Arguments, plan: Plan, assumptions: Vec<String>) -> anyho
         if has_one_load && !method.is_steady {
             arguments.warn_of_unused_server(&settings, findings.is_some());
         }
-        let is_plain = findings.is_none() && !method.is_steady;
+        let is_plain =
+            !method.is_steady && findings.as_ref().is_none_or(|findings| !findings.is_steady);
         let mut recording = record(arguments, &mut plan, &settings, method, findings)?;
         recording
             .warnings

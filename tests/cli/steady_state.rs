@@ -75,3 +75,24 @@ fn a_search_computes_the_steady_state_of_a_workload_that_is_too_large_to_warm_up
     assert_eq!(found["caches"].as_array().unwrap().len(), 1);
     assert!(found["warnings"].to_string().contains("refuses writes"));
 }
+
+#[test]
+fn a_cache_that_will_refuse_writes_and_a_cold_larger_size_are_named() {
+    let reads = "keys: uniform, on_miss: set";
+    let place = Place::with(&format!(
+        "keys: 10k\nvalues: 1kb\nphases: [ read: {{ name: warm, warm_up: true, count: 1k, {reads} }}, read: {{ name: day, count: 3k, {reads} }} ]"
+    ));
+    let answer = |options: &str| {
+        output(&place, &format!("simulate workload.yaml {options}"))["answer"].to_string()
+    };
+    let refusing = answer("--capacity 8mb --policy noeviction");
+    assert!(
+        refusing.starts_with("\"Not steady") && refusing.contains("refuses writes"),
+        "{refusing}"
+    );
+    let searched = answer("--objective hit_ratio>=45%");
+    assert!(
+        !searched.contains("Not steady") && searched.contains("once warm"),
+        "{searched}"
+    );
+}

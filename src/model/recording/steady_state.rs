@@ -42,13 +42,12 @@ pub enum Relation {
     LessMemory,
     /// The cache was warm, but keys that were stored together expire together, and the phase has seen only a part of such a cycle.
     ExpiryWaves,
+    /// The cache was still filling with keys that it may not evict. The state is that at which it begins to refuse writes.
+    RefusesWritesLater,
 }
 
 impl Relation {
     pub fn is_unsteady(self) -> bool {
-        matches!(
-            self,
-            Self::OtherHitRatio | Self::LessMemory | Self::ExpiryWaves
-        )
+        !matches!(self, Self::Computed | Self::Reached)
     }
 }

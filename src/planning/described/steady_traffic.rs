@@ -4,7 +4,7 @@ use super::description::Description;
 use super::stages::{self, Stage};
 use super::streams::{Stream, Streams};
 use super::{key_patterns, usage};
-use cachebench_model::plan::{Plan, Rate};
+use cachebench_model::plan::{Action, Phase, Plan, Rate};
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_sizing::model::{Class, Pattern, Shape};
 
@@ -12,6 +12,8 @@ use cachebench_sizing::model::{Class, Pattern, Shape};
 const SIZES: usize = 64;
 /// Up to this jitter, random TTLs act like their mean.
 const JITTER_MAX: f64 = 0.35;
+/// In a pause of this share of the TTL, at most this share of the keys expires.
+const PAUSE_MAX_TTLS: f64 = 0.01;
 
 pub(crate) struct SteadyTraffic {
     pub(crate) patterns: Vec<Pattern>,
@@ -69,8 +71,17 @@ impl SteadyTraffic {
             .iter()
             .filter(|other| description.is_measured(other));
         let is_warmed_up = warmed_s > 0.0 && plan.phases.iter().any(|phase| phase.is_warm_up);
-        let changes = measured
-            .any(|other| !is_alike(&other) || stages::per_s(other) != stages::per_s(stage))
+        // Unless keys expire, a cache has the same hits at any rate, and after any pause.
+        let ttls = streams
+            .all
+            .iter()
+            .map(|stream| usage::Ttls::of(stream.ttl()).mean_s);
+        let ttl_s = ttls.fold(f64::INFINITY, f64::min);
+        let has_other_rate =
+            |other: &Stage<'_>| ttl_s.is_finite() && stages::per_s(other) != stages::per_s(stage);
+        let lets_keys_expire = |phase: &Phase| matches!(phase.action, Action::Pause(length) if length.as_secs_f64() > PAUSE_MAX_TTLS * ttl_s);
+        let changes = measured.any(|other| !is_alike(&other) || has_other_rate(other))
+            || plan.phases.iter().any(lets_keys_expire)
             || stage
                 .iter()
                 .any(|sender| matches!(sender.load.pace, Rate::Profile(_)))

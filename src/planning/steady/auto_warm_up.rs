@@ -6,7 +6,7 @@ use cachebench_model::plan::{PhaseEnd, Plan};
 use cachebench_model::server_memory::{ServerMemory, ServerVersion};
 use cachebench_model::stats::format;
 use cachebench_simulator::miniature::ROUGH;
-use cachebench_simulator::{CacheSetting, Policy, variants};
+use cachebench_simulator::{CacheSetting, variants};
 
 /// A warm-up lasts so many times the predicted time, which is that to within half a point.
 const MARGIN: f64 = 1.25;
@@ -45,13 +45,10 @@ pub fn resolve(
         let caches = Caches::new(plan, settings, server);
         let needs = caches.for_each(|variant| {
             let traffic = caches.traffic(variant, Some(phase), None)?;
-            let setting = settings[variant];
-            let policy = Policy::named("allkeys-lru").ok()?;
-            let with_lru = caches.miniature(variant, CacheSetting { policy, ..setting }, &traffic);
-            let warm_s = match caches.miniature(variant, setting, &traffic).steady(ROUGH) {
+            let miniature = caches.miniature(variant, settings[variant], &traffic);
+            let warm_s = match miniature.steady_and_warm_up(ROUGH) {
                 Ok(steady) => steady.warm_s,
-                // A cache that refuses writes is full as soon as one that evicts.
-                Err(_) => with_lru.warm_with_lru_s(),
+                Err(_) => miniature.with_lru().warm_with_lru_s(),
             };
             Some((warm_s * traffic.per_s, traffic))
         });

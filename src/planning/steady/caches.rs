@@ -107,13 +107,14 @@ impl<'a> Caches<'a> {
     }
 }
 
-/// Whether the workload has a flood, an event or a pause, or asks about a moment.
+/// Whether the workload has a flood or an event, or asks about a moment.
 pub(super) fn is_about_a_change(plan: &Plan) -> bool {
     let is_of_a_moment = |metric| matches!(metric, AnyMetric::Phase(_, _, measure) if measure.goal().is_some() || measure == PhaseMeasure::PeakMisses);
     !plan.events.is_empty()
-        || plan.phases.iter().any(|phase: &Phase| {
-            phase.is_flood() || phase.load().is_none() || phase.search.is_some()
-        })
+        || plan
+            .phases
+            .iter()
+            .any(|phase: &Phase| phase.is_flood() || phase.search.is_some())
         || plan
             .answer_metrics()
             .chain(plan.expect.iter().flat_map(Expectation::metrics))

@@ -12,6 +12,7 @@ use cachebench_model::recording::steady_state::Relation;
 use cachebench_model::recording::warning::Warning;
 use cachebench_simulator::miniature::{EXACT, NeverSteady, ROUGH, Steady};
 use cachebench_simulator::{CacheSetting, CacheSize, Policy, SimulateError, steady_caches};
+use cachebench_workload::POLICY;
 
 /// A curve has so many sizes, each half of the next.
 const SIZES: u32 = 8;
@@ -290,17 +291,28 @@ fn with_effort(caches: Caches<'_>, effort: f64) -> Result<Recording, SimulateErr
 ///
 /// When a cache refuses writes. Its hit ratio then depends on which keys came first.
 pub fn check_writes(recording: &Recording) -> Result<(), SimulateError> {
-    match recording
-        .variants
+    let mut variants = recording.variants.iter();
+    let Some(variant) = variants.find(|variant| variant.steady_state().is_none()) else {
+        return Ok(());
+    };
+    Err(SimulateError::Directive(format!(
+        "the cache `{}` refuses writes, so no steady state is computed: it {}",
+        variant.label,
+        why_refusing(variant)
+    )))
+}
+
+fn why_refusing(variant: &VariantRecord) -> &'static str {
+    let policy = variant
+        .directives
         .iter()
-        .find(|variant| variant.steady_state().is_none())
-    {
-        Some(variant) => Err(SimulateError::Directive(format!(
-            "the cache `{}` fills up with keys that it may not evict and then refuses writes, so no steady state is computed; \
- choose a policy such as allkeys-lru or a larger --capacity, or simulate a workload file without --steady",
-            variant.label
-        ))),
-        None => Ok(()),
+        .find(|directive| directive.name == POLICY);
+    let policy = policy.map(|policy| cachebench_sizing::policy::Policy(policy.value.clone()));
+    if policy.is_none_or(|policy| policy.evicts_nothing() || policy.evicts_only_with_ttl()) {
+        "fills up with keys that it may not evict; choose a policy such as allkeys-lru or a larger --capacity, or simulate a workload \
+         file without --steady"
+    } else {
+        "has no room for a single key beside the empty server, which takes about 1 MB; choose a larger --capacity"
     }
 }
 
@@ -315,12 +327,16 @@ pub fn leave_out_refusing(recording: &mut Recording) -> Result<(), SimulateError
         return check_writes(recording);
     }
     while let Some(index) = recording.variants.iter().position(refuses) {
-        let label = recording.variants.remove(index).label;
+        let variant = recording.variants.remove(index);
+        let label = &variant.label;
         recording.plan.variants.remove(index);
         recording
             .expectations
-            .retain(|verdict| verdict.variant != label);
-        recording.warnings.push(Warning::remark(&format!("`{label}` is left out, because it fills up with keys that it may not evict, and then refuses writes")));
+            .retain(|verdict| verdict.variant != *label);
+        recording.warnings.push(Warning::remark(&format!(
+            "`{label}` is left out, because it refuses writes: it {}",
+            why_refusing(&variant)
+        )));
     }
     for objective in &mut recording.plan.expect {
         objective.variants.truncate(recording.variants.len());

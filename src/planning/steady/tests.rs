@@ -80,6 +80,10 @@ fn only_a_short_warm_up_of_unchanging_traffic_gets_a_remark() {
         remark(&pages(short, "")),
         Some((Relation::OtherHitRatio, 50.0))
     );
+    assert_eq!(
+        remark(&pages(short, "pause: 1s,")),
+        Some((Relation::OtherHitRatio, 50.0))
+    );
     assert_eq!(remark(&pages("warm_up: true, count: 7000", "")), None);
     assert_eq!(remark(&pages(short, "flood: { keys: 0..100 },")), None);
     assert_eq!(
@@ -111,4 +115,17 @@ fn a_phase_between_two_waves_of_expiry_gets_a_remark_however_long_the_warm_up() 
     };
     assert_eq!(remark_after(5400, 200), Some((Relation::ExpiryWaves, 99.0)));
     assert_eq!(remark_after(5400, 2020), None);
+}
+
+/// The cache is full after a second, but its counters tell the popular keys apart only after about a minute.
+#[test]
+fn an_automatic_warm_up_waits_for_the_counters_of_lfu() {
+    let reads = "keys: { zipfian: 0.9 }, on_miss: set, rate: 20k/s";
+    let yaml = format!(
+        "keys: 100k\nphases: [ read: {{ {reads}, warm_up: auto }}, read: {{ name: day, {reads}, for: 1m }} ]"
+    );
+    let mut plan = cachebench_workload::parse(&yaml).unwrap();
+    auto_warm_up::resolve(&mut plan, &setting("allkeys-lfu", 10_000), None, false);
+    let requests = plan.phases[0].load().unwrap().until.count().unwrap();
+    assert!(requests >= 20_000 * 60, "{requests}");
 }

@@ -5,7 +5,7 @@ use crate::described::steady_traffic::SteadyTraffic;
 use cachebench_model::plan::Plan;
 use cachebench_model::recording::records::{Outcome, Recording, Sample, VariantRecord};
 use cachebench_model::recording::steady_state::{Relation, SteadyState};
-use cachebench_simulator::miniature::{EXACT, ROUGH};
+use cachebench_simulator::miniature::{EXACT, NeverSteady, ROUGH};
 use cachebench_sizing::model::Pattern;
 
 /// The error of a miniature's hit ratio and of its memory, which are no sign of a short warm-up.
@@ -133,6 +133,15 @@ impl Judged<'_> {
         self.samples().any(|sample| sample.evicted_keys > 0)
     }
 
+    fn has_refused_writes(&self) -> bool {
+        let mut phases = self
+            .record
+            .repetitions
+            .iter()
+            .flat_map(|repetition| &repetition.phases);
+        phases.any(|phase| phase.errors.contains_key("OOM"))
+    }
+
     /// Popular keys are all stored at the start. Unless they are evicted or renewed, they expire together for many TTLs.
     fn may_have_waves(&self) -> bool {
         let expires_together = |pattern: &Pattern| {
@@ -162,7 +171,17 @@ impl Judged<'_> {
     fn state(&self, effort: f64) -> Option<SteadyState> {
         let setting = self.caches.settings[self.place];
         let miniature = self.caches.miniature(self.place, setting, &self.traffic);
-        let steady = miniature.steady(effort).ok()?;
+        let steady = match miniature.steady_and_warm_up(effort) {
+            Err(NeverSteady::RefusesWrites) if !self.has_refused_writes() => {
+                let full = miniature.with_lru().steady(ROUGH).ok()?;
+                let state = state(&self.traffic, &full, Relation::RefusesWritesLater);
+                return (self.warmed_s() < full.warm_s).then_some(SteadyState {
+                    hit_ratio: None,
+                    ..state
+                });
+            }
+            steady => steady.ok()?,
+        };
         let mut state = state(&self.traffic, &steady, Relation::Reached);
         let (excess_hits, miss_ratio) = match state.hit_ratio {
             Some(hit_ratio) if self.answered.hit_ratio => {

@@ -8,7 +8,7 @@ use cachebench_model::recording::metric::{Scope, Selector};
 use cachebench_model::recording::steady_state::{Relation, SteadyState};
 use cachebench_model::stats::format;
 
-/// Returns whether the recording has steady states.
+/// Returns whether the answer needs no other word on how warm the caches were.
 pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) -> bool {
     let Some((_, first)) = run
         .variants
@@ -19,10 +19,48 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) -> bool {
     };
     if first.relation == Relation::Computed {
         tell_computed(run, first, draft);
-    } else {
-        tell_unsteady(run, draft);
+        return true;
     }
+    if tell_larger_caches(run, draft) {
+        return false;
+    }
+    tell_unsteady(run, draft);
+    tell_later_refusals(run, draft);
     true
+}
+
+/// A search warms up the size that it finds. Returns whether only the other sizes in its table were not warm.
+fn tell_larger_caches(run: &Run<'_>, draft: &mut Draft) -> bool {
+    let unsteady = entries(run, |state| state.relation.is_unsteady().then_some(0.0));
+    let is_chosen = |entry: &Entry<'_>| {
+        draft
+            .chosen
+            .iter()
+            .any(|(index, _)| *index == entry.variant.index)
+    };
+    if draft.chosen.is_empty() || unsteady.iter().any(is_chosen) {
+        return false;
+    }
+    draft.cite_derived("once warm", &entries(run, |state| state.hit_ratio), about);
+    draft.say(
+        "Other sizes need a longer warm-up, so compare them by the column “once warm”.".to_owned(),
+    );
+    true
+}
+
+fn tell_later_refusals(run: &Run<'_>, draft: &mut Draft) {
+    let refusing = run.variants.iter().find_map(|variant| {
+        let (_, state) = variant.record.steady_state()?;
+        (state.relation == Relation::RefusesWritesLater).then_some((variant, state))
+    });
+    if let Some((variant, state)) = refusing {
+        let (length, say) = warm_up(state);
+        draft.begin_with(format!(
+            "Not steady: the cache{} was still filling. After about {} it is full, and refuses writes, because it may not evict these keys.",
+            run.with(&[variant.label]),
+            say(length)
+        ));
+    }
 }
 
 fn entries<'a>(run: &Run<'a>, figure: impl Fn(&SteadyState) -> Option<f64>) -> Vec<Entry<'a>> {
@@ -153,7 +191,9 @@ fn tell_unsteady(run: &Run<'_>, draft: &mut Draft) -> Option<()> {
     };
     let is_unsteady = |entry: &&Entry<'_>| {
         let state = entry.variant.record.steady_state();
-        state.is_some_and(|(_, state)| state.relation.is_unsteady())
+        state.is_some_and(|(_, state)| {
+            state.relation.is_unsteady() && state.relation != Relation::RefusesWritesLater
+        })
     };
     let unsteady = warm.iter().filter(is_unsteady);
     let worst = unsteady.max_by(|a, b| gap(a).total_cmp(&gap(b)))?;

@@ -47,6 +47,8 @@ pub(super) struct Outcome {
     /// When the misses first came near their final rate.
     pub(super) near_s: f64,
     pub(super) has_settled: bool,
+    /// Whether the effort has allowed for less time than the policy may need.
+    pub(super) is_cut_short: bool,
 }
 
 impl Evicting<'_> {
@@ -175,6 +177,7 @@ impl Evicting<'_> {
             evicted_per_s: cache.counts().evicted as f64 / scale.share / (length as f64 * period_s),
             near_s: (0..length / 2).find(is_near).unwrap_or(length / 2) as f64 * period_s,
             has_settled: drift <= NEAR * reads,
+            is_cut_short: least_s * requests.per_s > EFFORT_MAX * effort,
         };
         outcome.complete(&requests, &cache);
         outcome

@@ -46,6 +46,7 @@ pub struct Steady {
     /// The time that an empty cache takes to get there.
     pub warm_s: f64,
     pub has_settled: bool,
+    is_cut_short: bool,
 }
 
 /// Why a cache has no steady state.
@@ -183,6 +184,7 @@ impl Miniature<'_> {
             is_full: self.need(&keys) > room,
             warm_s: self.warm_with_lru_s(),
             has_settled: true,
+            is_cut_short: false,
         };
         if steady.is_full {
             let patterns = self.only(|pattern| !self.is_protected(pattern));
@@ -200,8 +202,9 @@ impl Miniature<'_> {
                     .min(pattern.reads_per_s())
                     .max(0.0);
             }
-            (steady.evicted_per_s, steady.has_settled) =
-                (outcome.evicted_per_s, outcome.has_settled);
+            steady.evicted_per_s = outcome.evicted_per_s;
+            steady.has_settled = outcome.has_settled;
+            steady.is_cut_short = outcome.is_cut_short;
             steady.warm_s = steady.warm_s.max(outcome.near_s);
         } else if self.patterns.iter().any(|pattern| {
             pattern.stored_keys(FOREVER_S) > 1.9 * pattern.stored_keys(FOREVER_S / 2.0)
@@ -223,6 +226,26 @@ impl Miniature<'_> {
                 self.bytes(&keys)
             };
         Ok(steady)
+    }
+
+    /// Like [`Self::steady`], with more effort if the time to get warm needs it. LFU counters take minutes, however fast the cache fills.
+    ///
+    /// # Errors
+    ///
+    /// When the cache has no steady state.
+    pub fn steady_and_warm_up(&self, effort: f64) -> Result<Steady, NeverSteady> {
+        let steady = self.steady(effort)?;
+        if steady.is_cut_short && effort < EXACT {
+            return self.steady(EXACT);
+        }
+        Ok(steady)
+    }
+
+    /// The same cache with LRU. It is full as soon as one that refuses writes.
+    #[must_use]
+    pub fn with_lru(mut self) -> Self {
+        self.setting.policy = Policy::Eviction(eviction::SimulatedPolicy::AllKeysLru);
+        self
     }
 
     /// The keys of each pattern that must fit if none is to be evicted or refused.
