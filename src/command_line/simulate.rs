@@ -236,11 +236,11 @@ fn record(
     let step = LongStep::begin("simulating", false);
     let mut recording =
         if method.is_steady || findings.as_ref().is_some_and(|findings| findings.is_steady) {
-            let mut recording = computed::recording(method.caches(plan, settings))?;
-            if findings.is_none() {
-                computed::check_writes(&recording)?;
-                computed::add_curves(method.caches(plan, settings), &mut recording);
-            }
+            let caches = method.caches(plan, settings);
+            let recording = match findings {
+                Some(_) => computed::recording(caches)?,
+                None => computed::recording_with_curves(caches)?,
+            };
             Recording {
                 command: run::own_command(),
                 ..recording

@@ -1,5 +1,7 @@
 //! `simulate --steady`: a recording in which the busiest measured phase has the counts of its steady state.
 
+use std::thread;
+
 use super::caches::{Caches, is_about_a_change, state};
 use crate::described::steady_traffic::SteadyTraffic;
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure, RunMeasure};
@@ -135,9 +137,9 @@ pub fn usual_sizes(caches: Caches<'_>) -> Result<Vec<Capacity>, SimulateError> {
     Ok(sizes(caches, 0, &traffic(caches, 0)?))
 }
 
-/// Adds the hit ratios of other sizes to the first variant of each policy.
-pub fn add_curves(caches: Caches<'_>, recording: &mut Recording) {
-    let curves = caches.for_each(|variant| {
+/// The hit ratios of other sizes, for the first variant of each policy.
+fn curves(caches: Caches<'_>) -> Vec<Option<Vec<(u64, f64)>>> {
+    caches.for_each(|variant| {
         let setting = caches.settings[variant];
         let same_policy = || {
             caches
@@ -172,7 +174,22 @@ pub fn add_curves(caches: Caches<'_>, recording: &mut Recording) {
                 .filter_map(point)
                 .collect::<Vec<_>>(),
         )
+    })
+}
+
+/// Like [`recording`], with the hit ratios of other sizes.
+///
+/// # Errors
+///
+/// Those of [`recording`], and when a cache refuses writes. Its hit ratio then depends on which keys came first.
+pub fn recording_with_curves(caches: Caches<'_>) -> Result<Recording, SimulateError> {
+    let (recording, curves) = thread::scope(|scope| {
+        let curves = scope.spawn(|| curves(caches));
+        (recording(caches), curves.join())
     });
+    let curves = curves.unwrap_or_else(|panic| std::panic::resume_unwind(panic));
+    let mut recording = recording?;
+    check_writes(&recording)?;
     for (variant, curve) in recording.variants.iter_mut().zip(curves) {
         let mut phases = variant
             .repetitions
@@ -185,6 +202,7 @@ pub fn add_curves(caches: Caches<'_>, recording: &mut Recording) {
             state.curve = curve;
         }
     }
+    Ok(recording)
 }
 
 /// The hit ratio of the first cache; 0 if it refuses writes.
@@ -287,10 +305,7 @@ fn with_effort(caches: Caches<'_>, effort: f64) -> Result<Recording, SimulateErr
     Ok(recording)
 }
 
-/// # Errors
-///
-/// When a cache refuses writes. Its hit ratio then depends on which keys came first.
-pub fn check_writes(recording: &Recording) -> Result<(), SimulateError> {
+fn check_writes(recording: &Recording) -> Result<(), SimulateError> {
     let mut variants = recording.variants.iter();
     let Some(variant) = variants.find(|variant| variant.steady_state().is_none()) else {
         return Ok(());
