@@ -90,14 +90,7 @@ pub(super) fn search(
             |plan: &Plan, settings: &[CacheSetting]| computed::trial(method.caches(plan, settings));
         if !is_steady {
             // The sizes are not known yet, and the largest cache needs the longest warm-up.
-            let unlimited: Vec<_> = settings
-                .iter()
-                .map(|setting| CacheSetting {
-                    size: CacheSize::Unlimited,
-                    ..*setting
-                })
-                .collect();
-            auto_warm_up::resolve(&mut trial, &unlimited, method.server, false);
+            auto_warm_up::resolve(&mut trial, &unlimited(&settings), method.server, false);
         }
         let mut search = Search::new(
             &trial,
@@ -141,6 +134,14 @@ pub(super) fn search(
             },
         ));
     }
+}
+
+fn unlimited(settings: &[CacheSetting]) -> Vec<CacheSetting> {
+    let without_limit = |setting: &CacheSetting| CacheSetting {
+        size: CacheSize::Unlimited,
+        ..*setting
+    };
+    settings.iter().map(without_limit).collect()
 }
 
 /// Gives `plan` the phases of the `searched` one and caches with these `sizes`.

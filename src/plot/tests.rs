@@ -411,8 +411,10 @@ fn maxmemory_of_a_cluster_covers_all_nodes() {
 fn a_fast_warm_up_does_not_set_the_axis_of_the_timeline() {
     let is_cut = |is_warm_up| {
         let mut recording = fixture::zipf_read();
-        recording.plan.phases.truncate(1);
-        recording.plan.phases[0].is_warm_up = is_warm_up;
+        let yaml = format!(
+            "keys: 9\nphases: [ read: {{ name: save, warm_up: {is_warm_up} }}, read: {{ name: mix }} ]"
+        );
+        recording.plan.phases = cachebench_workload::parse(&yaml).unwrap().phases;
         let timeline = &mut recording.variants[0].repetitions[0].timeline;
         for interval in timeline.iter_mut().filter(|interval| interval.phase == 0) {
             interval.operations *= 100;

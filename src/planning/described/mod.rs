@@ -71,13 +71,6 @@ pub(crate) fn convert(
         expiring_s.map(expiry),
         wider.clone(),
     ];
-    let doubts = [
-        (wider.is_some(), "another phase may need more memory"),
-        (
-            plan.has_key_space_on_one_master(),
-            "a hash tag puts a whole key space on one master",
-        ),
-    ];
     notes.extend(streams.all.iter().any(has_waves).then(|| WAVES.to_owned()));
     let is_simulated = streams.obstacle.is_some()
         || streams
@@ -118,12 +111,21 @@ pub(crate) fn convert(
         has_unknown_sizes: stored.any(|stream| effects.shapes[stream.shape].has_unknown_size),
         caveats: caveats.into_iter().flatten().collect(),
         notes,
-        doubts: doubts
-            .into_iter()
-            .filter(|(applies, _)| *applies)
-            .map(|(_, doubt)| doubt.to_owned())
-            .collect(),
+        doubts: doubts(plan, wider.is_some()),
     })
+}
+
+/// The reasons for which no size can be called enough.
+fn doubts(plan: &Plan, has_wider_phase: bool) -> Vec<String> {
+    let all = [
+        (has_wider_phase, "another phase may need more memory"),
+        (
+            plan.has_key_space_on_one_master(),
+            "a hash tag puts a whole key space on one master",
+        ),
+    ];
+    let applying = all.into_iter().filter(|(applies, _)| *applies);
+    applying.map(|(_, doubt)| doubt.to_owned()).collect()
 }
 
 /// Whether the keys are stored in one pass, and then expire together again and again.

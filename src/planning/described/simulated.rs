@@ -103,7 +103,6 @@ impl WorkloadSimulator {
         server: ServerMemory,
     ) -> Option<Self> {
         let (measured, earlier) = stages.split_last()?;
-
         let ttls = streams
             .all
             .iter()

@@ -32,6 +32,14 @@ pub(crate) struct SteadyTraffic {
     pub(crate) obstacle: Option<&'static str>,
 }
 
+fn shortest_ttl_s(streams: &Streams) -> f64 {
+    let ttls = streams
+        .all
+        .iter()
+        .map(|stream| usage::Ttls::of(stream.ttl()));
+    ttls.map(|ttls| ttls.mean_s).fold(f64::INFINITY, f64::min)
+}
+
 impl SteadyTraffic {
     /// Without a `phase`, it is the busiest measured one. `closed_per_s` is the rate of a closed loop.
     pub(crate) fn of(
@@ -52,12 +60,8 @@ impl SteadyTraffic {
         let stage = &description.stages[place];
         note_obstacles(&mut streams, plan, stage);
         let draws = |stage: &Stage<'_>| {
-            description
-                .streams(stage)
-                .all
-                .into_iter()
-                .map(|stream| (stream.shape, stream.keys, stream.members))
-                .collect::<Vec<_>>()
+            let all = description.streams(stage).all.into_iter();
+            Vec::from_iter(all.map(|stream| (stream.shape, stream.keys, stream.members)))
         };
         let is_alike = |other: &&Stage<'_>| draws(other) == draws(stage);
         let alike = description.stages[..place].iter().filter(is_alike);
@@ -72,11 +76,7 @@ impl SteadyTraffic {
             .filter(|other| description.is_measured(other));
         let is_warmed_up = warmed_s > 0.0 && plan.phases.iter().any(|phase| phase.is_warm_up);
         // Unless keys expire, a cache has the same hits at any rate, and after any pause.
-        let ttls = streams
-            .all
-            .iter()
-            .map(|stream| usage::Ttls::of(stream.ttl()).mean_s);
-        let ttl_s = ttls.fold(f64::INFINITY, f64::min);
+        let ttl_s = shortest_ttl_s(&streams);
         let has_other_rate =
             |other: &Stage<'_>| ttl_s.is_finite() && stages::per_s(other) != stages::per_s(stage);
         let lets_keys_expire = |phase: &Phase| matches!(phase.action, Action::Pause(length) if length.as_secs_f64() > PAUSE_MAX_TTLS * ttl_s);

@@ -214,7 +214,6 @@ fn tell_unsteady(run: &Run<'_>, draft: &mut Draft) -> Option<()> {
     if is_about_hits && names_memory {
         steady = [steady, format::bytes(state.used_memory_bytes as f64)].join(" and ");
     }
-    let (length, say) = warm_up(state);
     if run.is_compared {
         let mut ranked = warm.clone();
         ranked.sort_by(|a, b| b.value.total_cmp(&a.value));
@@ -225,18 +224,7 @@ fn tell_unsteady(run: &Run<'_>, draft: &mut Draft) -> Option<()> {
     } else {
         draft.forget_sentence_with(&format!(": {found}."));
     }
-    let has_waves = state.relation == Relation::ExpiryWaves;
-    let outlook = if has_waves {
-        format!(
-            ", because keys that were stored together expire in waves; about {steady} on average"
-        )
-    } else {
-        let moment = moment(worst, measured, state);
-        format!(
-            " {moment}; about {steady} once it is warm, after {}",
-            say(length)
-        )
-    };
+    let outlook = outlook(worst, measured, state, &steady);
     draft.begin_with(format!(
         "Not steady: {found}{unit}{}{outlook}.",
         run.with(&[worst.variant.label])
@@ -247,8 +235,22 @@ fn tell_unsteady(run: &Run<'_>, draft: &mut Draft) -> Option<()> {
     if names_memory || !is_about_hits {
         draft.cite_derived("warm memory", &memory, format::bytes);
     }
-    draft.add(advice(run, has_waves).to_owned());
+    draft.add(advice(run, state.relation == Relation::ExpiryWaves).to_owned());
     Some(())
+}
+
+/// Says why the `measured` figure is not the `steady` one, and when the cache gets there.
+fn outlook(entry: &Entry<'_>, measured: f64, state: &SteadyState, steady: &str) -> String {
+    if state.relation == Relation::ExpiryWaves {
+        return format!(
+            ", because keys that were stored together expire in waves; about {steady} on average"
+        );
+    }
+    let ((length, say), moment) = (warm_up(state), moment(entry, measured, state));
+    format!(
+        " {moment}; about {steady} once it is warm, after {}",
+        say(length)
+    )
 }
 
 fn advice(run: &Run<'_>, has_waves: bool) -> &'static str {

@@ -95,26 +95,6 @@ impl Evicting<'_> {
         let unit = if self.counts_keys { KEY_UNITS } else { 1 };
         let bytes = (room * scale.share * f64::from(unit)).round() as u64;
         let clock_ms = 1000.0 * (AGE_MAX_S / self.age_s).min(1.0);
-        let ttls = self
-            .patterns
-            .iter()
-            .map(|pattern| pattern.usage.ttl_s)
-            .filter(|ttl_s| ttl_s.is_finite());
-        let ttl_s = ttls.fold(f64::MIN_POSITIVE, f64::max);
-        let cycle = self.cycle.map(|cycle| {
-            let per_s = 1000.0 * cycle.per_period / cycle.period_ms as f64
-                * scale.share
-                * (ttl_s / scale.shortest_ttl_s).min(1.0);
-            // Most periods of 100 ms would have no cycle at all.
-            let period_ms = cycle
-                .period_ms
-                .max((clock_ms * ttl_s.clamp(scale.shortest_ttl_s, self.age_s) / 200.0) as u64);
-            Cycle {
-                period_ms,
-                per_period: per_s * period_ms as f64 / clock_ms,
-                ..cycle
-            }
-        });
         let cache = SimulatedCache::new(
             self.policy,
             CacheSize::Bytes {
@@ -127,8 +107,32 @@ impl Evicting<'_> {
         let sizes = classes.iter().map(scaled).collect();
         (
             Requests::new(classes, sizes, clock_ms, self.age_s),
-            cache.with_expire_cycle(cycle),
+            cache.with_expire_cycle(self.scaled_cycle(scale, clock_ms)),
         )
+    }
+
+    /// The expire cycle of the miniature, for whose clock a second of the cache lasts `clock_ms`.
+    fn scaled_cycle(&self, scale: Scale, clock_ms: f64) -> Option<Cycle> {
+        let ttls = self
+            .patterns
+            .iter()
+            .map(|pattern| pattern.usage.ttl_s)
+            .filter(|ttl_s| ttl_s.is_finite());
+        let ttl_s = ttls.fold(f64::MIN_POSITIVE, f64::max);
+        self.cycle.map(|cycle| {
+            let per_s = 1000.0 * cycle.per_period / cycle.period_ms as f64
+                * scale.share
+                * (ttl_s / scale.shortest_ttl_s).min(1.0);
+            // Most periods of 100 ms would have no cycle at all.
+            let period_ms = cycle
+                .period_ms
+                .max((clock_ms * ttl_s.clamp(scale.shortest_ttl_s, self.age_s) / 200.0) as u64);
+            Cycle {
+                period_ms,
+                per_period: per_s * period_ms as f64 / clock_ms,
+                ..cycle
+            }
+        })
     }
 
     /// `effort` is the usual number of requests.

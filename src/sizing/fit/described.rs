@@ -202,11 +202,8 @@ impl Fitted {
                 .max(pattern.saved_keys as f64)
         };
         let keys = workload.sum(stored).max(1.0);
-        let patterns: Vec<FittedPattern> = workload
-            .patterns
-            .iter()
-            .map(|pattern| pattern.fitted(sources, keys))
-            .collect();
+        let all = workload.patterns.iter();
+        let patterns = Vec::from_iter(all.map(|pattern| pattern.fitted(sources, keys)));
         let bytes = workload
             .patterns
             .iter()

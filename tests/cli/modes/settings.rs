@@ -26,11 +26,24 @@ run | application: {} | save: { ttl: 1s } | `ttl` of a phase is ignored
 run | application: {} | read: { pipeline: 2 } | `pipeline` is ignored
 check | application: { cache: distributed }; target: { embedded-cluster: { replicas: 1 } } | read: { read_from: any } | `read_from` is ignored
 simulate | seed: 1 | read, mix: { operations: CONFIG SET maxmemory-policy allkeys-lfu, count: 1 } | CONFIG SET in `operations` is not followed
-simulate | target: embedded-cluster; keys: { count: 9, name: '{{shop}}:{i}' } | read | puts all these keys on one master
 simulate | stop_if: [ errors > 0 ] | read | `stop_if` is not checked
 simulate | target: embedded-cluster; client: ioredis-6 | read: { lost_replies: all } | `lost_replies` is ignored
 plan --traffic 2x | compare: { ttl: [1s, 1h] } | save, read: { count: 1k } | its first variant";
     must_name_the_setting(cases, 0, "");
+}
+
+#[test]
+fn a_simulation_warns_of_a_hash_tag_that_all_keys_share() {
+    let place = Place::with(
+        "target: embedded-cluster\nkeys: { count: 9, name: '{{shop}}:{i}' }\nphases: [ read ]",
+    );
+    let ending = place.must_end(0, "simulate workload.yaml");
+    let output = ending.stderr + &ending.stdout;
+    let words = output.split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(
+        words.contains("puts all these keys on one master"),
+        "{output}"
+    );
 }
 
 #[test]
