@@ -367,8 +367,8 @@ read_back: false                # default: true if there are events. After the l
                                 # The write is lost if the key is missing or has an older value. To detect that, values contain versions
                                 # (24 bytes, as with verify). Collections and keys with a TTL are checked too; see docs/clusters.md
 
-survival:                       # look up every key after the last phase. Default: only if an expectation needs it
-  groups: { first: 0..1000, rest: 1000..10000 }       # named key ranges for expectations and plots. Default: none
+survival:                       # look up every key after the last phase. Also true or false. Default: with a flood, or if a metric needs it
+  groups: { first: 0..1000, rest: 1000..10000 }       # named key ranges for expectations and plots. Default: read, unread and flooded
   csv: plain                    # (default) survival.csv has a row for each key, variant and repetition. gzip or zstd compress it, none
                                 # leaves it out
 
@@ -397,6 +397,7 @@ stop_if: []                     # (default) conditions that end the run at once,
 #   PHASE.get.operations, PHASE.get.latency.p99: for a single operation
 #   survival.GROUP, survival.fidelity, read_back.lost, server.evicted_keys, server.used_memory,
 #   server.resident_memory, server.fragmentation
+#   fate.GROUP.evicted, eviction_age.GROUP.p50, misses.GROUP.expired: why keys are gone; see docs/fates.md
 expect:                         # default: no conditions
   - save.errors == 0
   - save.operations == 10k

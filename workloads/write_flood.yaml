@@ -24,6 +24,8 @@ phases:
   - save:  { keys: 0..10k, pipeline: 16, ttl: 1h }                      # fits into the memory
   - flood: { keys: 10k..200k, clients: 8, pipeline: 16, ttl: 10m }      # does not fit
 
+survival: false                 # the question is about the writes, and not about the keys that are left
+
 compare:
   maxmemory-policy: [allkeys-lru, allkeys-random, volatile-ttl, noeviction]
 

@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use cachebench_sizing::sample::capture::{Capture, KeyKind};
+use cachebench_traces::key_pattern::matching::as_glob;
 use cachebench_traffic::slot::{self, SLOTS};
 
 /// Keys in fewer hash slots do not show which slots their server has.
@@ -67,14 +68,6 @@ fn most_frequent<'a>(words: impl Iterator<Item = &'a str>) -> String {
     }
     let usual = counts.into_iter().max_by_key(|(_, count)| *count);
     usual.map_or("", |(word, _)| word).to_owned()
-}
-
-/// In the pattern of a sample, only `*` and `?` stand for other characters.
-pub fn as_glob(pattern: &str) -> Vec<u8> {
-    pattern
-        .replace('\\', "\\\\")
-        .replace('[', "\\[")
-        .into_bytes()
 }
 
 /// The pattern of a sample, ready to be compared with many names.

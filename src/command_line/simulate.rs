@@ -115,6 +115,9 @@ pub(super) struct Arguments {
     /// Share of the keys to simulate, such as 1%, for traces whose keys do not fit into memory
     #[arg(long, value_name = "SHARE", default_value = "100%", value_parser = workload::share)]
     sample: f64,
+    /// Tell for each key pattern of a trace why reads miss, and after which idle time keys are evicted
+    #[arg(long)]
+    fates: bool,
     /// Random seed; overrides the workload's `seed`
     #[arg(long, value_name = "N", value_parser = workload::count)]
     seed: Option<u64>,
@@ -183,6 +186,10 @@ fn of_plan(arguments: &Arguments, plan: Plan, assumptions: Vec<String>) -> anyho
     let mut recording = simulate::own_plans::for_each(plan, |mut plan| {
         if !arguments.objective.is_empty() {
             plan.expect.clear();
+        }
+        plan.following.wants_fates |= arguments.fates;
+        if arguments.fates {
+            plan.imply_survival();
         }
         let server = arguments.counted_server(&mut plan)?;
         let method = Method {
@@ -361,6 +368,7 @@ fn save_and_print(recording: &Recording, arguments: &Arguments) -> anyhow::Resul
         report::describe(recording, &Figures::new(recording), None)
     } else {
         let mut report = simulation.describe(&answer, memory_note, &caches);
+        (report.sections).push(report::fates::section(recording));
         (report.sections).push(report::policy_names::section(recording));
         (report.sections).push(report::replayed_log::section(recording));
         report

@@ -200,14 +200,14 @@ fn the_tables_have_a_row_for_everything() {
     let survival = read("survival.csv");
     assert_eq!(survival.lines().count(), 1 + 6 * 3 * 10_000);
     let fields = |line: &str| line.split(',').count();
-    assert!(survival.lines().all(|line| fields(line) == 9));
+    assert!(survival.lines().all(|line| fields(line) == 11));
     assert_eq!(
         survival.lines().nth(1).unwrap(),
-        "allkeys-lru,1,0,key-0,read,1,2,5999,1"
+        "allkeys-lru,1,0,key-0,read,1,2,5999,1,,"
     );
     assert_eq!(
         survival.lines().last().unwrap(),
-        "noeviction,3,9999,key-9999,flooded,0,0,,0"
+        "noeviction,3,9999,key-9999,flooded,0,0,,0,,"
     );
 
     let timeline = read("timeline.csv");

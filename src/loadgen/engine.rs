@@ -18,6 +18,7 @@ use super::acked_writes;
 use super::connection::{Connection, Sent};
 use super::counters::WorkerCounters;
 use super::error::LoadError;
+use super::follower::{Asked, Heard, WorkerFollower};
 use super::journal::{Outcome, Recorder};
 use super::key_history::KeyHistory;
 use super::lookups::{Answer, Found, integer};
@@ -52,6 +53,7 @@ pub(super) struct Engine {
     pub(super) known: KeyHistory,
     /// Present if `known` has a journal.
     pub(super) recorder: Option<Box<Recorder>>,
+    pub(super) follower: Option<Box<WorkerFollower>>,
     /// Maximum number of requests in flight per connection.
     pub(super) pipeline: usize,
     /// Whether the checksums of received values are verified.
@@ -104,9 +106,24 @@ impl Engine {
     ) -> Result<(), LoadError> {
         self.batches += 1;
         self.tally.begin_batch(now_ns);
-        if self.sequences.is_some() {
-            return self.handle_replies_to_sequences(connection, bytes, now_ns, out);
+        let result = match self.sequences {
+            Some(_) => self.handle_replies_to_sequences(connection, bytes, now_ns, out),
+            None => self.handle_single_replies(connection, bytes, now_ns, out),
+        };
+        if let Some(follower) = &mut self.follower {
+            follower.report(now_ns);
         }
+        result
+    }
+
+    #[inline(always)]
+    fn handle_single_replies(
+        &mut self,
+        connection: &mut Connection,
+        bytes: &[u8],
+        now_ns: u64,
+        out: &mut Vec<u8>,
+    ) -> Result<(), LoadError> {
         let mut rest = bytes;
         while !rest.is_empty() {
             if self.is_counted == Some(true) {
@@ -414,6 +431,9 @@ impl Engine {
         source
             .encoder
             .append(sent.operation, keys, &mut source.numbers, out);
+        if let Some(follower) = &mut self.follower {
+            follower.send(asked(sent), others, out.get(start..).unwrap_or_default());
+        }
         if let Some(recorder) = &mut self.recorder {
             // Redirections can change the order of requests that are no sequence.
             let in_order = self.wanted.is_some();
@@ -588,6 +608,12 @@ impl Engine {
         if rule.effect.may_miss() && rule.lookups.is_none() {
             self.tally.read(!absent);
         }
+        if let Some(follower) = &mut self.follower {
+            follower.hear(
+                asked(sent),
+                if absent { Heard::Absent } else { Heard::Found },
+            );
+        }
         if rule.weighs {
             self.weigh(key, absent);
         }
@@ -719,6 +745,9 @@ impl Engine {
                 return;
             };
             self.mark(rule, key, sent.sent_ns, None);
+            if let Some(follower) = &mut self.follower {
+                follower.hear(asked(Sent { key, ..sent }), Heard::Error);
+            }
             if let Some(accesses) = &mut self.known.accesses
                 && rule.effect == Effect::Write
                 && rule.is_remembered
@@ -744,5 +773,13 @@ fn further(connection: &mut Connection, place: u32, first: u64) -> Option<u64> {
         Some(first)
     } else {
         connection.further_keys.pop_front()
+    }
+}
+
+fn asked(sent: Sent) -> Asked {
+    Asked {
+        operation: sent.operation,
+        key: sent.key,
+        sent_ns: sent.sent_ns,
     }
 }

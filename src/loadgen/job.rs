@@ -12,6 +12,7 @@ use super::share::SubscriberShare;
 use super::virtual_clock::{TimeTeller, VirtualTime, declared_pipeline};
 use crate::ScheduleExt as _;
 use cachebench_model::plan::{ClientLibrary, Timeouts};
+use cachebench_traffic::fates::SharedFates;
 use cachebench_traffic::phase::own_data::OwnData;
 use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
 
@@ -63,6 +64,8 @@ pub struct Job<'a> {
     pub virtual_time: Option<VirtualTime>,
     /// The requests with which all workers have advanced that clock; 0 at the start.
     pub timed_requests: Arc<AtomicU64>,
+    /// Present if the fates of the keys are inferred from the replies.
+    pub follower: Option<SharedFates>,
 }
 
 impl Job<'_> {

@@ -20,6 +20,7 @@ mod cpu_time;
 pub mod durability;
 mod engine;
 mod error;
+pub mod follower;
 mod interleaved;
 mod job;
 pub mod journal;

@@ -69,6 +69,7 @@ impl<'a> Job<'a> {
             subscribers,
             virtual_time,
             timed_requests: Arc::default(),
+            follower: None,
         }
     }
 }

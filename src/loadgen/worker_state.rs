@@ -12,6 +12,7 @@ use super::counters::WorkerCounters;
 use super::cpu_time::ThreadUsage;
 use super::engine::{Engine, LogInFlight, Sequences, put_all_back};
 use super::error::LoadError;
+use super::follower::WorkerFollower;
 use super::job::{Job, Limits};
 use super::journal::Recorder;
 use super::key_history::KeyHistory;
@@ -109,6 +110,7 @@ impl State {
             time: job.time_teller(),
             tally,
             recorder: known.journal().map(|_| Recorder::new(job)),
+            follower: WorkerFollower::of(job.follower.as_ref(), &job.traffic.load.operations),
             known,
             pipeline: job.traffic.load.pipeline.max(1) as usize,
             verifies,

@@ -3,6 +3,7 @@
 pub mod command_table;
 pub mod expired_keys;
 pub mod host;
+mod implied_survival;
 pub mod key_contents;
 pub mod limits;
 pub mod plan;

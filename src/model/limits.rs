@@ -19,6 +19,14 @@ pub const SPACES: usize = 64;
 pub const CLASSES: usize = 1000;
 /// The maximum number of keys for which a run can check whether they survived.
 pub const PROBED_KEYS: u64 = 100_000_000;
+/// Up to this number of keys, a workload with a flood checks their survival without being asked to.
+pub const KEYS_PROBED_UNASKED: u64 = 20_000_000;
+/// The memory that the check of survival needs for each key of the workload, in bytes, if one thread sends the load.
+pub const SURVIVAL_BYTES_PER_KEY: u64 = 40;
+/// The maximum number of a workload's keys whose fates are followed. Of more keys, an even sample is.
+pub const FOLLOWED_KEYS: u64 = 1_000_000;
+/// The maximum number of a trace's keys whose fates a run follows.
+pub const FOLLOWED_TRACE_KEYS: u64 = 5_000_000;
 /// The maximum number of keys whose names a run takes from the server.
 pub const FOUND_KEYS: u64 = 10_000_000;
 /// The maximum size of a value in bytes, which is also the limit of Redis.

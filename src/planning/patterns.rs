@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use embedded_server::text::glob;
 
-use cachebench_capture::names::as_glob;
 use cachebench_sizing::KeyGrowthExt as _;
 use cachebench_sizing::fit::evidence::PatternOptions;
 use cachebench_sizing::key_growth::KeyGrowth;
@@ -12,6 +11,7 @@ use cachebench_sizing::sample::capture::{Capture, largest};
 use cachebench_support::input::BadInput;
 use cachebench_support::words;
 use cachebench_traces::key_pattern;
+use cachebench_traces::key_pattern::matching::as_glob;
 use cachebench_workload::{objectives, share};
 
 /// The pattern of the keys that fit no other.
@@ -284,22 +284,6 @@ impl Groups {
             .iter()
             .find(|(pattern, _)| glob::matches(pattern, name));
         found.map_or(self.names.len() as u8 - 1, |(_, place)| *place)
-    }
-}
-
-/// Returns a function that gives the place of the longest pattern of a name. A pattern is that of a key space, or the glob of an option.
-pub(super) fn classifier(patterns: &[String]) -> impl Fn(&[u8]) -> u8 + use<> {
-    let mut globs: Vec<_> = patterns
-        .iter()
-        .map(|name| [as_glob(name), name.clone().into_bytes()])
-        .zip(0..=u8::MAX)
-        .collect();
-    globs.sort_by_key(|([_, name], _)| std::cmp::Reverse(name.len()));
-    move |name| {
-        let found = globs
-            .iter()
-            .find(|(globs, _)| globs.iter().any(|own| glob::matches(own, name)));
-        found.map_or(0, |(_, place)| *place)
     }
 }
 

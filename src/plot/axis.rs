@@ -103,6 +103,38 @@ impl Axis {
         Self::logarithmic((from, to), room, &units, format::short)
     }
 
+    /// Creates a logarithmic axis for times in seconds, with as many round labels as fit into `room` pixels.
+    pub(super) fn log_seconds(from: f64, to: f64, room: f64) -> Self {
+        let round = [
+            1e-4, 1e-3, 0.01, 0.1, 1.0, 10.0, 60.0, 600.0, 3600.0, 21_600.0, 86_400.0, 864_000.0,
+        ];
+        let between = [
+            3e-4, 3e-3, 0.03, 0.3, 3.0, 30.0, 180.0, 1800.0, 10_800.0, 259_200.0,
+        ];
+        let with_ticks = |times: &[f64]| {
+            let mut times = Vec::from_iter(times.iter().filter(|at| (from..=to).contains(at)));
+            times.sort_by(|a, b| a.total_cmp(b));
+            Self {
+                from: from.log10(),
+                to: to.log10(),
+                ticks: times
+                    .into_iter()
+                    .map(|at| (at.log10(), format::long_seconds(*at)))
+                    .collect(),
+            }
+        };
+        let choices = [
+            &[&round[..], &between].concat(),
+            &round[..],
+            &[1e-3, 1.0, 60.0, 3600.0, 86_400.0],
+        ];
+        let fitting = choices
+            .into_iter()
+            .map(with_ticks)
+            .find(|axis| axis.has_room(room));
+        fitting.unwrap_or_else(|| with_ticks(&[]))
+    }
+
     fn logarithmic(
         (from, to): (f64, f64),
         room: f64,

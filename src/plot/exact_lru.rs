@@ -1,6 +1,7 @@
 //! Computes which keys exact LRU would have kept, from the last accesses that a run has recorded.
 
-use cachebench_model::recording::packed_columns::unpack_numbers;
+use cachebench_model::recording::fates::{Fate, FateRecord};
+use cachebench_model::recording::packed_columns::{unpack_bits, unpack_numbers};
 use cachebench_model::recording::records::{
     Bucket, GroupSurvival, Recording, Repetition, SurvivalRecord, VariantRecord,
 };
@@ -8,16 +9,10 @@ use cachebench_model::recording::records::{
 /// Returns a variant for the plot, with as many survivors as the first variant with Redis's LRU. There is none unless such a variant
 /// is compared with others, and differs from exact LRU.
 pub(super) fn variant(recording: &Recording) -> Option<VariantRecord> {
-    let is_lru = |variant: &&VariantRecord| {
-        let mut directives = variant.directives.iter().chain(&recording.plan.directives);
-        directives
-            .find(|directive| directive.name == "maxmemory-policy")
-            .is_some_and(|policy| policy.value == "allkeys-lru")
-    };
     let lru = recording
         .variants
         .iter()
-        .find(is_lru)
+        .find(|variant| is_lru(recording, variant))
         .filter(|_| recording.variants.len() > 1 && !recording.plan.has_own_plans())?;
     let real = lru
         .repetitions
@@ -31,14 +26,20 @@ pub(super) fn variant(recording: &Recording) -> Option<VariantRecord> {
             .iter()
             .all(|directive| directive.name != "maxmemory")
     };
-    let ranks = unpack_numbers(&real.last_access_ranks, recording.plan.keys.count)
-        .ok()
-        .filter(|_| recording.variants.iter().all(has_same_room))?;
+    recording.variants.iter().all(has_same_room).then_some(())?;
+    let fates = lru.repetitions.first()?.fates.as_deref();
+    let ranks = competing_ranks(real, fates, recording.plan.keys.count)?;
+    let edge = *ranks
+        .clone()
+        .select_nth_unstable(
+            usize::try_from(real.present)
+                .ok()
+                .filter(|kept| *kept < ranks.len())?,
+        )
+        .1;
     let kept = |from: u64, to: u64| {
         let own = ranks.get(from as usize..to as usize).unwrap_or_default();
-        own.iter()
-            .filter(|rank| u64::from(**rank) < real.present)
-            .count() as u64
+        own.iter().filter(|rank| **rank < edge).count() as u64
     };
     let groups = real.groups.iter().zip(&recording.plan.survival.groups);
     let survival = SurvivalRecord {
@@ -64,7 +65,50 @@ pub(super) fn variant(recording: &Recording) -> Option<VariantRecord> {
         directives: Vec::new(),
         repetitions: vec![Repetition {
             survival: Some(survival),
+            fates: fates.map(|fates| {
+                Box::new(FateRecord {
+                    by_insertion: fates.by_insertion.clone(),
+                    ..FateRecord::default()
+                })
+            }),
             ..Repetition::default()
         }],
     })
+}
+
+fn is_lru(recording: &Recording, variant: &VariantRecord) -> bool {
+    let mut directives = variant.directives.iter().chain(&recording.plan.directives);
+    directives
+        .find(|directive| directive.name == "maxmemory-policy")
+        .is_some_and(|policy| policy.value == "allkeys-lru")
+}
+
+/// The rank of each key by its last access, or the highest number if no policy could have kept the key. `None` if keys have expired,
+/// and it is not known of each whether it has.
+fn competing_ranks(
+    survival: &SurvivalRecord,
+    fates: Option<&FateRecord>,
+    count: u64,
+) -> Option<Vec<u32>> {
+    let mut ranks = unpack_numbers(&survival.last_access_ranks, count).ok()?;
+    let written = unpack_bits(&survival.written_bits, count).ok()?;
+    let with_expiry =
+        fates.filter(|fates| fates.all.keys.expired + fates.all.keys.evicted_or_expired > 0);
+    let mut of_keys = with_expiry
+        .map(|fates| fates.of_keys(count))
+        .transpose()
+        .ok()?;
+    for (rank, is_written) in ranks.iter_mut().zip(written) {
+        let fate = of_keys
+            .as_mut()
+            .and_then(Iterator::next)
+            .map(|(fate, _)| fate);
+        match fate {
+            Some(None) if is_written => return None,
+            Some(Some(Fate::Expired | Fate::EvictedOrExpired)) => *rank = u32::MAX,
+            _ if !is_written => *rank = u32::MAX,
+            _ => {}
+        }
+    }
+    Some(ranks)
 }

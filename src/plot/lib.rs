@@ -16,6 +16,7 @@ mod clients;
 mod cluster_events;
 mod delivery_percentiles;
 mod errors;
+mod eviction_age;
 mod exact_lru;
 mod free_place;
 mod grid;
@@ -84,13 +85,14 @@ pub struct Plot {
 type Draw = fn(&Recording) -> Result<Option<Svg>, PlotError>;
 
 /// All plots in the order in which a report shows them.
-const PLOTS: [(&str, Draw); 20] = [
+const PLOTS: [(&str, Draw); 21] = [
     ("application", application::draw),
     ("clients", clients::draw),
     ("hit_ratio_by_size", hit_ratio_by_size::draw),
     ("survival_by_insertion", survival_by_insertion::draw),
     ("survival_by_last_access", survival_by_last_access::draw),
     ("survival_by_popularity", survival_by_popularity::draw),
+    ("eviction_age", eviction_age::draw),
     ("differences", variant_differences::draw),
     ("search", search::draw),
     ("knee", knee::draw),

@@ -12,12 +12,20 @@ use super::text_width;
 use super::theme;
 use super::theme::Ink;
 use cachebench_model::plan::Group;
+use cachebench_model::recording::fates::{Fate, FateCounts};
 use cachebench_model::recording::records::{GroupSurvival, Recording, VariantRecord};
 use cachebench_model::stats::{Summary, format};
 
 /// Height in pixels above a panel for the variant's name and the survival rates of the groups.
 const HEAD: f64 = 48.0;
 const EVICTED: Ink = Ink::Shade(4);
+/// The other fates of missing keys, in the order in which they are stacked.
+const OTHER_FATES: [(Fate, Ink, &str); 4] = [
+    (Fate::EvictedOrExpired, Ink::Shade(3), "evicted or expired"),
+    (Fate::Expired, Ink::Shade(2), "expired"),
+    (Fate::Deleted, Ink::Shade(0), "deleted"),
+    (Fate::Refused, Ink::Bad, "refused"),
+];
 /// Minimum width in pixels of a bar that gets an error bar.
 const WHISKER_ROOM: f64 = 5.0;
 
@@ -58,11 +66,25 @@ fn draw_panels(
 ) -> Rect {
     let is_alone = recording.variants.len() == 1;
     let present = is_alone.then(|| Entry::new(Ink::Series(0), Swatch::Square, "still present"));
-    let evicted = Entry::new(EVICTED, Swatch::Square, "evicted");
+    let evicted = Entry::new(EVICTED, Swatch::Square, missing_name(recording));
+    let is_drawn = |place: usize| {
+        variants.iter().any(|(variant, shares)| {
+            (0..shares.len()).any(|bar| other_shares(variant, bar)[place] > 0.0)
+        })
+    };
+    let others = OTHER_FATES
+        .iter()
+        .enumerate()
+        .filter(|(place, _)| is_drawn(*place));
+    let others = others.map(|(_, (_, ink, name))| Entry::new(*ink, Swatch::Square, name));
     let top = labels::legend(
         canvas,
         0.0,
-        &present.into_iter().chain([evicted]).collect::<Vec<_>>(),
+        &present
+            .into_iter()
+            .chain([evicted])
+            .chain(others)
+            .collect::<Vec<_>>(),
     );
     let (head, height) = match (is_alone, canvas.is_narrow()) {
         (true, _) => (HEAD - 20.0, 220.0),
@@ -91,13 +113,48 @@ fn draw_panels(
         if grid.is_leftmost(index) {
             panel.draw_y_ticks(canvas);
         }
-        for share in shares {
-            draw_bar(canvas, &panel, ink, groups, share);
+        for (bar, share) in shares.iter().enumerate() {
+            draw_bar(
+                canvas,
+                &panel,
+                (ink, recording),
+                share,
+                other_shares(variant, bar),
+            );
         }
         draw_groups(canvas, &panel, groups, variant);
-        draw_unwritten(canvas, &panel, shares);
+        if other_shares(variant, shares.len().saturating_sub(1)) == [0.0; 4] {
+            draw_unwritten(canvas, &panel, shares);
+        }
     }
     grid.whole()
+}
+
+/// Without their fates, nobody knows which of the missing keys have expired.
+fn missing_name(recording: &Recording) -> &'static str {
+    let unfollowed = recording
+        .variants
+        .iter()
+        .filter(|variant| variant.fates(None).is_none());
+    let mut samples = unfollowed
+        .flat_map(|variant| &variant.repetitions)
+        .flat_map(|one| &one.samples);
+    match samples.any(|sample| sample.expired_keys > 0) {
+        true => "evicted or expired",
+        false => "evicted",
+    }
+}
+
+/// The share of each of the [`OTHER_FATES`] among the keys of a bar, over all repetitions.
+fn other_shares(variant: &VariantRecord, bar: usize) -> [f64; 4] {
+    let mut sum = FateCounts::default();
+    let counts = variant
+        .repetitions
+        .iter()
+        .filter_map(|one| one.fates.as_ref()?.by_insertion.get(bar));
+    counts.for_each(|counts| sum.add(*counts));
+    let keys = (sum.total() + sum.unwritten).max(1) as f64;
+    OTHER_FATES.map(|(fate, ..)| *sum.of(fate) as f64 / keys)
 }
 
 fn how_to_read(recording: &Recording) -> String {
@@ -107,8 +164,8 @@ fn how_to_read(recording: &Recording) -> String {
         ""
     };
     format!(
-        "{}: each bar is a range of keys. Its lower part was still present at the end, the pale part was evicted, and the empty part was \
-         never written, or its writes were rejected.{whiskers}",
+        "{}: each bar is a range of keys. Its lower part was still present at the end, the parts above it are gone, and the empty part \
+         was never stored.{whiskers}",
         recording.plan.name,
     )
 }
@@ -121,50 +178,54 @@ fn panel(area: Rect, end: u64) -> Panel {
     }
 }
 
-/// Draws the bar of a range of keys: present keys at the bottom, evicted keys above. Keys that were never written stay
-/// white.
-fn draw_bar(canvas: &mut Canvas, panel: &Panel, ink: Ink, groups: &[Group], share: &Share) {
+/// Draws the bar of a range of keys: present keys at the bottom, then evicted ones, then those with the `others` of [`OTHER_FATES`].
+/// Keys that were never written stay white.
+fn draw_bar(
+    canvas: &mut Canvas,
+    panel: &Panel,
+    (ink, recording): (Ink, &Recording),
+    share: &Share,
+    others: [f64; 4],
+) {
+    let is_empty = |written: &Summary| written.mean == 0.0 && others == [0.0; 4];
     let (Some(written), Some(present)) = (
-        Summary::of(&share.written).filter(|written| written.mean > 0.0),
+        Summary::of(&share.written).filter(|written| !is_empty(written)),
         Summary::of(&share.present),
     ) else {
         return;
     };
     let (left, right) = (panel.x(share.ranks.0 as f64), panel.x(share.ranks.1 as f64));
     // Bars that are wide enough are separated by a small gap.
-    let right = if right - left > 4.0 {
-        right - 1.0
-    } else {
-        right
-    };
-    let (top, bottom) = (panel.y(present.mean), panel.area.bottom);
-    canvas.rect(
-        Rect {
-            left,
-            top: panel.y(written.mean),
-            right,
-            bottom: top,
-        },
-        EVICTED,
-        1.0,
-    );
-    canvas.rect(
-        Rect {
-            left,
-            top,
-            right,
-            bottom,
-        },
-        ink,
-        1.0,
-    );
-    let values = [
-        ("still present", format::percent(present.mean)),
-        (
-            "evicted",
-            format::percent((written.mean - present.mean).max(0.0)),
-        ),
+    let right = right - f64::from(right - left > 4.0);
+    // Deleted and refused keys do not count as written.
+    let evicted = (written.mean - present.mean - others[0] - others[1]).max(0.0);
+    let others = OTHER_FATES
+        .into_iter()
+        .zip(others)
+        .filter(|(_, share)| *share > 0.0);
+    let parts = [
+        (ink, "still present", present.mean),
+        (EVICTED, missing_name(recording), evicted),
     ];
+    let (mut values, mut below) = (Vec::new(), 0.0_f64);
+    for (ink, name, share) in parts
+        .into_iter()
+        .chain(others.map(|((_, ink, name), share)| (ink, name, share)))
+    {
+        let (bottom, top) = (panel.y(below.min(1.0)), panel.y((below + share).min(1.0)));
+        canvas.rect(
+            Rect {
+                left,
+                top,
+                right,
+                bottom,
+            },
+            ink,
+            1.0,
+        );
+        values.push((name, format::percent(share)));
+        below += share;
+    }
     canvas.read_spot(
         ink,
         Rect {
@@ -172,7 +233,7 @@ fn draw_bar(canvas: &mut Canvas, panel: &Panel, ink: Ink, groups: &[Group], shar
             right,
             ..panel.area
         },
-        &name_of(groups, share),
+        &name_of(&recording.plan.survival.groups, share),
         &values,
     );
     if right - left >= WHISKER_ROOM && present.max > present.min {

@@ -16,7 +16,7 @@ pub fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
         &Subject {
             title: "Survival by last access",
             how_to_read: format!(
-                "{}: the keys are ordered by their last access. Exact LRU gives a sharp step, and sampled LRU a rounded one. Even random \
+                "{}: the keys that have not expired are ordered by their last access. Exact LRU gives a sharp step, and sampled LRU a rounded one. Even random \
                  eviction gives a slope, because older keys have been through more evictions.{}",
                 recording.plan.name,
                 repeats(recording),

@@ -17,7 +17,7 @@ pub(super) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
         &Subject {
             title: "Survival by popularity",
             how_to_read: format!(
-                "{}: the keys are ordered by their number of accesses. A policy that keeps the most popular keys is high on the left and \
+                "{}: the keys that have not expired are ordered by their number of accesses. A policy that keeps the most popular keys is high on the left and \
                  low on the right.{}",
                 recording.plan.name,
                 repeats(recording),

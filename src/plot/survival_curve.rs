@@ -36,14 +36,30 @@ struct Line<'a> {
     name: &'a str,
     ink: Ink,
     curve: Curve,
-    end: u64,
+    /// The ranks of each step of the curve.
+    ranks: Vec<(u64, u64)>,
+    is_logarithmic: bool,
 }
 
 /// Draws the plot. Returns `None` if no key is missing.
 pub(super) fn draw(recording: &Recording, subject: &Subject) -> Result<Option<Svg>, PlotError> {
     let variants = recording.variants.iter();
+    // Ranges that grow with their rank resolve the first keys.
+    let is_logarithmic = variants.clone().any(|variant| {
+        let shares = shares(variant, subject.order);
+        shares
+            .first()
+            .zip(shares.last())
+            .is_some_and(|(first, last)| first.ranks.1 * 50 < last.ranks.1)
+    });
     let lines: Vec<Line<'_>> = variants
-        .filter_map(|variant| line(variant, Ink::of_variant(recording, variant), subject))
+        .filter_map(|variant| {
+            line(
+                variant,
+                Ink::of_variant(recording, variant),
+                (subject, is_logarithmic),
+            )
+        })
         .collect();
     if lines.is_empty() || !super::repetitions::has_missing_keys(recording) {
         return Ok(None);
@@ -67,15 +83,23 @@ pub(super) fn draw(recording: &Recording, subject: &Subject) -> Result<Option<Sv
 fn line<'a>(
     variant: &'a cachebench_model::recording::records::VariantRecord,
     ink: Ink,
-    subject: &Subject,
+    (subject, is_logarithmic): (&Subject, bool),
 ) -> Option<Line<'a>> {
     let shares = shares(variant, subject.order);
-    let end = shares.iter().map(|share| share.ranks.1).max()?;
+    let ranks = Vec::from_iter(shares.iter().map(|share| share.ranks));
+    ranks.first()?;
+    let place = |rank: u64| {
+        if is_logarithmic {
+            (rank.max(1) as f64).log10()
+        } else {
+            rank as f64
+        }
+    };
     // The survival rate is known only for ranges of ranks, so the line has steps.
     let stair = |share: super::mean_and_band::Share| {
         [
-            (share.ranks.0 as f64, share.present.clone()),
-            (share.ranks.1 as f64, share.present),
+            (place(share.ranks.0), share.present.clone()),
+            (place(share.ranks.1), share.present),
         ]
     };
     let points = shares.into_iter().flat_map(stair);
@@ -83,27 +107,30 @@ fn line<'a>(
         name: &variant.label,
         ink,
         curve: Curve::of(variant.repetitions.len(), points),
-        end,
+        ranks,
+        is_logarithmic,
     })
 }
 
 impl Line<'_> {
     fn draw(&self, canvas: &mut Canvas, panel: &Panel) {
         panel.draw_line(canvas, &self.curve.mean, Stroke::new(self.ink, theme::LINE));
-        let steps = self.curve.mean.chunks_exact(2).filter_map(|step| {
-            let [(from, Some(share)), (to, _)] = step else {
-                return None;
-            };
-            let (first, last) = (
-                format::count((*from + 1.0) as u64),
-                format::count(*to as u64),
-            );
-            Some(Point {
-                pixels: (panel.x(f64::midpoint(*from, *to)), panel.y(*share)),
-                title: format!("ranks {first} to {last}"),
-                value: format::percent(*share),
-            })
-        });
+        let steps = self
+            .curve
+            .mean
+            .chunks_exact(2)
+            .zip(&self.ranks)
+            .filter_map(|(step, ranks)| {
+                let [(from, Some(share)), (to, _)] = step else {
+                    return None;
+                };
+                let (first, last) = (format::count(ranks.0 + 1), format::count(ranks.1));
+                Some(Point {
+                    pixels: (panel.x(f64::midpoint(*from, *to)), panel.y(*share)),
+                    title: format!("ranks {first} to {last}"),
+                    value: format::percent(*share),
+                })
+            });
         canvas.read_line(self.ink, self.name, steps);
     }
 }
@@ -182,10 +209,18 @@ pub(super) fn draw_panel_name(canvas: &mut Canvas, area: &Rect, name: &str) {
 }
 
 fn panel(area: Rect, lines: &[Line<'_>]) -> Panel {
-    let end = lines.iter().map(|line| line.end).max().unwrap_or(1) as f64;
+    let end = lines
+        .iter()
+        .flat_map(|line| &line.ranks)
+        .map(|ranks| ranks.1)
+        .max()
+        .unwrap_or(1) as f64;
     Panel {
         area,
-        x: Axis::with_fitting_labels(0.0, end, area.width(), format::short),
+        x: match lines.iter().any(|line| line.is_logarithmic) {
+            true => Axis::log_counts(1.0, end, area.width()),
+            false => Axis::with_fitting_labels(0.0, end, area.width(), format::short),
+        },
         y: Axis::shares(area.height()),
     }
 }

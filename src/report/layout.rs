@@ -105,7 +105,10 @@ fn needs_bars(headline: &Headline) -> bool {
     let deciding = headline.series.first().and_then(|one| one.metric);
     deciding.is_some_and(|metric| match headline.topic {
         _ if plot::variant_bars::has_no_other_plot(metric.definition().topic) => true,
-        Topic::Survival => !matches!(metric, AnyMetric::Run(RunMeasure::GroupSurvival(_))),
+        Topic::Survival => !matches!(
+            metric,
+            AnyMetric::Run(RunMeasure::GroupSurvival(_) | RunMeasure::EvictionAge(_))
+        ),
         Topic::HitRatio => !matches!(metric, AnyMetric::Phase(_, _, PhaseMeasure::HitRatio)),
         Topic::Application | Topic::Delivery | Topic::Memory | Topic::Balance => true,
         Topic::Nothing | Topic::Outage | Topic::Resize | Topic::Errors | Topic::Speed => false,
@@ -165,7 +168,11 @@ impl Plots {
         } else {
             &[]
         };
+        let deciding = headline.series.first().and_then(|one| one.metric);
+        let ages = matches!(deciding, Some(AnyMetric::Run(RunMeasure::EvictionAge(_))))
+            .then_some("eviction_age");
         let names = [
+            ages.as_slice(),
             moment.as_slice(),
             &[CURVES],
             bars.as_slice(),

@@ -20,6 +20,7 @@ pub mod document;
 mod environment;
 mod expectations;
 pub mod export;
+pub mod fates;
 pub mod figures;
 pub mod gate;
 pub mod headline;
@@ -132,6 +133,7 @@ fn sections(recording: &Recording, figures: &Figures, plots: Option<&[Plot]>) ->
         application::section(variants),
         clients::section(recording),
         survival::section(recording, variants).folded_if(!is_about(&[Topic::Survival])),
+        fates::section(recording).folded_if(!is_about(&[Topic::Survival, Topic::HitRatio])),
         load::section(recording, variants, &headline.phases).folded_if(!is_load),
         node_latency::section(recording),
         replies::section(recording),

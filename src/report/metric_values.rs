@@ -10,7 +10,7 @@ use super::node_latency::NodeLatency;
 use super::stalls::PhaseStalls;
 use cachebench_model::SurvivalExt as _;
 use cachebench_model::plan::Plan;
-use cachebench_model::plan::metric::{PhaseMeasure, RunMeasure};
+use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
 use cachebench_model::recording::metric::{Scope, Selector, phase_names};
 use cachebench_model::recording::records::{Recording, VariantRecord};
 use cachebench_model::recording::search::Found;
@@ -89,7 +89,26 @@ fn values(plan: &Plan, variant: &VariantRecord) -> BTreeMap<String, Option<f64>>
             ))
         });
     let groups = &plan.survival.group_names();
-    let of_run = RunMeasure::with_groups(groups).into_iter();
+    let named = plan.named_metrics().filter_map(|metric| match metric {
+        AnyMetric::Run(measure) => Some(measure),
+        AnyMetric::Phase(..) => None,
+    });
+    // The patterns of a trace follow the survival groups.
+    let followed = variant
+        .repetitions
+        .iter()
+        .find_map(|one| one.fates.as_ref());
+    let patterns = followed
+        .iter()
+        .flat_map(|fates| fates.groups.iter().skip(groups.len()));
+    let of_run = RunMeasure::with_groups(groups).into_iter().chain(named);
+    let groups = &Vec::from_iter(
+        groups
+            .iter()
+            .copied()
+            .chain(patterns.map(|one| one.name.as_str())),
+    );
+    let of_run = of_run.chain(RunMeasure::of_fates(groups.len()));
     let of_run = of_run.map(|measure| (measure.name(groups), Selector::Run(measure)));
     let measured = of_phases
         .chain(timed)

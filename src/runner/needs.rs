@@ -8,6 +8,7 @@ use serde::Serialize;
 
 use super::{key_memory, threads};
 use cachebench_loadgen::key_statistics::{FORESEEN_MAX, KEYS_MAX, RETRACED_MAX};
+use cachebench_model::limits::{FOLLOWED_KEYS, SURVIVAL_BYTES_PER_KEY};
 use cachebench_model::plan::{Capacity, KeyDistribution, Load, Plan, Rate, SurvivalCsv, Variant};
 use cachebench_model::stats::format;
 use cachebench_support::system;
@@ -103,7 +104,7 @@ fn check_within(
     container: Option<u64>,
 ) -> Result<(), String> {
     let keys = Keys::of(plan);
-    let (survival, feature) = match plan.survival.probe {
+    let (survival, feature) = match plan.asks_for_survival() {
         true => (
             survival_bytes(plan, keys, threads),
             "`survival` and the expectations that use it",
@@ -143,6 +144,10 @@ struct Keys {
 }
 
 impl Keys {
+    fn followed(self) -> f64 {
+        self.all.min(FOLLOWED_KEYS as f64)
+    }
+
     fn of(plan: &Plan) -> Self {
         let all = plan.keys.count as f64;
         let loads = || plan.loads().filter(|load| load.fan_out.is_none());
@@ -234,10 +239,10 @@ fn maxmemory(plan: &Plan, variant: &Variant) -> Option<u64> {
     }
 }
 
-/// Each thread records the accesses to all keys, and the score sorts copies of them in several orders.
+/// Each further thread has its own record of the accesses to all keys. The fates are those of a sample at most.
 fn survival_bytes(plan: &Plan, keys: Keys, threads: u64) -> f64 {
-    let workers = threads.min(plan.max_clients()) as f64;
-    keys.all * (135.0 + 16.0 * workers) + keys.written * 25.0
+    let further = threads.min(plan.max_clients()).saturating_sub(1);
+    keys.all * (SURVIVAL_BYTES_PER_KEY + 16 * further) as f64 + keys.followed() * 56.0
 }
 
 fn read_back_bytes(plan: &Plan, keys: Keys, threads: u64) -> f64 {
@@ -294,8 +299,10 @@ fn row_bytes(plan: &Plan, keys: Keys) -> f64 {
     let labels = plan.variants.iter().map(|variant| variant.label.len());
     let label = labels.sum::<usize>() as f64 / plan.variants.len().max(1) as f64;
     let rank = digits(keys.requested as u64 / 2) * keys.requested / keys.all.max(1.0);
-    // Nine separators, and a digit each for the repetition, `written`, `touches` and `present`.
-    let plain = label + key + rank + 13.0;
+    // A fate has seven letters, and about half of the keys have a time of six characters.
+    let fate = 10.0 * keys.written * keys.followed() / keys.all.max(1.0).powi(2);
+    // Eleven separators, and a digit each for the repetition, `written`, `touches` and `present`.
+    let plain = label + key + rank + fate + 15.0;
     // What repeats from row to row takes next to no room in a compressed file.
     match plan.survival_csv {
         SurvivalCsv::Plain => plain,

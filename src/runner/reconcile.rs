@@ -82,7 +82,7 @@ impl Run<'_> {
         self.warn(settle(
             &account,
             gone,
-            &mut state.repetition,
+            (&mut state.repetition, self.plan.asks_for_survival()),
             (&label, is_external),
         ));
     }
@@ -120,7 +120,7 @@ impl Run<'_> {
 fn settle(
     account: &Account,
     gone: u64,
-    repetition: &mut Repetition,
+    (repetition, asks_for_survival): (&mut Repetition, bool),
     (label, is_external): (&str, bool),
 ) -> Option<Warning> {
     let doubt = |kind, text| about_keys(kind, label, Some(text));
@@ -166,12 +166,12 @@ fn settle(
     if must_be_evictions && is_external {
         // Without samples, the results have no number of evicted keys instead of 0. They have no memory either, which is too high a
         // price unless the workload asks what became of its keys.
-        let so = match repetition.survival {
-            Some(_) => {
+        let so = match asks_for_survival {
+            true => {
                 repetition.samples.clear();
                 "its memory and evictions are missing in the results"
             }
-            None => "the 0 evictions in the results may be wrong",
+            false => "the 0 evictions in the results may be wrong",
         };
         return Some(Warning::remark(&format!(
             "{all} written keys are gone, but the server reports no evictions in INFO, so {so}. Look for them in the monitoring of the \
@@ -202,7 +202,7 @@ mod tests {
             .iter_mut()
             .for_each(|phase| phase.errors.clear());
         repetition.samples.last_mut().unwrap().evicted_keys = account.evicted;
-        let warning = settle(&account, gone, &mut repetition, ("a", true));
+        let warning = settle(&account, gone, (&mut repetition, true), ("a", true));
         let evicted = repetition.samples.last().map(|last| last.evicted_keys);
         (evicted, warning.map(|one| one.text).unwrap_or_default())
     }
@@ -231,9 +231,8 @@ mod tests {
         let mut variant = fixture::lru_flood().variants.remove(0);
         let repetition = &mut variant.repetitions[0];
         (repetition.phases.iter_mut()).for_each(|phase| phase.errors.clear());
-        repetition.survival = None;
         let samples = repetition.samples.len();
-        let warning = settle(&Account::default(), 1, repetition, ("a", true)).unwrap();
+        let warning = settle(&Account::default(), 1, (repetition, false), ("a", true)).unwrap();
         assert_eq!(repetition.samples.len(), samples);
         assert!(warning.text.contains("0 evictions in the results may be"));
         assert_eq!(settled(Account::default(), 1).0, None);

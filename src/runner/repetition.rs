@@ -8,6 +8,7 @@ use cachebench_targets::RunningTargetExt as _;
 mod afterwards;
 mod checks;
 mod concurrent;
+mod following;
 mod guarded;
 mod in_parts;
 pub(super) mod initial_keys;
@@ -23,6 +24,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use checks::{info_if_evicting, unix_s};
+use following::{Followed, Following, Setting};
 use jobs::job;
 use phases::{extent, record_slot_load};
 pub(super) use state::RepetitionState;
@@ -272,6 +274,7 @@ impl Run<'_> {
             application: None,
             origin,
             known,
+            following: Default::default(),
             births: Births::default(),
             databases: Arc::default(),
             left_out: VecDeque::new(),
@@ -318,6 +321,13 @@ impl Run<'_> {
                 (state.server).watch_failovers(has_library && !self.plan.events.is_empty());
             slot_load.record_failovers(failovers.map_err(|error| self.stop(error))?);
         }
+        let setting = Setting {
+            server: &state.server,
+            origin: state.origin,
+            may_evict: state.may_evict,
+            has_parts: self.parts.is_some(),
+        };
+        state.following = Following::begin(self.plan, self.traces, &setting);
         Ok(Sampling {
             watch,
             began_s: unix_s(),
@@ -338,6 +348,11 @@ impl Run<'_> {
             before,
             removals,
         } = sampling;
+        let followed = std::mem::take(&mut state.following).stop(
+            &mut state.server,
+            state.origin,
+            &mut state.repetition,
+        );
         record_slot_load(state);
         if let Some(parts) = self.parts.as_mut() {
             // They may be waiting for this part to start a phase, and it is going to wait for their results.
@@ -364,7 +379,7 @@ impl Run<'_> {
         self.look_at_background(state, &before);
         let result = result
             .and(gathered)
-            .and_then(|()| self.after_phases(state, removals.as_ref()));
+            .and_then(|()| self.after_phases(state, removals.as_ref(), followed));
         // This comes after the surviving keys are counted, because the first SLOWLOG allocates memory, and can make a full server evict keys.
         stalls::explain(
             self.plan,
@@ -387,9 +402,10 @@ impl Run<'_> {
         &mut self,
         state: &mut RepetitionState,
         removals: Option<&Removals>,
+        followed: Option<Followed>,
     ) -> Result<(), RunEnd> {
         self.look_at_missed_events(state);
-        self.probe(state)?;
+        self.probe(state, followed)?;
         self.reconcile(state, removals);
         self.read_back(state)?;
         self.all_parts_there(state)?;

@@ -36,6 +36,7 @@ impl Run<'_> {
                 probe: false,
                 groups: Vec::new(),
             },
+            following: Default::default(),
             compared: None,
             ..self.plan.clone()
         };

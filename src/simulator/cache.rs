@@ -4,6 +4,7 @@ use eviction::{
     EvictionPolicy, PolicyName, PolicyParameters, SimulatedEviction, SimulatedPolicy, UsePolicy,
 };
 
+use super::Classify;
 use super::counts::Counts;
 use super::executor::{Change, Holder};
 use super::late_writes::LateWrites;
@@ -20,6 +21,7 @@ use cachebench_model::recording::cache_timeline::CacheState;
 use cachebench_model::recording::records::Reads;
 use cachebench_model::server_memory::TableOf;
 use cachebench_traces::execution::Keys;
+use cachebench_traffic::fates::{KeyFates, When};
 use cachebench_traffic::survival::last_access::AccessTimes;
 
 /// A simulated cache with its eviction policy.
@@ -50,6 +52,7 @@ struct Cache {
     timelines: Timelines,
     /// The accesses to each key, if the survival of keys is reported.
     accesses: Option<AccessTimes>,
+    fates: Option<Box<KeyFates>>,
     /// For each key space, the number of the key after its last one, and the reads in the current phase.
     spaces: Vec<(u64, Reads)>,
     /// The reads of each key space in the phases that have ended.
@@ -163,6 +166,7 @@ impl SimulatedCache {
                 counts: Counts::default(),
                 timelines: Timelines::default(),
                 accesses: None,
+                fates: None,
                 spaces: Vec::new(),
                 reads_by_space: Vec::new(),
                 now_ms: 0,
@@ -177,6 +181,11 @@ impl SimulatedCache {
     /// Makes the cache record the accesses to the keys with numbers below `keys`.
     pub(super) fn with_accesses(mut self, keys: u64) -> Self {
         self.cache.accesses = Some(AccessTimes::new(keys));
+        self
+    }
+
+    pub(super) fn with_fates(mut self, fates: Option<KeyFates>) -> Self {
+        self.cache.fates = fates.map(Box::new);
         self
     }
 
@@ -214,9 +223,12 @@ impl SimulatedCache {
         self.cache.slabs.as_deref()
     }
 
-    /// Learns the databases of new keys, before their first requests.
-    pub(super) fn place(&mut self, keys: &Keys) {
+    /// Learns the databases and the patterns of new keys, before their first requests.
+    pub(super) fn place(&mut self, keys: &Keys, pattern: Classify<'_>) {
         for key in std::mem::replace(&mut self.placed_keys, keys.len())..keys.len() {
+            if let Some(fates) = &mut self.cache.fates {
+                fates.add_trace_key(key.into(), || pattern(keys.name(key)));
+            }
             if let Ok(database @ 1..) = u8::try_from(keys.database(key)) {
                 self.policy.place(key, database);
                 self.cache.lifetimes.set_database(key, database);
@@ -233,6 +245,9 @@ impl SimulatedCache {
     pub(super) fn enter(&mut self, phase: usize, began_ms: u64) {
         let cache = &mut self.cache;
         cache.timelines.enter(phase, began_ms);
+        if let Some(fates) = &mut cache.fates {
+            fates.enter(phase..phase + 1);
+        }
         if cache.timelines.is_due(cache.now_ms) {
             cache.end_step(cache.now_ms);
         }
@@ -283,6 +298,11 @@ impl SimulatedCache {
         Some((accesses, present.collect()))
     }
 
+    /// Returns the fates of the keys, and the time in microseconds.
+    pub(super) fn fates(&self) -> Option<(&KeyFates, u64)> {
+        Some((self.cache.fates.as_deref()?, self.cache.now_us()))
+    }
+
     /// The number and the memory of each key that takes memory, if the size of the cache is in bytes.
     pub(super) fn stored(&self) -> impl Iterator<Item = (u32, u32)> {
         (0..)
@@ -291,6 +311,11 @@ impl SimulatedCache {
     }
 
     pub(super) fn run(&mut self, requests: &[Request]) {
+        if let Some(fates) = &mut self.cache.fates {
+            for request in requests {
+                fates.add_trace_key(request.key.into(), || request.class);
+            }
+        }
         self.policy.run(&mut self.cache, requests);
     }
 }
@@ -338,6 +363,25 @@ impl Holder for SimulatedCache {
 }
 
 impl Cache {
+    fn now_us(&self) -> u64 {
+        self.now_ms.saturating_mul(1000)
+    }
+
+    /// Tells the fates what has just happened to a key, if they are followed.
+    #[inline(always)]
+    fn tell(&mut self, key: u32, event: impl FnOnce(&mut KeyFates, u64, u64)) {
+        if let Some(fates) = &mut self.fates {
+            event(fates, key.into(), self.now_ms.saturating_mul(1000));
+        }
+    }
+
+    #[inline(always)]
+    fn tell_deletion(&mut self, key: u32, has_existed: bool) {
+        self.tell(key, |fates, key, now_us| {
+            fates.deleted(key, When::at(now_us), has_existed)
+        });
+    }
+
     /// Applies one part of what an executed command does.
     fn apply(&mut self, policy: &mut impl SimulatedEviction, request: &Request, change: Change) {
         self.pass_time(policy, request.at_ms);
@@ -348,8 +392,15 @@ impl Cache {
         self.remove_if_expired(policy, request.key);
         match change {
             Change::Count { is_hit, requested } => {
-                let is_hit = !self.is_late(request) && is_hit;
-                self.count_read(requested, is_hit);
+                let is_late = self.is_late(request);
+                self.count_read(requested, is_hit && !is_late);
+                // A reply can also be empty because a field is missing.
+                if is_late || !is_hit && !policy.contains(request.key) {
+                    self.tell(request.key, KeyFates::missed);
+                }
+            }
+            Change::Name if request.kind == Kind::Delete && !policy.contains(request.key) => {
+                self.tell_deletion(request.key, false);
             }
             Change::Access if policy.contains(request.key) => self.access(policy, request),
             Change::Access | Change::Name => {}
@@ -430,6 +481,7 @@ impl Cache {
     #[inline(never)]
     fn expire(&mut self, policy: &mut impl SimulatedEviction, key: u32) {
         self.counts.expired += 1;
+        self.tell(key, KeyFates::expired);
         self.remove(policy, key);
         if let Some(keys) = &mut self.evicted {
             keys.push(key);
@@ -448,6 +500,7 @@ impl Cache {
 
     fn refuse(&mut self, policy: &impl SimulatedEviction, key: u32) {
         self.counts.rejected += 1;
+        self.tell(key, KeyFates::refused);
         if let Some(accesses) = self.accesses.as_mut().filter(|_| !policy.contains(key)) {
             accesses.record_rejected_write(u64::from(key), 0);
         }
@@ -456,6 +509,7 @@ impl Cache {
     /// Returns the number of keys that fit, if the cache records nothing but its counts.
     fn room_if_only_counting(&self) -> Option<u64> {
         let records_more = self.accesses.is_some()
+            || self.fates.is_some()
             || self.evicted.is_some()
             || self.slabs.is_some()
             || self.late_writes.is_some()
@@ -504,6 +558,9 @@ impl Cache {
             let is_present = policy.contains(key);
             let is_hit = !self.is_late(request) && is_present;
             self.count_read(key, is_hit);
+            if !is_hit {
+                self.tell(key, KeyFates::missed);
+            }
             self.counts.read_bytes += u64::from(request.value_bytes);
             self.counts.missed_bytes += u64::from(request.value_bytes) * u64::from(!is_hit);
             if is_present {
@@ -543,11 +600,13 @@ impl Cache {
             }
             (Kind::Delete, true) => {
                 self.remove(policy, key);
+                self.tell_deletion(key, true);
                 if let Some(accesses) = &mut self.accesses {
                     accesses.record_deletion(u64::from(key), 0);
                 }
             }
-            (Kind::SetTtl | Kind::Replace | Kind::Delete, false)
+            (Kind::Delete, false) => self.tell_deletion(key, false),
+            (Kind::SetTtl | Kind::Replace, false)
             | (Kind::Read | Kind::Peek | Kind::ReadAndFill | Kind::Expire, _) => {}
         }
     }
@@ -588,6 +647,9 @@ impl Cache {
         if let Some(accesses) = &mut self.accesses {
             accesses.record_access(u64::from(request.key), 0, request.kind == Kind::Write);
         }
+        self.tell(request.key, |fates, key, now_us| {
+            fates.accessed(key, When::at(now_us))
+        });
     }
 
     /// Evicts keys until there is room for the key of `request`, and adds it.
@@ -606,6 +668,9 @@ impl Cache {
         if let Some(accesses) = &mut self.accesses {
             accesses.record_access(u64::from(request.key), 0, true);
         }
+        self.tell(request.key, |fates, key, now_us| {
+            fates.stored(key, When::at(now_us))
+        });
         policy.insert(request.key);
         self.counts.keys += 1;
         if matches!(self.size, CacheSize::Bytes { .. }) {
@@ -665,6 +730,7 @@ impl Cache {
     #[inline]
     fn note_eviction(&mut self, key: u32) {
         self.counts.evicted += 1;
+        self.tell(key, KeyFates::evicted);
         self.forget(key);
         if let Some(keys) = &mut self.evicted {
             keys.push(key);
@@ -768,6 +834,10 @@ impl Cache {
             ttl_ms => request.at_ms.saturating_add(u64::from(ttl_ms)),
         };
         self.has_ttls = true;
+        let deadline_us = (expire_ms > 0).then(|| expire_ms.saturating_mul(1000));
+        self.tell(request.key, |fates, key, now_us| {
+            fates.set_deadline(key, now_us, deadline_us)
+        });
         policy.set_expire_ms(request.key, expire_ms);
         self.set_deadline(request.key, expire_ms);
     }

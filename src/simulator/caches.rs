@@ -24,7 +24,9 @@ use cachebench_model::ServerMemoryExt as _;
 use cachebench_model::plan::{Operation, Plan, Space};
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_traces::Traces;
+use cachebench_traces::key_pattern::matching::classifier;
 use cachebench_traces::trace::TraceError;
+use cachebench_traffic::fates::{KeyFates, Sight};
 
 /// Minimum number of LRU caches for which it is faster to compute the misses of all sizes together than to simulate
 /// each cache.
@@ -63,7 +65,7 @@ impl Simulated {
 pub(super) fn caches(
     plan: &Plan,
     (settings, members): (&[CacheSetting], &[usize]),
-    spaces: &[Space],
+    (spaces, patterns): (&[Space], &[String]),
     (executes, has_ttls): (bool, bool),
     sampling: KeySampling,
 ) -> Vec<Simulated> {
@@ -89,7 +91,7 @@ pub(super) fn caches(
     let mut caches = Vec::new();
     if lru.len() >= CURVE_MIN
         && reads_fill
-        && !(executes || has_ttls || has_late_writes || has_turns)
+        && !(executes || has_ttls || has_late_writes || has_turns || plan.follows_fates())
     {
         let curve = LruCurve::weighing(lru.iter().map(|(_, keys)| *keys));
         caches.push(Simulated::Lru(lru, Box::new(curve)));
@@ -120,7 +122,10 @@ pub(super) fn caches(
         } else {
             cache
         };
-        Simulated::One(index, Box::new(cache))
+        let fates = plan
+            .follows_fates()
+            .then(|| KeyFates::new(plan, Sight::Reported, patterns.to_vec()));
+        Simulated::One(index, Box::new(cache.with_fates(fates)))
     }));
     caches
 }
@@ -141,13 +146,15 @@ fn of_variant(
 /// computed together, because each of them needs deadlines of its own.
 pub(super) fn run(
     plan: &Plan,
-    traces: &Traces,
+    (traces, patterns): (&Traces, &[String]),
     (caches, settings): (&mut [Simulated], usize),
     sizes: ValueSizes,
     sampling: KeySampling,
     progress: OnProgress<'_>,
 ) -> Result<Option<Processed>, SimulateError> {
+    let pattern = classifier(patterns);
     let mut requests = PlanRequests::new(plan, traces, sizes);
+    requests.classify((patterns.len() > 1).then_some(&pattern));
     requests.sampling = sampling;
     if !caches
         .iter()

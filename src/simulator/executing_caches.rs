@@ -18,6 +18,7 @@ use cachebench_model::plan::Plan;
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_support::words;
 use cachebench_traces::Traces;
+use cachebench_traces::key_pattern::matching::classifier;
 
 const UNKNOWN_KEYS: &str = "scripts wrote keys that their calls do not name, and no cache counted or evicted these keys; pass every key to \
     its script as one of KEYS";
@@ -44,7 +45,7 @@ struct Done {
 /// Runs all phases of `plan`. There are `settings` settings of caches.
 pub(super) fn run(
     plan: &Plan,
-    traces: &Traces,
+    (traces, patterns): (&Traces, &[String]),
     (caches, settings): (&mut [Simulated], usize),
     sizes: ValueSizes,
     sampling: KeySampling,
@@ -62,7 +63,15 @@ pub(super) fn run(
         let workers = caches.chunks_mut(each).map(|caches| {
             let ((order, tasks), (done, results)) = (channel(), channel());
             let steps = &steps;
-            scope.spawn(move || work(plan, server, (caches, settings), steps, (&tasks, &done)));
+            scope.spawn(move || {
+                work(
+                    (plan, patterns),
+                    server,
+                    (caches, settings),
+                    steps,
+                    (&tasks, &done),
+                )
+            });
             (order, results)
         });
         let workers: Vec<_> = workers.collect();
@@ -135,7 +144,7 @@ fn check(done: &Done, memory_bytes: u64) -> Result<(), SimulateError> {
 }
 
 fn work(
-    plan: &Plan,
+    (plan, patterns): (&Plan, &[String]),
     server: Option<ServerMemory>,
     (caches, settings): (&mut [Simulated], usize),
     steps: &RwLock<Steps>,
@@ -149,6 +158,7 @@ fn work(
         let own = variant.map_or(&[][..], |variant| &variant.directives);
         Executor::new(server, &[&plan.directives, own].concat())
     };
+    let pattern = classifier(patterns);
     let mut executors: Vec<_> = caches.iter().map(executor).collect();
     // All optimal caches are computed together, so one thread has at most one entry for them.
     let mut unlimited = Unlimited::default();
@@ -181,7 +191,7 @@ fn work(
                     match cache {
                         Simulated::One(_, cache) => {
                             cache.enter(phase, began_ms);
-                            cache.place(&steps.keys);
+                            cache.place(&steps.keys, &pattern);
                             cache.reserve(steps.sampling.share_of(histograms));
                             executor.run(cache.as_mut(), &steps);
                         }

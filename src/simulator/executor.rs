@@ -277,7 +277,11 @@ impl Executor {
             first.is_some() && holder.lacks_memory(u32::try_from(bytes).unwrap_or(u32::MAX));
         let is_executed = !(is_full && step.command.needs_memory());
         if is_executed {
-            sampled.for_each(|request| holder.apply(&request, Change::Name));
+            let kind = match step.command.name() {
+                "del" | "unlink" => Kind::Delete,
+                _ => Kind::Write,
+            };
+            sampled.for_each(|request| holder.apply(&Request { kind, ..request }, Change::Name));
         }
         self.remove_evicted(holder, steps);
         if is_executed {

@@ -73,7 +73,9 @@ use cachebench_model::recording::warning::Kind;
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_traces::Traces;
 use cachebench_traces::check_traces;
+use cachebench_traces::key_pattern::matching::followed_patterns;
 use cachebench_traces::trace::replayed::Coverage;
+use cachebench_workload::directive;
 use counts::Counts;
 use error::KEYS_MAX;
 use key_forms::KeyForms;
@@ -153,6 +155,7 @@ pub fn with_progress(
         settings: &miniatures,
         rates: &passes::closed_loop_rates(plan, settings),
         spaces,
+        patterns: &followed_patterns(plan, traces),
         sampling,
     };
     let Results {
@@ -277,7 +280,31 @@ fn room_for_keys(plan: &Plan, variant: Option<&Variant>, setting: CacheSetting) 
 fn empty_bytes(plan: &Plan, variant: Option<&Variant>, server: ServerMemory) -> u64 {
     let masters = plan.masters_of(variant);
     masters * server.empty_bytes_in_run(plan.max_clients() + OWN_CLIENTS)
-        + u64::from(plan.has_hash_slots()) * server.cluster_bytes(masters)
+        + topology_bytes(plan, variant, server)
+}
+
+/// The memory that the masters of `variant` need because they are a cluster or have replicas. Writes fill the replication backlog, and
+/// it counts against `maxmemory`.
+pub fn topology_bytes(plan: &Plan, variant: Option<&Variant>, server: ServerMemory) -> u64 {
+    let (masters, target) = (plan.masters_of(variant), plan.target_of(variant));
+    let has_replicas = target
+        .cluster_size()
+        .is_some_and(|(_, replicas)| replicas > 0);
+    // The embedded server counts the backlog only if it counts like a real one.
+    let has_replicas = has_replicas && server != ServerMemory::Embedded;
+    let written = variant
+        .or(plan.variants.first())
+        .and_then(|variant| directive(plan, variant, "repl-backlog-size"));
+    let usual_mib = if server.name().starts_with("valkey") && target.is_spawned() {
+        10
+    } else {
+        1
+    };
+    let backlog = written
+        .and_then(|text| cachebench_workload::bytes(text).ok())
+        .unwrap_or(usual_mib << 20);
+    u64::from(plan.has_hash_slots()) * server.cluster_bytes(masters)
+        + u64::from(has_replicas) * masters * backlog
 }
 
 /// Removes the variants whose caches hold too few sampled keys, with a warning for each.

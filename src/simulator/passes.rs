@@ -21,6 +21,8 @@ pub(super) struct Passes<'a> {
     /// For each cache, the requests per second of a closed loop.
     pub(super) rates: &'a [f64],
     pub(super) spaces: &'a [Space],
+    /// The patterns of the keys of traces whose fates are followed.
+    pub(super) patterns: &'a [String],
     pub(super) sampling: KeySampling,
 }
 
@@ -123,7 +125,7 @@ impl Passes<'_> {
             let mut caches = caches::caches(
                 plan,
                 (settings, &members),
-                self.spaces,
+                (self.spaces, self.patterns),
                 (executes, has_ttls),
                 self.sampling,
             );
@@ -132,13 +134,20 @@ impl Passes<'_> {
             let processed = match executes {
                 true => Some(executing_caches::run(
                     plan,
-                    self.traces,
+                    (self.traces, self.patterns),
                     all,
                     sizes,
                     self.sampling,
                     progress,
                 )?),
-                false => caches::run(plan, self.traces, all, sizes, self.sampling, progress)?,
+                false => caches::run(
+                    plan,
+                    (self.traces, self.patterns),
+                    all,
+                    sizes,
+                    self.sampling,
+                    progress,
+                )?,
             };
             if let Some(mut processed) = processed {
                 caches::wait_for_end(&mut caches, &mut processed);

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::cache::SimulatedCache;
 use super::caches::Simulated;
 use super::generated_steps::is_executed;
 use super::memcached::is_memcached;
@@ -13,6 +14,7 @@ use cachebench_model::host;
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure};
 use cachebench_model::plan::modes::Mode;
 use cachebench_model::plan::{Directive, Expectation, MEMORY_LIKE, Plan};
+use cachebench_model::recording::fates::FateRecord;
 use cachebench_model::recording::records::reads_by_space;
 use cachebench_model::recording::records::{
     FigureKind, Latency, Outcome, PhaseRecord, Recording, Repetition, SCHEMA, Sample, Server,
@@ -21,7 +23,8 @@ use cachebench_model::recording::records::{
 use cachebench_traces::LookExt as _;
 use cachebench_traces::Traces;
 use cachebench_traces::check_traces::Look;
-use cachebench_traffic::survival::score;
+use cachebench_traffic::fates::Ending;
+use cachebench_traffic::survival::score_with_expiry;
 use cachebench_verdicts::assumed_rate;
 use cachebench_verdicts::gate::exact::{SAMPLE, SIMULATED};
 use cachebench_verdicts::gate::expectations;
@@ -150,6 +153,7 @@ fn about_workload(plan: &Plan) -> Vec<String> {
     // Ignored options have been reported before the simulation.
     warnings.retain(|text| !unused::warnings(plan).any(|told| told == text));
     warnings.extend(Mode::Simulate.warnings(plan));
+    warnings.extend(plan.unchecked_survival());
     warnings
 }
 
@@ -283,7 +287,9 @@ pub(super) fn repetition(
         records.push(record);
         before = counts;
     }
-    let survival = cache.and_then(|cache| cache.survival());
+    let (survival, fates) = cache
+        .map(|cache| left_keys(plan, cache))
+        .unwrap_or_default();
     Repetition {
         maxmemory_bytes: match setting.size.reported() {
             CacheSize::Bytes { bytes, .. } => bytes,
@@ -295,11 +301,35 @@ pub(super) fn repetition(
         },
         phases: records,
         samples: cache.map(|_| samples(before, empty)).unwrap_or_default(),
-        survival: survival.map(|(accesses, present)| -> SurvivalRecord {
-            score(accesses.keys(), &present, &plan.survival.groups)
-        }),
+        survival,
+        fates,
         ..Repetition::default()
     }
+}
+
+/// Which keys are left in `cache`, and what became of the others.
+fn left_keys(
+    plan: &Plan,
+    cache: &SimulatedCache,
+) -> (Option<SurvivalRecord>, Option<Box<FateRecord>>) {
+    let Some((fates, now_us)) = cache.fates() else {
+        return (None, None);
+    };
+    let (groups, survival) = (&plan.survival.groups, cache.survival());
+    let has_lapsed = |key| fates.has_lapsed(key, now_us);
+    let record = survival.as_ref().map(|(accesses, present)| {
+        score_with_expiry(accesses.keys(), present, groups, &has_lapsed)
+    });
+    let ending = Ending {
+        ended_us: now_us,
+        looked_up_us: now_us,
+        present: survival.as_ref().map_or(&[], |(_, present)| present),
+        ..Ending::default()
+    };
+    (
+        record,
+        Some(Box::new(fates.clone().finish(groups, &ending))),
+    )
 }
 
 fn phase_record(name: &str, before: Counts, after: Counts) -> PhaseRecord {

@@ -231,8 +231,9 @@ impl Repetition {
     }
 }
 
-/// Like [`OTHERS`], for what the released [`Repetition`] lacks. Its first phase has the entry.
+/// Like [`OTHERS`], for what the released [`Repetition`] lacks. Its first phase has the entries.
 const OF_REPETITION: &str = "(other results of the repetition)";
+const FATES: &str = "(fates of the keys)";
 
 impl From<&own::Repetition> for Repetition {
     fn from(other: &own::Repetition) -> Self {
@@ -246,6 +247,7 @@ impl From<&own::Repetition> for Repetition {
             cluster,
             samples,
             survival,
+            fates,
             read_back,
             journal,
             has_shared_rss: _,
@@ -253,6 +255,10 @@ impl From<&own::Repetition> for Repetition {
         let mut phases: Vec<PhaseRecord> = converted(phases);
         if let (Some(first), Some(journal)) = (phases.first_mut(), journal) {
             let name = format!("{OF_REPETITION}{}", serde_json::json!(journal));
+            first.reads_by_space.insert(name, Reads::default());
+        }
+        if let (Some(first), Some(fates)) = (phases.first_mut(), fates) {
+            let name = format!("{FATES}{}", serde_json::json!(fates));
             first.reads_by_space.insert(name, Reads::default());
         }
         Self {
@@ -285,7 +291,12 @@ impl From<&Repetition> for own::Repetition {
             read_back,
         } = other;
         let (mut phases, mut journal): (Vec<own::PhaseRecord>, _) = (converted(phases), None);
+        let mut fates = None;
         for phase in &mut phases {
+            phase.reads_by_space.retain(|name, _| {
+                let json = name.strip_prefix(FATES);
+                json.map(|json| fates = json::from_str(json).ok()).is_none()
+            });
             phase.reads_by_space.retain(|name, _| {
                 let json = name.strip_prefix(OF_REPETITION);
                 json.map(|json| journal = json::from_str(json).ok())
@@ -303,6 +314,7 @@ impl From<&Repetition> for own::Repetition {
             samples: samples.clone(),
             survival: survival.clone(),
             read_back: read_back.clone(),
+            fates,
             journal,
             has_shared_rss: false,
         }

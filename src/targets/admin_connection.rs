@@ -380,7 +380,7 @@ fn error_text(reply: &Value) -> Option<&str> {
     }
 }
 
-fn rejected(command: &str, reply: &str) -> TargetError {
+pub(super) fn rejected(command: &str, reply: &str) -> TargetError {
     TargetError::Command {
         command: command.to_owned(),
         reply: reply.to_owned(),

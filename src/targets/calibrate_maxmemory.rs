@@ -13,6 +13,8 @@ mod pages;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
+use super::KeyEventsExt as _;
+use super::key_polls::Poller;
 use super::memory_overhead::{MemoryOverhead, counted_memory};
 use super::{Info, RunningTarget, TargetError};
 use cachebench_loadgen::{
@@ -273,10 +275,12 @@ impl Trial<'_> {
         let mut server = self.start(&limit.to_string())?;
         // The run will have a connection for sampling INFO, which needs memory, so the trial has one too.
         let watch = server.watch(Instant::now(), Duration::ZERO)?;
+        let has_polls = self.plan.may_poll_keys() && !server.reports_keys();
+        let poller = has_polls.then(|| Poller::open(server.access(), &self.plan.keys));
         let requests = LEAST.max(2 * wanted);
         let evicted_before = server.control().info()?.count("evicted_keys");
         let written = self.write(&server, requests, true);
-        drop(watch.stop());
+        drop((watch.stop(), poller));
         let is_refused = written?;
         let info = server.idle_memory_info()?;
         let is_full = is_refused || info.count("evicted_keys") > evicted_before;
@@ -381,6 +385,7 @@ impl Trial<'_> {
             subscribers: None,
             virtual_time,
             timed_requests: Default::default(),
+            follower: None,
         };
         let replaying = match self.trace {
             Some(trace) => (trace.open)(&job)?,

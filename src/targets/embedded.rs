@@ -184,6 +184,16 @@ impl Embedded {
         clock.is_virtual().then(|| clock.now_us())
     }
 
+    /// The time of the server's clock in microseconds since the Unix epoch.
+    pub(super) fn now_us(&self) -> u64 {
+        lock(&self.handle).clock().now_us()
+    }
+
+    /// Runs `visit` on the thread of the server. If that has ended, the next phase reports it.
+    pub(super) fn visit(&self, visit: impl FnOnce(&mut Server) + Send + 'static) {
+        let _ = lock(&self.handle).visit(visit);
+    }
+
     pub(super) fn begin_states(&self) {
         if let Some((observer, now_us)) = self.observer.as_ref().zip(self.virtual_now_us()) {
             observer.begin(now_us);

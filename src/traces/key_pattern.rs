@@ -5,6 +5,7 @@
 //! different keys of the sample, since a rare word may be the name of a person. So may one of many words in the same place.
 
 mod compound;
+pub mod matching;
 pub mod of_traces;
 mod random_text;
 pub mod starts;

@@ -69,6 +69,31 @@ impl KeyNames {
     }
 }
 
+#[easy_ext::ext(KeyNamesExt)]
+pub impl KeyNames {
+    /// Returns the key with this name among the first `count`.
+    #[inline]
+    fn key(&self, name: &[u8], count: u64) -> Option<u64> {
+        if self.spaces.is_empty() {
+            return self.only.number_in(name).filter(|key| *key < count);
+        }
+        let ends = self
+            .spaces
+            .iter()
+            .skip(1)
+            .map(|(start, _)| *start)
+            .chain([count]);
+        self.spaces
+            .iter()
+            .zip(ends)
+            .find_map(|((start, text), end)| {
+                text.number_in(name)?
+                    .checked_add(*start)
+                    .filter(|key| *key < end.min(count))
+            })
+    }
+}
+
 impl From<NumberedText> for KeyNames {
     fn from(only: NumberedText) -> Self {
         let spaces = Box::default();
@@ -97,5 +122,8 @@ mod tests {
         assert_eq!([0, 2, 3, 14].map(name), ["u00", "u02", "item:0", "item:11"]);
         assert_eq!(names.number(14), 11);
         assert!(names.only().is_none());
+        let keys = ["u02", "item:11", "u2", "u03", "item:12", "item:"]
+            .map(|name| names.key(name.as_bytes(), 15));
+        assert_eq!(keys, [Some(2), Some(14), None, None, None, None]);
     }
 }

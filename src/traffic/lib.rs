@@ -14,6 +14,7 @@ pub mod arrivals;
 pub mod belady;
 mod cycle;
 pub mod distribution;
+pub mod fates;
 mod key_classes;
 pub mod key_frequency;
 pub mod key_names;
@@ -29,6 +30,7 @@ pub mod value_checksum;
 pub mod value_size;
 pub mod values;
 
+pub use key_names::KeyNamesExt;
 pub use phase::encode::EncoderExt;
 pub use phase::released::PhaseTrafficExt;
 pub use phase::requested_keys::RegeneratedRequestsExt;

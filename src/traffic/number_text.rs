@@ -52,6 +52,19 @@ impl NumberedText {
         buffer.extend_from_slice(&self.after);
     }
 
+    /// Returns the number for which [`Self::append`] writes `text`.
+    #[inline]
+    pub(crate) fn number_in(&self, text: &[u8]) -> Option<u64> {
+        let digits = text
+            .strip_prefix(&*self.before)?
+            .strip_suffix(&*self.after)?;
+        let number = digits.iter().try_fold(0_u64, |number, digit| {
+            let digit = digit.checked_sub(b'0').filter(|digit| *digit < 10)?;
+            number.checked_mul(10)?.checked_add(digit.into())
+        })?;
+        (digits.len() == self.digits(number)).then_some(number)
+    }
+
     #[inline]
     fn digits(&self, number: u64) -> usize {
         decimal_digits(number).max(self.least_digits)

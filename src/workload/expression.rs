@@ -3,6 +3,8 @@
 //! An expression has two sides and one comparison. Each side is a metric or a number with a unit. Both sides must have
 //! the same unit, so that a latency is never compared with a ratio.
 
+mod fates;
+
 use std::time::Duration;
 
 use super::from_yaml::FromText;
@@ -298,6 +300,9 @@ fn number(unit: Unit, part: TextPart<'_>) -> Result<f64, TextProblem> {
 
 /// Parses a metric such as `mix.latency.p99`, and returns it with its unit.
 fn metric(part: TextPart<'_>, names: &Names<'_>) -> Result<(AnyMetric, Unit), TextProblem> {
+    if let Some(measure) = fates::metric(part, names.plan) {
+        return measure.map(|measure| (AnyMetric::Run(measure), measure.definition().unit));
+    }
     if let Some(phase) = names
         .default_phase
         .filter(|_| !names_its_subject(part.text, names))

@@ -136,6 +136,10 @@ pub fn add_objectives(plan: &mut Plan, objectives: &[Expectation]) -> Result<(),
 
 fn add_to(plan: &mut Plan, objectives: &[Expectation]) -> Result<(), String> {
     plan.survival.probe |= objectives.iter().any(needs_survival);
+    let mut metrics = objectives.iter().flat_map(Expectation::metrics);
+    plan.following.wants_fates |= metrics
+        .any(|metric| metric.definition().topic == cachebench_model::plan::metric::Topic::Fate);
+    plan.imply_survival();
     let of_writes = objectives.iter().find(|one| needs_read_back(one));
     if let Some(objective) = of_writes.filter(|_| !plan.read_back) {
         enable_read_back(plan)

@@ -306,7 +306,7 @@ fn setting_for_own_keys(plan: &Plan) -> Option<String> {
         (!plan.events.is_empty(), "`events`"),
         (plan.application.is_some(), "the `application`"),
         (
-            plan.survival.probe || plan.read_back,
+            plan.asks_for_survival() || plan.read_back,
             "`survival` and `read_back`",
         ),
         (

@@ -89,10 +89,10 @@ settings! {
         /// Actions on cluster nodes during the run, such as stopping a master, as in `[{ phase: mix, at: 3s, kill:
         /// master 1 }]`. With an `application`, actions on its servers and on the shared cache, as in `kill: cache`.
         events: Vec<Spanned<Event>> = [], items 0..=limits::EVENTS;
-        /// After the last phase, check for every key whether it is still present. Write `{}`, or name ranges of keys to
-        /// report separately, as in `{ groups: { old: 0..1000 } }`. The check does not change the access time of the
-        /// keys. By default, it runs only if an expectation needs it.
-        survival: Survival;
+        /// After the last phase, check for every key whether it is still present, and tell what became of the others. Write `true` or
+        /// `false`, or name ranges of keys to report separately, as in `{ groups: { old: 0..1000 } }`. The check does not change the
+        /// access time of the keys. By default, it runs if the workload has a `flood`, or if a metric needs it.
+        survival: SurvivalSetting;
         /// Whether cachebench reads every key again after the last phase, to find acknowledged writes that were lost.
         /// The default is `true` if there are `events`.
         read_back: bool;
@@ -611,9 +611,9 @@ settings! {
     }
 
     /// After the last phase, check for every key whether it is still present.
-    Survival "survival", "a map with `groups` or `csv`, as in { groups: { old: 0..1000 } }" {
+    Survival "survival", "`true`, `false`, or a map with `groups` or `csv`, as in { groups: { old: 0..1000 } }" {
         /// Survival groups: ranges of keys whose survival rates are reported under one name, as in `{ old: 0..1000,
-        /// new: 1000..2000 }`. They may overlap.
+        /// new: 1000..2000 }`. They may overlap. Without any, a workload with a `flood` has the groups `read`, `unread` and `flooded`.
         groups: Entries<KeyRange> = {}, items 0..=limits::GROUPS;
         /// How `survival.csv` is written, which has a row for each key, variant and repetition: `plain`, compressed with `gzip` or
         /// `zstd`, or `none` for no file.
@@ -1230,6 +1230,28 @@ impl FromYaml for Arguments {
             "description": "A list of arguments, or one text that is split as a shell does.",
             "anyOf": [definitions.of::<String>(), { "type": "array", "items": { "type": ["string", "number", "boolean"] } }]
         })
+    }
+}
+
+/// `true`, `false`, or the settings of the check. `false` has none.
+#[derive(Debug, Clone)]
+pub(super) struct SurvivalSetting(pub(super) Option<Survival>);
+
+impl FromYaml for SurvivalSetting {
+    fn from_yaml(node: &Node, problems: &ProblemList) -> Option<Self> {
+        let empty = Node {
+            span: node.span,
+            content: Content::Map(Vec::new()),
+        };
+        match node.text().map(bool::from_text) {
+            Some(Ok(false)) => Some(Self(None)),
+            Some(Ok(true)) => Self::from_yaml(&empty, problems),
+            _ => Survival::from_yaml(node, problems).map(|settings| Self(Some(settings))),
+        }
+    }
+
+    fn schema(definitions: &mut Definitions) -> Value {
+        json!({ "anyOf": [definitions.of::<bool>(), definitions.of::<Survival>()] })
     }
 }
 

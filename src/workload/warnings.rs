@@ -150,7 +150,7 @@ fn lru_without_ticks(plan: &Plan) -> Option<String> {
         }
         Action::Pause(_) => true,
     });
-    if plan.survival.probe
+    if plan.asks_for_survival()
         && plan.variants.iter().any(is_sampled_lru)
         && loads > 1
         && counted
@@ -176,7 +176,7 @@ fn nothing_is_evicted(plan: &Plan) -> Option<String> {
     let is_ours =
         !plan.target.is_external() && !plan.target.is_cluster() && !plan.is_on_memcached();
     if is_ours
-        && plan.survival.probe
+        && plan.asks_for_survival()
         && !plan
             .variants
             .iter()
@@ -186,7 +186,7 @@ fn nothing_is_evicted(plan: &Plan) -> Option<String> {
             2mb }".to_owned());
     }
     let evicts = |variant: &Variant| eviction::policy(plan, variant) != NO_EVICTION;
-    if is_ours && plan.survival.probe && !plan.variants.iter().any(evicts) {
+    if is_ours && plan.asks_for_survival() && !plan.variants.iter().any(evicts) {
         return Some("no variant has an eviction policy, so the server evicts no keys; write one, as in compare: { \
             maxmemory-policy: [allkeys-lru] }".to_owned());
     }

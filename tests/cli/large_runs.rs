@@ -101,7 +101,7 @@ fn check_warns_of_a_run_that_does_not_fit_into_memory() {
         cachebench().arg("check").arg(place.workload()),
     ));
     check.must_be(0, &["can get only 2.5", "remove `survival`"]);
-    for line in ["memory    about 14", "GiB for survival.csv"] {
+    for line in ["memory    about 3.9", "GiB for survival.csv"] {
         assert!(check.stdout.contains(line), "{}", check.stdout);
     }
 }

@@ -24,6 +24,7 @@ mod endings;
 mod example;
 mod examples;
 mod exported_tables;
+mod fates;
 mod first_workloads;
 mod gate_files;
 mod highest_rate;

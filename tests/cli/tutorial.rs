@@ -35,7 +35,7 @@ fn the_commands_of_the_tutorial_end_as_it_says() {
         ending.must_be(code.parse().unwrap(), &[]);
         ending.stdout.replace('\n', " ")
     }));
-    assert_eq!(printed.len(), 14);
+    assert_eq!(printed.len(), 16);
     for (step, words) in [
         (0, "70.3%"),
         (2, "allkeys-lfu"),
@@ -43,12 +43,14 @@ fn the_commands_of_the_tutorial_end_as_it_says() {
         (5, "PASSED"),
         (6, "FAILED"),
         (7, "allkeys-lfu had the highest hit ratio"),
-        (8, "Peak memory"),
-        (9, "Peak memory"),
-        (10, "ttl 15m"),
-        (11, "single_flight true"),
-        (12, "kill master 1"),
-        (13, "p99"),
+        (8, "keys still present"),
+        (9, "long before its TTL of 1 d"),
+        (10, "Peak memory"),
+        (11, "Peak memory"),
+        (12, "ttl 15m"),
+        (13, "single_flight true"),
+        (14, "kill master 1"),
+        (15, "p99"),
     ] {
         assert!(printed[step].contains(words), "{}", printed[step]);
     }

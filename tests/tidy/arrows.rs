@@ -204,6 +204,7 @@ const PRIVILEGES: &[Privilege] = &[
             "capture::watch::servers",
             "proxy",
             "traces::execution",
+            "traces::key_pattern::matching",
             "traces::reactions::uses",
             "planning::patterns",
             "model::server_memory",

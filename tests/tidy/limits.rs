@@ -12,6 +12,9 @@ DEPTH model/limits.rs workload | levels of lists and maps
 NAME_CHARACTERS model/limits.rs workload | characters of a name
 KEYS model/limits.rs workload | keys in all key spaces
 PROBED_KEYS model/limits.rs workload | keys with `survival` or `read_back`
+KEYS_PROBED_UNASKED model/limits.rs workload | keys whose survival a `flood` checks unasked
+FOLLOWED_KEYS model/limits.rs workload | keys whose fates are followed
+FOLLOWED_TRACE_KEYS model/limits.rs trace | keys whose fates are followed
 SPACES model/limits.rs workload | key spaces
 CLASSES model/limits.rs workload | classes of keys in a key space
 GROUPS model/limits.rs workload | survival groups

@@ -317,6 +317,9 @@ pub(super) fn call(
     let Some(handler) = context.server.handlers.get(command.id).copied() else {
         return context.reply.error("ERR unknown command");
     };
+    // The commands that a script calls are reported one by one.
+    let is_observed = context.server.observes_keys() && !is_script;
+    let misses = is_observed.then(|| context.server.keyspace.counters().misses);
     if context
         .server
         .stats
@@ -337,6 +340,11 @@ pub(super) fn call(
         }
     } else {
         handler(&mut context.reborrow(), arguments);
+    }
+    if is_observed {
+        context
+            .server
+            .report_keys(context.client.db, (command, arguments), misses);
     }
     if context.client.tracks && command.flags.has(Flags::READONLY) && !is_script {
         track(&mut context.reborrow(), arguments, command);
@@ -425,6 +433,9 @@ fn reject(
     } = context;
     if let Some(code) = reply.take_error_code() {
         server.stats.count_error(code);
+    }
+    if let Some(command) = command.filter(|_| text == refusal::OOM.as_bytes()) {
+        server.report_keys(client.db, (command, arguments), None);
     }
     if let Some(stats) = command.and_then(|command| server.stats.of_mut(command)) {
         stats.rejected += 1;

@@ -22,6 +22,7 @@ pub mod field_expiry;
 pub mod full_sync_state;
 pub(crate) mod function_libraries;
 mod invalidate;
+mod key_observer;
 #[doc(hidden)]
 pub mod latency_histogram;
 #[doc(hidden)]
@@ -72,6 +73,9 @@ use std::time::Duration;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use tokio::sync::Notify;
+
+#[doc(hidden)]
+pub use key_observer::KeyEvent;
 
 use crate::acl::{AclLog, Users};
 use crate::clock::{Clock, Stopwatch};
@@ -215,6 +219,7 @@ pub struct Server {
     pub monitors: usize,
     script_observer: Option<script_observer::ScriptObserver>,
     clock_observer: Option<skipped_time::ClockObserver>,
+    key_observer: Option<key_observer::KeyObserver>,
     /// The counters that INFO shows.
     pub stats: Stats,
     /// The slow commands that SLOWLOG shows.
@@ -314,6 +319,7 @@ impl Server {
             monitors: 0,
             script_observer: None,
             clock_observer: None,
+            key_observer: None,
             stats: Stats::default(),
             slowlog: SlowLog::default(),
             latency: LatencyMonitor::default(),
@@ -410,8 +416,9 @@ impl Server {
         let events = self.config.events;
         let published = events.has(Events::EXPIRED) || events.has(Events::EVICTED);
         let is_copied = self.replication.is_recording() || self.migrations.is_exporting();
-        self.keyspace
-            .record_removed_keys(published || is_copied || self.needs_removals());
+        self.keyspace.record_removed_keys(
+            published || is_copied || self.needs_removals() || self.observes_keys(),
+        );
     }
 
     /// Whether a client uses WATCH, client-side caching or a blocking command, and therefore needs to know which keys
@@ -812,6 +819,9 @@ impl Server {
                 RemovalReason::Expired => (Events::EXPIRED, "expired"),
                 RemovalReason::Evicted => (Events::EVICTED, "evicted"),
             };
+            if matches!(removal.kind, RemovalReason::Evicted) {
+                self.report_eviction(removal.db, &removal.key);
+            }
             if self.replication.is_recording() {
                 self.propagate_removal(removal.db, &removal.key);
             }

@@ -21,6 +21,7 @@ impl Server {
         // keys are evicted before it changes, whether or not another client happens to send a command now.
         self.lacks_memory();
         self.running = None;
+        self.publish_removals();
         let by_us = u64::try_from(by.as_micros()).unwrap_or(u64::MAX);
         self.advance_to(self.clock.now_us().saturating_add(by_us));
         // A test that moves the clock just past a TTL expects a cycle at that time.

@@ -191,7 +191,7 @@ impl Watcher {
         let patterns = names::most_specific_first(capture);
         self.naming.globs = patterns
             .iter()
-            .map(|pattern| names::as_glob(pattern))
+            .map(|pattern| cachebench_traces::key_pattern::matching::as_glob(pattern))
             .collect();
         capture.watch = Some(Watch {
             patterns,

@@ -4,18 +4,20 @@ use std::io::{self, BufWriter, Write};
 
 use super::field;
 use cachebench_model::plan::Plan;
+use cachebench_model::recording::fates::{Fate, FateRecord};
 use cachebench_model::recording::packed_columns::{unpack_bits, unpack_numbers};
 use cachebench_model::recording::records::{Recording, SurvivalRecord};
 use cachebench_traffic::KeyNames;
 
-const HEADER: &str = "cell,repetition,key,name,groups,written,touches,last_access_rank,present";
+const HEADER: &str =
+    "cell,repetition,key,name,groups,written,touches,last_access_rank,present,fate,fate_at_s";
 
 /// Number of rows between two reports of the progress.
 const PROGRESS_ROWS: u64 = 1 << 16;
 
 /// Writes the survival data of `recording` as a table. Repetitions are counted from 1, group names are separated by
 /// `|`, and booleans are 0 and 1. Rank 0 is the key with the most recent access; the rank is empty for a key without
-/// any access. `progress` gets the share of the rows that are written.
+/// any access, and so are the fate and its time if they are unknown. `progress` gets the share of the rows that are written.
 ///
 /// # Errors
 /// When `out` fails or the recording's data per key is corrupt.
@@ -44,7 +46,13 @@ pub(crate) fn write(
             if let Some(survival) = &repetition.survival {
                 let prefix = format!("{},{}", field(&variant.label), number + 1);
                 let plan = recording.plan.of_label(&variant.label);
-                write_repetition(plan, survival, &prefix, out, &mut count_row)?;
+                write_repetition(
+                    plan,
+                    (survival, repetition.fates.as_deref()),
+                    &prefix,
+                    out,
+                    &mut count_row,
+                )?;
             }
         }
     }
@@ -53,7 +61,7 @@ pub(crate) fn write(
 
 fn write_repetition(
     plan: &Plan,
-    survival: &SurvivalRecord,
+    (survival, fates): (&SurvivalRecord, Option<&FateRecord>),
     prefix: &str,
     out: &mut impl Write,
     count_row: &mut impl FnMut(),
@@ -63,6 +71,11 @@ fn write_repetition(
     let written = unpack_bits(&survival.written_bits, count).map_err(io::Error::other)?;
     let ranks = unpack_numbers(&survival.last_access_ranks, count).map_err(io::Error::other)?;
     let touches = unpack_numbers(&survival.touches, count).map_err(io::Error::other)?;
+    let fates = fates
+        .map(|fates| fates.of_keys(count))
+        .transpose()
+        .map_err(io::Error::other)?;
+    let mut fates = fates.into_iter().flatten();
     let name_of = KeyNames::new(&plan.keys);
     let mut name = Vec::new();
     let mut groups = String::new();
@@ -87,10 +100,17 @@ fn write_repetition(
             groups = field(&groups_of(plan, key)).to_string();
         }
         let (written, present) = (u8::from(written), u8::from(present));
-        writeln!(
+        let (fate, gone_at_s) = fates.next().unwrap_or_default();
+        let fate = fate.map_or("", Fate::name);
+        write!(
             out,
-            "{prefix},{key},{name},{groups},{written},{touches},{rank},{present}"
+            "{prefix},{key},{name},{groups},{written},{touches},{rank},{present},{fate},"
         )?;
+        // Printing a floating-point number would take as long as the rest of the row.
+        match gone_at_s.map(|seconds| (seconds * 1000.0).round() as u64) {
+            Some(at_ms) => writeln!(out, "{}.{:03}", at_ms / 1000, at_ms % 1000)?,
+            None => out.write_all(b"\n")?,
+        }
     }
     Ok(())
 }

@@ -94,6 +94,7 @@ pub enum Topic {
     Application,
     Delivery,
     Survival,
+    Fate,
     ReadBack,
     Server,
     ServerCpu,
@@ -323,6 +324,44 @@ catalogue! {
         "bytes_per_key" as "bytes per key" => BytesPerKey, Bytes, Lower, Mean, Keys, Server;
         /// The `used_memory` of the server at the end. Unlike the peak, it does not depend on when samples were taken.
         "final_memory" as "memory at the end" => FinalMemory, Bytes, Lower, Mean, Keys, Server;
+        /// The share of the written keys that are present after the last phase. Unlike in `survival`, deleted keys count too.
+        "fate.GROUP.present" as "share of GROUP keys that are present" => PresentShare(group: Option<usize>), Share, Higher, Mean, Keys, Fate;
+        /// The share of the written keys that are gone because the server evicted them.
+        "fate.GROUP.evicted" as "share of GROUP keys that were evicted" => EvictedShare(group: Option<usize>), Share, Lower, Mean, Keys, Fate;
+        /// The share of the written keys that stayed until their TTL ended.
+        "fate.GROUP.expired" as "share of GROUP keys that expired" => ExpiredShare(group: Option<usize>), Share, Neither, Mean, Keys, Fate;
+        /// The share of the written keys that a command removed.
+        "fate.GROUP.deleted" as "share of GROUP keys that were deleted" => DeletedShare(group: Option<usize>), Share, Neither, Mean, Keys, Fate;
+        /// The share of the keys that are missing, and whose last write the server refused.
+        "fate.GROUP.refused" as "share of GROUP keys that were refused" => RefusedShare(group: Option<usize>), Share, Lower, Mean, Keys, Fate;
+        /// The idle time by which N% of the keys are evicted, for a whole N from 1 to 100. `eviction_age` alone is the median.
+        "eviction_age.GROUP.pN" as "pN eviction age of GROUP keys" => EvictionAge(of: AgePercentile), Seconds, Higher, Mean, Keys, Fate;
+        /// The share of the misses whose key nobody had written yet.
+        "misses.GROUP.first_use" as "share of GROUP misses at first use" => FirstUseMisses(group: Option<usize>), Share, Neither, Mean, Keys, Fate;
+        /// The share of the misses whose key was evicted, and would otherwise have been there.
+        "misses.GROUP.evicted" as "share of GROUP misses after an eviction" => EvictedMisses(group: Option<usize>), Share, Lower, Mean, Keys, Fate;
+        /// The share of the misses whose key's TTL had ended, even if the key was evicted before.
+        "misses.GROUP.expired" as "share of GROUP misses after an expiry" => ExpiredMisses(group: Option<usize>), Share, Neither, Mean, Keys, Fate;
+        /// The share of the misses whose key was deleted.
+        "misses.GROUP.deleted" as "share of GROUP misses after a delete" => DeletedMisses(group: Option<usize>), Share, Neither, Mean, Keys, Fate;
+        /// The share of the misses whose key's last write the server had refused.
+        "misses.GROUP.refused" as "share of GROUP misses after a refused write" => RefusedMisses(group: Option<usize>), Share, Lower, Mean, Keys, Fate;
+    }
+}
+
+/// A percentile of the eviction age of a survival group, or without one of all keys.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct AgePercentile {
+    pub group: Option<usize>,
+    pub percent: u8,
+}
+
+impl Default for AgePercentile {
+    fn default() -> Self {
+        Self {
+            group: None,
+            percent: 50,
+        }
     }
 }
 
@@ -405,14 +444,64 @@ impl RunMeasure {
         self.definition().name.contains('.')
     }
 
-    /// All measures of a run with the survival `groups`, in the order of the catalogue.
+    /// The measures of a run with the survival `groups`, in the order of the catalogue, apart from those [`Self::of_fates`].
     pub fn with_groups(groups: &[&str]) -> Vec<Self> {
         let each = |measure| match measure {
             Self::GroupSurvival(_) => (0..groups.len()).map(Self::GroupSurvival).collect(),
             Self::GroupSurvivors(_) => (0..groups.len()).map(Self::GroupSurvivors).collect(),
             other => vec![other],
         };
-        Self::all().flat_map(each).collect()
+        let all = Self::all().filter(|measure| measure.definition().topic != Topic::Fate);
+        all.flat_map(each).collect()
+    }
+
+    /// The fates, eviction ages and causes of misses, of all keys and of so many groups.
+    pub fn of_fates(groups: usize) -> impl Iterator<Item = Self> {
+        let of_group = |group| {
+            let ages =
+                [10, 50, 90].map(|percent| Self::EvictionAge(AgePercentile { group, percent }));
+            let shares = Self::all().filter_map(move |measure| measure.share_of_group(group));
+            shares.chain(ages)
+        };
+        std::iter::once(None)
+            .chain((0..groups).map(Some))
+            .flat_map(of_group)
+    }
+
+    /// If this is the share of a fate or of a cause of misses, the same for `group`.
+    pub fn share_of_group(self, group: Option<usize>) -> Option<Self> {
+        Some(match self {
+            Self::PresentShare(_) => Self::PresentShare(group),
+            Self::EvictedShare(_) => Self::EvictedShare(group),
+            Self::ExpiredShare(_) => Self::ExpiredShare(group),
+            Self::DeletedShare(_) => Self::DeletedShare(group),
+            Self::RefusedShare(_) => Self::RefusedShare(group),
+            Self::FirstUseMisses(_) => Self::FirstUseMisses(group),
+            Self::EvictedMisses(_) => Self::EvictedMisses(group),
+            Self::ExpiredMisses(_) => Self::ExpiredMisses(group),
+            Self::DeletedMisses(_) => Self::DeletedMisses(group),
+            Self::RefusedMisses(_) => Self::RefusedMisses(group),
+            _ => return None,
+        })
+    }
+
+    /// The survival group that the measure is about.
+    pub fn group(self) -> Option<usize> {
+        match self {
+            Self::GroupSurvival(group) | Self::GroupSurvivors(group) => Some(group),
+            Self::EvictionAge(AgePercentile { group, .. })
+            | Self::PresentShare(group)
+            | Self::EvictedShare(group)
+            | Self::ExpiredShare(group)
+            | Self::DeletedShare(group)
+            | Self::RefusedShare(group)
+            | Self::FirstUseMisses(group)
+            | Self::EvictedMisses(group)
+            | Self::ExpiredMisses(group)
+            | Self::DeletedMisses(group)
+            | Self::RefusedMisses(group) => group,
+            _ => None,
+        }
     }
 
     /// The name in expressions, such as `survival.read`.
@@ -426,11 +515,16 @@ impl RunMeasure {
     }
 
     fn with_group(self, text: &str, groups: &[&str]) -> String {
-        match self {
-            Self::GroupSurvival(group) | Self::GroupSurvivors(group) => {
-                text.replace("GROUP", groups.get(group).copied().unwrap_or(""))
-            }
+        let text = match self {
+            Self::EvictionAge(of) => text.replace("pN", &format!("p{}", of.percent)),
             _ => text.to_owned(),
+        };
+        match self.group() {
+            Some(group) => text.replace("GROUP", groups.get(group).copied().unwrap_or("")),
+            None => text
+                .replace("GROUP.", "")
+                .replace(" of GROUP keys", " of all keys")
+                .replace("GROUP ", ""),
         }
     }
 }

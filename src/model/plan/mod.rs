@@ -14,6 +14,7 @@ mod deployment;
 mod deployment_url;
 pub mod elements;
 mod existing_keys;
+pub mod following;
 mod key_traffic;
 pub(crate) mod keys;
 mod load;

@@ -489,14 +489,22 @@ pub impl Operation {
         Command::named(self.command())?.growth(|option| self.has_option(option))
     }
 
+    /// Whether the command has an option with which it may leave a key or its TTL as it was. `NX` makes sure that a key exists.
+    fn has_condition(&self) -> bool {
+        let of_ttl = self.effect == Effect::Alter
+            && ["nx", "gt", "lt"]
+                .iter()
+                .any(|option| self.has_option(option));
+        of_ttl || self.has_option("xx") || self.has_option("nomkstream")
+    }
+
     /// Whether the command removes no key, and certainly creates its key if it writes at all.
     fn only_adds(&self) -> bool {
-        let is_conditional = self.has_option("xx") || self.has_option("nomkstream");
         !self.may_change_data()
             || self.keeps_value()
             || self.words == Self::set(true).words
             || self.counting_key().is_some()
-            || self.writes_elements() && self.effect == Effect::Write && !is_conditional
+            || self.writes_elements() && self.effect == Effect::Write && !self.has_condition()
     }
 
     /// Whether the command is GET or MGET for keys of the workload, so that the size of each value is known even after a miss.

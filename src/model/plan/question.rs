@@ -67,6 +67,6 @@ impl Plan {
         };
         let mut directives = self.variants.iter().flat_map(|variant| &variant.directives);
         (directives.any(differs) || self.matrix().varies(Dimension::CAPACITY))
-            && (self.loads().any(Load::reads) || !self.survival.groups.is_empty())
+            && (self.loads().any(Load::reads) || !self.written_survival().groups.is_empty())
     }
 }

@@ -62,6 +62,7 @@ pub struct Plan {
     pub read_back: bool,
     /// Whether the run checks which keys are still present after the last phase.
     pub survival: Survival,
+    pub following: super::following::Following,
     /// All variants of the `compare` matrix; there is at least one. Each variant starts with an empty server.
     pub variants: Vec<Variant>,
     /// The number of repetitions of each variant. Repetitions of different variants alternate.
@@ -140,13 +141,15 @@ impl Plan {
     pub fn workload(&self) -> Map<String, Value> {
         #[rustfmt::skip]
         let Self {
-            timeouts, threads, application, capacity, keys, values, settle, phases, events, survival,
+            timeouts, threads, application, capacity, keys, values, settle, phases, events,
             key_traffic, existing_keys, value_options, unknown_settings,
             // Differences in these are of other kinds, and each variant is compared by its own plan.
             seed: _, client: _, target: _, servers: _, is_on_replica: _, directives: _, nominal_rate: _, rate_source: _,
             variants: _, compared: _, spawn_command: _,
             // Their effect is in the keys and the phases.
             scaling: _, chosen_prefix: _, found_keys: _, has_traces_with_replies: _, outside_files: _, has_early_elements: _,
+            // Only what the workload has written counts.
+            survival: _, following: _,
             // These change no request of a phase.
             name: _, question: _, answer: _, expect: _, stop_if: _, repeat: _, capacity_tolerance: _, allows_evict: _, allows_overwrite: _,
             allows_scripts: _, allows_modules: _,
@@ -176,7 +179,7 @@ impl Plan {
             ("settle", json!(settle)),
             ("phases", phases.iter().map(Phase::workload).collect()),
             ("events", json!((!events.is_empty()).then_some(events))),
-            ("survival", json!(survival)),
+            ("survival", json!(self.written_survival())),
             ("classes", json!(classes)),
             (
                 "requests",
@@ -210,7 +213,7 @@ impl Plan {
             // Each machine may reach another server first, or find other keys. Each variant is compared by its own plan.
             is_on_replica, found_keys, compared, outside_files,
             name: _, question: _, seed: _, nominal_rate: _, rate_source: _, timeouts: _, client: _, application: _, directives: _,
-            capacity: _, capacity_tolerance: _, keys: _, values: _, settle: _, events: _, read_back: _, survival: _, variants: _,
+            capacity: _, capacity_tolerance: _, keys: _, values: _, settle: _, events: _, read_back: _, survival: _, following: _, variants: _,
             repeat: _, expect: _, stop_if: _, servers: _, allows_evict: _, allows_overwrite: _, chosen_prefix: _, clean_up: _, scaling: _,
             allows_scripts: _, allows_modules: _, spawn_command: _,
             key_traffic: _, existing_keys: _, has_traces_with_replies: _, key_statistics: _, survival_csv: _, answer: _,
@@ -238,7 +241,7 @@ impl Plan {
             target, application, directives, phases, variants, found_keys, compared, outside_files, spawn_command,
             // These hold no password, and no name of a user's key.
             name: _, question: _, seed: _, nominal_rate: _, rate_source: _, timeouts: _, threads: _, client: _, capacity: _,
-            capacity_tolerance: _, keys: _, values: _, settle: _, events: _, read_back: _, survival: _, repeat: _, expect: _, stop_if: _,
+            capacity_tolerance: _, keys: _, values: _, settle: _, events: _, read_back: _, survival: _, following: _, repeat: _, expect: _, stop_if: _,
             servers: _, allows_evict: _, allows_overwrite: _, is_on_replica: _, chosen_prefix: _, clean_up: _, scaling: _,
             allows_scripts: _, allows_modules: _,
             key_traffic: _, existing_keys: _, value_options: _, has_traces_with_replies: _, key_statistics: _, survival_csv: _,

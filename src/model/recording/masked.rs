@@ -66,7 +66,7 @@ fn messages_of_repetition(repetition: &mut Repetition) -> impl Iterator<Item = &
     #[rustfmt::skip]
     let Repetition {
         phases, events,
-        started_s: _, maxmemory_bytes: _, capacity_keys: _, timeline: _, cluster: _, samples: _, survival: _, read_back: _, journal: _,
+        started_s: _, maxmemory_bytes: _, capacity_keys: _, timeline: _, cluster: _, samples: _, survival: _, fates: _, read_back: _, journal: _,
         has_shared_rss: _,
     } = repetition;
     let failures = events.iter_mut().filter_map(|event| event.failure.as_mut());

@@ -8,6 +8,7 @@ mod times;
 pub use times::Times;
 
 use super::cache_timeline::time_to;
+use super::fates::{Fate, MissCause};
 use super::records::{FanOutRecord, Latency, PhaseRecord, Reads, Repetition, VariantRecord};
 use super::stalls::Stalls;
 use crate::ReadsExt as _;
@@ -66,6 +67,27 @@ impl<'a> Selector<'a> {
     /// Returns the value over all repetitions, or `None` if none of them has measured it.
     pub fn value(self, variant: &VariantRecord) -> Option<f64> {
         self.over(variant.repetitions.iter())
+    }
+
+    /// If this is an eviction age that a repetition has not reached, the idle time up to which all have observed that it is higher.
+    pub fn lower_bound(self, variant: &VariantRecord) -> Option<f64> {
+        let Self::Run(RunMeasure::EvictionAge(of)) = self else {
+            return None;
+        };
+        let mut is_reached = true;
+        let mut bound_s = f64::INFINITY;
+        for repetition in &variant.repetitions {
+            let age = repetition
+                .fates
+                .as_ref()?
+                .of_group(of.group)?
+                .eviction_age
+                .as_ref()?;
+            let percentile_s = age.percentile_s(of.percent);
+            is_reached &= percentile_s.is_some();
+            bound_s = bound_s.min(percentile_s.unwrap_or(age.observed_s));
+        }
+        (!is_reached).then_some(bound_s)
     }
 
     /// Like [`Self::value`], for some of the repetitions.
@@ -424,6 +446,7 @@ fn of_nodes(measure: PhaseMeasure, phase: &PhaseRecord) -> Option<f64> {
 
 fn of_run(measure: RunMeasure, repetition: &Repetition) -> Option<f64> {
     let survival = repetition.survival.as_ref();
+    let fates = |group| repetition.fates.as_ref()?.of_group(group);
     let last = repetition.samples.last();
     // The memory is 0 if the server does not report it, and for a simulated cache whose size is a number of keys.
     let known = |bytes: u64| (bytes > 0).then_some(bytes as f64);
@@ -452,6 +475,20 @@ fn of_run(measure: RunMeasure, repetition: &Repetition) -> Option<f64> {
             let last = last.filter(|last| last.keys > 0)?;
             Some(known(last.used_memory_bytes)? / last.keys as f64)
         }
+        RunMeasure::PresentShare(group) => fates(group)?.keys.share(Fate::Present),
+        RunMeasure::EvictedShare(group) => fates(group)?.keys.share(Fate::Evicted),
+        RunMeasure::ExpiredShare(group) => fates(group)?.keys.share(Fate::Expired),
+        RunMeasure::DeletedShare(group) => fates(group)?.keys.share(Fate::Deleted),
+        RunMeasure::RefusedShare(group) => fates(group)?.keys.share(Fate::Refused),
+        RunMeasure::EvictionAge(of) => fates(of.group)?
+            .eviction_age
+            .as_ref()?
+            .percentile_s(of.percent),
+        RunMeasure::FirstUseMisses(group) => fates(group)?.misses.share(MissCause::FirstUse),
+        RunMeasure::EvictedMisses(group) => fates(group)?.misses.share(MissCause::Evicted),
+        RunMeasure::ExpiredMisses(group) => fates(group)?.misses.share(MissCause::Expired),
+        RunMeasure::DeletedMisses(group) => fates(group)?.misses.share(MissCause::Deleted),
+        RunMeasure::RefusedMisses(group) => fates(group)?.misses.share(MissCause::Refused),
     }
 }
 

@@ -7,6 +7,7 @@ pub mod application;
 pub mod cache_timeline;
 pub mod counts;
 pub mod delay;
+pub mod fates;
 #[cfg(any(test, feature = "fixtures"))]
 #[allow(
     clippy::unwrap_used,

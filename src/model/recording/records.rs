@@ -234,6 +234,9 @@ pub struct Repetition {
     pub has_shared_rss: bool,
     /// The keys that were present after the last phase; absent if they were not looked up.
     pub survival: Option<SurvivalRecord>,
+    /// Why keys are gone, and how long they stayed; absent if they were not followed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fates: Option<Box<super::fates::FateRecord>>,
     /// The result of reading back all acknowledged writes at the end of the repetition; absent if this was not
     /// requested.
     #[serde(default, skip_serializing_if = "Option::is_none")]

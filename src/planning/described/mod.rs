@@ -15,7 +15,6 @@ mod usage;
 use std::rc::Rc;
 
 use crate::patterns::PatternRules;
-use cachebench_model::ServerMemoryExt as _;
 use cachebench_model::plan::{Plan, Rate, Ttl};
 use cachebench_model::server_memory::ServerVersion;
 use cachebench_model::stats::format;
@@ -102,8 +101,7 @@ pub(crate) fn convert(
             seconds: stages.iter().map(stages::seconds).sum(),
             simulation,
             masters,
-            cluster_bytes: u64::from(plan.has_hash_slots())
-                * server.memory().cluster_bytes(masters),
+            cluster_bytes: cachebench_simulator::topology_bytes(plan, None, server.memory()),
             miniature: cachebench_simulator::miniature::misses_per_s,
         },
         names,

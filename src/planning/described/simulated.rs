@@ -7,7 +7,6 @@ use std::time::Duration;
 use super::stages::{self, Stage};
 use super::streams::Streams;
 use super::usage::Ttls;
-use crate::patterns::classifier;
 use cachebench_model::plan::{Action, KeyChoice, KeyDistribution, Load, PhaseEnd, Plan, Rate};
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_model::stats::format;
@@ -15,6 +14,7 @@ use cachebench_simulator::key_effects::KeyEffects;
 use cachebench_simulator::long_run::LongRun;
 use cachebench_sizing::fit::described::DescribedPattern;
 use cachebench_sizing::fit::simulation::{Simulator, SteadyCache, Unsettled};
+use cachebench_traces::key_pattern::matching::classifier;
 
 /// The sizes of the caches as shares of the unlimited one. Skewed traffic needs the small ones, and a sequence the large ones.
 const SIZES: [f64; 9] = [0.03, 0.1, 0.2, 0.35, 0.5, 0.65, 0.8, 0.9, 0.97];

@@ -291,6 +291,7 @@ fn with_effort(caches: Caches<'_>, effort: f64) -> Result<Recording, SimulateErr
         }
     }
     warnings.dedup();
+    (plan.survival, plan.following) = (plan.written_survival(), Default::default());
     plan.survival.probe = false;
     // The other phases have no results.
     plan.phases

@@ -6,6 +6,7 @@
 mod application;
 mod balance;
 mod draft;
+mod fates;
 mod faults;
 mod highest_rate;
 mod hit_ratio;
@@ -81,7 +82,10 @@ pub(super) fn with_figures(recording: &Recording, figures: &[VariantFigures]) ->
         }
         Some(first) => {
             draft.topic = first.topic();
-            tell_named(&run, &named, &mut draft);
+            let others = named
+                .iter()
+                .filter(|one| !fates::tell_age(&run, one, &mut draft));
+            tell_named(&run, &Vec::from_iter(others.cloned()), &mut draft);
             highest_rate::tell_limits(&run, &mut draft);
         }
         None if highest_rate::tell(&run, &mut draft) => draft.topic = Topic::Speed,
@@ -99,6 +103,7 @@ pub(super) fn with_figures(recording: &Recording, figures: &[VariantFigures]) ->
     if !steady_state::tell(&run, &mut draft) && !warm_log::tell(&run, has_goal, &mut draft) {
         set_up::tell(&run, has_goal, &mut draft);
     }
+    fates::tell(&run, &mut draft);
     let lag = replica_lag::longest(&run, &mut draft);
     draft.add(lag);
     stalls::tell(&run, &mut draft);

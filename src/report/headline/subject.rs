@@ -178,7 +178,7 @@ impl<'a> Subject<'a> {
             Of::Recovery | Of::Duplicates | Of::ReadBack => Topic::Outage,
             Of::Application => Topic::Application,
             Of::Delivery => Topic::Delivery,
-            Of::Survival => Topic::Survival,
+            Of::Survival | Of::Fate => Topic::Survival,
             Of::Server | Of::Length => Topic::Memory,
             _ => Topic::Speed,
         }

@@ -16,10 +16,13 @@ use cachebench_loadgen::journal::Journal;
 use cachebench_model::plan::{Client, CountingKey, Operation};
 use cachebench_targets::TargetError;
 use cachebench_traffic::KeyNames;
-use cachebench_traffic::survival::score;
+use cachebench_traffic::survival::score_with_expiry;
 
 use super::RepetitionState;
+use super::following::Followed;
 use cachebench_model::OperationExt as _;
+use cachebench_model::recording::records::SurvivalRecord;
+use cachebench_model::recording::warning::Warning;
 
 /// Servers read their clocks once for many commands, and a key that moves to another node gains the time of the move.
 const TTL_ERROR: Duration = Duration::from_millis(100);
@@ -27,22 +30,79 @@ const TTL_ERROR: Duration = Duration::from_millis(100);
 const TTL_ERROR_OF_MEMCACHED: Duration = Duration::from_secs(2);
 
 impl Run<'_> {
-    /// Looks up which keys survived, and adds the result to the recording.
-    pub(super) fn probe(&mut self, state: &mut RepetitionState) -> Result<(), RunEnd> {
-        let Some(accesses) = state.known.accesses.take() else {
+    /// Looks up which keys survived, and adds that and the fates of the others to the recording.
+    pub(super) fn probe(
+        &mut self,
+        state: &mut RepetitionState,
+        followed: Option<Followed>,
+    ) -> Result<(), RunEnd> {
+        self.warn(
+            self.plan
+                .unchecked_survival()
+                .map(|text| Warning::remark(&text)),
+        );
+        let accesses = state.known.accesses.take();
+        let present = match accesses {
+            Some(_) => self.look_up_survivors(state)?,
+            None => Some(Vec::new()),
+        };
+        let Some(present) = present else {
             return Ok(());
         };
+        let now_us = followed
+            .as_ref()
+            .map_or(0, |followed| followed.now_us(&state.server));
+        if let Some(accesses) = accesses {
+            let has_lapsed = |key| {
+                followed
+                    .as_ref()
+                    .is_some_and(|followed| followed.has_lapsed(key, now_us))
+            };
+            let survival = score_with_expiry(
+                accesses.keys(),
+                &present,
+                &self.plan.survival.groups,
+                &has_lapsed,
+            );
+            self.keep_survival(state, survival);
+        }
+        if let Some(followed) = followed {
+            let counted = state
+                .repetition
+                .samples
+                .last()
+                .map(|last| last.evicted_keys);
+            let evicted = if state.may_evict { counted } else { Some(0) };
+            state.repetition.fates = Some(Box::new(
+                followed.finish(self.plan, evicted, &present, now_us),
+            ));
+        }
+        Ok(())
+    }
+
+    /// Returns `None` if the server does not allow the lookup, and the workload has not asked for it.
+    fn look_up_survivors(
+        &mut self,
+        state: &mut RepetitionState,
+    ) -> Result<Option<Vec<Option<bool>>>, RunEnd> {
         self.observer.on_step("looking up the surviving keys");
-        let present = state
-            .server
-            .present(self.interrupt)
-            .map_err(|error| match error {
-                TargetError::Drive(fault) => {
-                    self.fault(state, "lookup of the surviving keys", &fault)
-                }
-                other => self.stop(other),
-            })?;
-        let survival = score(accesses.keys(), &present, &self.plan.survival.groups);
+        match state.server.present(self.interrupt) {
+            Ok(present) => Ok(Some(present)),
+            Err(error) if !self.plan.asks_for_survival() && !self.interrupt.is_stopped() => {
+                let text = format!(
+                    "which keys survive is not measured, because their lookup failed: {error}"
+                );
+                self.warn(Some(Warning::remark(&text)));
+                Ok(None)
+            }
+            Err(TargetError::Drive(fault)) => {
+                Err(self.fault(state, "lookup of the surviving keys", &fault))
+            }
+            Err(other) => Err(self.stop(other)),
+        }
+    }
+
+    fn keep_survival(&mut self, state: &mut RepetitionState, survival: SurvivalRecord) {
         let (variant, repetition) = (state.variant, state.number);
         self.warn(warnings::unread(&self.label(variant), &survival));
         self.observer.on(Event::Probed {
@@ -52,7 +112,6 @@ impl Run<'_> {
         });
         state.repetition.survival = Some(survival);
         self.warn(evictions::look_at(self.plan, &state.repetition));
-        Ok(())
     }
 
     /// Reads all keys with acknowledged writes, and adds the lost and the repeated writes to the recording.

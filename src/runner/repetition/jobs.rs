@@ -61,6 +61,7 @@ pub(crate) fn job<'a>(
         subscribers: state.subscribers,
         virtual_time,
         timed_requests: Default::default(),
+        follower: state.following.follower(),
     }
 }
 

@@ -81,6 +81,7 @@ impl Run<'_> {
             name: &names.join(" + "),
             extent: extent(phases),
         });
+        state.following.enter(index..index + phases.len());
         let result = match phases {
             [
                 Phase {

@@ -29,6 +29,7 @@ pub(crate) struct RepetitionState {
     /// The start of the repetition, from which all recorded times are counted.
     pub(crate) origin: Instant,
     pub(crate) known: KeyHistory,
+    pub(super) following: super::following::Following,
     pub(super) births: Births,
     /// The keys that replays of logs have written.
     pub(super) databases: Arc<Mutex<Databases>>,

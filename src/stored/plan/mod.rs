@@ -18,6 +18,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::ExpectationExt as _;
 use cachebench_model::plan::clean_up::CleanUp;
+use cachebench_model::plan::following::Following;
 use cachebench_model::plan::{
     Action, Deployment, Event, Phase, Plan, RateSource, Servers, SpawnCommand, SurvivalCsv,
     TraceColumns, TraceFormat, ValueOptions,
@@ -51,6 +52,9 @@ struct Later {
     /// The arguments and the environment of a spawned program.
     #[serde(default, skip_serializing_if = "SpawnCommand::is_empty")]
     spawn_command: SpawnCommand,
+    /// Whether the check of survival was declined or left out, and whether an option asks for fates.
+    #[serde(default, skip_serializing_if = "Following::is_default")]
+    following: Following,
 }
 
 impl Later {
@@ -65,6 +69,7 @@ impl Later {
             allows_scripts: plan.allows_scripts,
             allows_modules: plan.allows_modules,
             spawn_command: plan.spawn_command.clone(),
+            following: plan.written_following(),
             traces: all()
                 .filter_map(|(index, phase)| ExactTrace::if_needed(index, phase))
                 .collect(),
@@ -164,13 +169,13 @@ fn stored_single(plan: &Plan) -> frozen::Plan {
     #[rustfmt::skip]
     let Plan {
         name, question, seed, target, nominal_rate, timeouts, threads, client, application, directives, capacity, capacity_tolerance,
-        keys, values, settle, phases, events, read_back, survival, variants, repeat, expect,
+        keys, values, settle, phases, events, read_back, survival: _, variants, repeat, expect,
         rate_source, servers, allows_evict, allows_overwrite, is_on_replica, chosen_prefix, clean_up, scaling, key_traffic,
         existing_keys, value_options, has_traces_with_replies, key_statistics, survival_csv, answer, ignored_settings, warnings,
         unknown_settings, found_keys: _, compared: _, stop_if: _, allows_scripts: _, allows_modules: _,
-        outside_files: _, has_early_elements: _, spawn_command: _,
+        outside_files: _, has_early_elements: _, spawn_command: _, following: _,
     } = plan.clone();
-    let later = Later::of(plan);
+    let (later, survival) = (Later::of(plan), plan.written_survival());
     let of_phases = notes::OfPhases::of(&phases);
     let rate = |source| (rate_source == source).then(|| notes::NOMINAL_RATE.to_owned());
     let is_hashed = value_options.files.iter().any(|file| file.xxh128.is_some());
@@ -243,6 +248,7 @@ fn single(stored: frozen::Plan) -> Plan {
         allows_scripts,
         allows_modules,
         spawn_command,
+        following,
     } = Later::take(&mut notes);
     let events = events
         .into_iter()
@@ -254,7 +260,7 @@ fn single(stored: frozen::Plan) -> Plan {
     #[rustfmt::skip]
     let mut plan = Plan {
         name, question, seed, nominal_rate, timeouts, threads, client, application, directives, capacity, capacity_tolerance, keys,
-        values, settle, read_back, survival, variants, repeat, stop_if, allows_scripts, allows_modules, spawn_command,
+        values, settle, read_back, survival, variants, repeat, stop_if, allows_scripts, allows_modules, spawn_command, following,
         target: (&target).into(),
         phases: phases.iter().map(Into::into).collect(),
         events: events.collect(),
@@ -276,8 +282,10 @@ fn single(stored: frozen::Plan) -> Plan {
     }
     notes::read(&notes, &mut plan);
     handled::restore(handled_phases, &mut plan.phases);
+    plan.imply_groups();
     notes::read_answer(&notes, &mut plan);
     plan.expect = expect.iter().map(|one| one.in_plan(&plan)).collect();
+    plan.imply_again();
     plan
 }
 

@@ -5,26 +5,52 @@ use cachebench_model::recording::records::Bucket;
 
 /// Maximum number of buckets into which the keys are divided: enough for a plot, and few enough that each has many
 /// keys.
-const BUCKETS: usize = 20;
+const BUCKETS: u64 = 20;
 /// Minimum number of keys per bucket.
-const KEYS_MIN: usize = 10;
+const KEYS_MIN: u64 = 10;
 
-/// Divides `keys`, which are already sorted, into buckets with the same number of keys. The last bucket may have fewer.
-pub(super) fn buckets(keys: &[Key]) -> Vec<Bucket> {
-    let size = keys.len().div_ceil(BUCKETS).max(KEYS_MIN);
+pub(crate) fn bucket_size(keys: u64) -> u64 {
+    keys.div_ceil(BUCKETS).max(KEYS_MIN)
+}
+
+/// Divides `count` keys, which are already sorted, into buckets with the same number of keys. The last bucket may have fewer.
+pub(super) fn buckets(keys: impl Iterator<Item = Key>, count: u64) -> Vec<Bucket> {
+    divide(keys, count, std::iter::empty())
+}
+
+/// Like [`buckets`], but the first one is divided at 10, 20, 50, 100 and so on, because a few keys get most of the accesses.
+pub(super) fn buckets_from_top(keys: impl Iterator<Item = Key>, count: u64) -> Vec<Bucket> {
+    let round = (1..10).flat_map(|power| [1, 2, 5].map(|digit| digit * 10_u64.pow(power)));
+    divide(
+        keys,
+        count,
+        round.take_while(|end| *end < bucket_size(count)),
+    )
+}
+
+fn divide(
+    mut keys: impl Iterator<Item = Key>,
+    count: u64,
+    first_ends: impl Iterator<Item = u64>,
+) -> Vec<Bucket> {
+    let size = bucket_size(count);
     let mut from = 0;
-    let bucket = |members: &[Key]| {
-        let to = from + members.len() as u64;
-        let bucket = Bucket {
+    let bucket = |to: u64| {
+        let mut bucket = Bucket {
             from,
             to,
-            written: members.iter().filter(|key| key.touch.written).count() as u64,
-            present: members.iter().filter(|key| key.present).count() as u64,
+            written: 0,
+            present: 0,
         };
+        for key in keys.by_ref().take((to - from) as usize) {
+            bucket.written += u64::from(key.touch.written);
+            bucket.present += u64::from(key.present);
+        }
         from = to;
         bucket
     };
-    keys.chunks(size).map(bucket).collect()
+    let even_ends = (1..=count.div_ceil(size)).map(|number| (number * size).min(count));
+    first_ends.chain(even_ends).map(bucket).collect()
 }
 
 #[cfg(test)]
@@ -46,7 +72,26 @@ mod tests {
                 present: key < 750,
             })
             .collect();
-        let buckets = buckets(&keys);
+        let from_top = buckets_from_top(keys.iter().copied(), 10_000);
+        let ends = Vec::from_iter(
+            from_top
+                .iter()
+                .take(7)
+                .map(|bucket| (bucket.to, bucket.present)),
+        );
+        assert_eq!(
+            ends,
+            [
+                (10, 10),
+                (20, 10),
+                (50, 30),
+                (100, 50),
+                (200, 100),
+                (500, 300),
+                (1000, 250)
+            ]
+        );
+        let buckets = buckets(keys.into_iter(), 10_000);
         assert_eq!(buckets.len(), 20);
         assert_eq!(
             buckets[1],
@@ -67,12 +112,12 @@ mod tests {
             present: false,
         };
         assert_eq!(
-            buckets(&[key; 25])
+            buckets([key; 25].into_iter(), 25)
                 .iter()
                 .map(|bucket| bucket.to)
                 .collect::<Vec<_>>(),
             [10, 20, 25]
         );
-        assert!(buckets(&[]).is_empty());
+        assert!(buckets(std::iter::empty(), 0).is_empty());
     }
 }

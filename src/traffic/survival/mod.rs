@@ -1,15 +1,13 @@
 //! Determines which keys are still in the server after a run, and how well this agrees with exact LRU. All code here is
 //! pure.
 //!
-//! If `P` keys are present at the end, exact LRU would have kept the `P` keys with the most recent accesses. The
-//! *fidelity* is the share of the surviving keys that belong to these. It is 1 for exact LRU; for random eviction it is
+//! If `P` keys are present at the end, exact LRU would have kept the `P` most recently used keys that were not deleted
+//! and have not expired. The *fidelity* is the share of the surviving keys that belong to these. It is 1 for exact LRU; for random eviction it is
 //! about the share of keys that survive.
 
 mod buckets;
 pub mod last_access;
 mod released;
-
-use std::cmp::Reverse;
 
 use crate::rng::derive;
 use crate::survival::last_access::KeyAccess;
@@ -17,7 +15,8 @@ use cachebench_model::plan::Group;
 use cachebench_model::recording::packed_columns::{pack_bits, pack_numbers};
 use cachebench_model::recording::records::{GroupSurvival, SurvivalRecord};
 
-use buckets::buckets;
+pub(crate) use buckets::bucket_size;
+use buckets::{buckets, buckets_from_top};
 
 /// Used instead of the rank by last access for a key that was never accessed.
 const NEVER: u32 = u32::MAX;
@@ -26,39 +25,71 @@ const NEVER: u32 = u32::MAX;
 /// number. `present` is `None` for keys that could not be looked up.
 #[must_use]
 pub fn score(accesses: &[KeyAccess], present: &[Option<bool>], groups: &[Group]) -> SurvivalRecord {
-    let keys: Vec<Key> = accesses
-        .iter()
-        .zip(present)
-        .map(|(touch, present)| Key::new(*touch, *present))
-        .collect();
-    let by_last = order(&keys, |key| key.touch.last);
-    let by_count = order_by_count(&keys);
-    let survivors = keys.iter().filter(|key| key.present).count();
-    let in_order = |order: &[usize]| {
-        order
-            .iter()
-            .filter_map(|number| keys.get(*number))
-            .copied()
-            .collect::<Vec<_>>()
+    score_with_expiry(accesses, present, groups, &|_| false)
+}
+
+/// Like [`score`]. `has_lapsed` tells whether the TTL of a key has ended. Such a key says nothing about the eviction policy.
+pub fn score_with_expiry(
+    accesses: &[KeyAccess],
+    present: &[Option<bool>],
+    groups: &[Group],
+    has_lapsed: &dyn Fn(u64) -> bool,
+) -> SurvivalRecord {
+    // A copy of all keys for each order would take several times the memory of their accesses.
+    let count = accesses.len().min(present.len());
+    let key = |number: usize| Key::new(accesses[number], present[number]);
+    let keys = || (0..count).map(key);
+    let competing = |number: usize| {
+        Some(key(number))
+            .filter(|key| key.touch.asked() && (key.present || !has_lapsed(number as u64)))
     };
+    let competitors = (0..count).filter_map(competing).count() as u64;
+    let survivors = keys().filter(|key| key.present).count();
+    let by_popularity = {
+        // Keys with as many accesses are shuffled, because key numbers often follow the insertion order, and old keys would seem more popular.
+        let rank = |number: usize| {
+            Some(
+                u64::from(competing(number)?.touch.count) << 32
+                    | !derive(0, &[number as u64]) >> 32,
+            )
+        };
+        buckets_from_top(descending(count, rank).numbers().map(key), competitors)
+    };
+    let by_last = descending(count, |number| {
+        Some(key(number).touch)
+            .filter(|touch| touch.last > 0 || touch.asked())
+            .map(|touch| touch.last)
+    });
+    let latest_first = || by_last.numbers().filter_map(competing);
+    let kept_by_lru = latest_first()
+        .take(survivors)
+        .filter(|key| key.present)
+        .count();
+    let fidelity = (kept_by_lru + usize::from(survivors == 0)) as f64 / survivors.max(1) as f64;
+    let by_last_access = buckets(latest_first(), competitors);
+    let ranks = by_last.ranks(&accesses[..count]);
     let unread = accesses.iter().zip(present);
     let unread = unread.filter(|(touch, present)| touch.written && present.is_none());
+    let of_group = |group: &Group| {
+        let place = |number: u64| usize::try_from(number).unwrap_or(usize::MAX).min(count);
+        survival_of(
+            group,
+            (place(group.keys.start)..place(group.keys.end)).map(key),
+        )
+    };
     SurvivalRecord {
         unread: unread.count() as u64,
-        written: keys.iter().filter(|key| key.touch.written).count() as u64,
+        written: keys().filter(|key| key.touch.written).count() as u64,
         present: survivors as u64,
-        fidelity: fidelity(&in_order(&by_last), survivors),
-        groups: groups
-            .iter()
-            .map(|group| survival_of(group, &keys))
-            .collect(),
-        by_insertion: buckets(&keys),
-        by_last_access: buckets(&asked(&in_order(&by_last))),
-        by_popularity: buckets(&asked(&in_order(&by_count))),
-        present_bits: pack_bits(keys.iter().map(|key| key.present)),
-        written_bits: pack_bits(keys.iter().map(|key| key.touch.written)),
-        last_access_ranks: pack_numbers(ranks(&keys, &by_last)),
-        touches: pack_numbers(keys.iter().map(|key| key.touch.count)),
+        fidelity,
+        groups: groups.iter().map(of_group).collect(),
+        by_insertion: buckets(keys(), count as u64),
+        by_last_access,
+        by_popularity,
+        present_bits: pack_bits(keys().map(|key| key.present)),
+        written_bits: pack_bits(keys().map(|key| key.touch.written)),
+        last_access_ranks: pack_numbers(ranks),
+        touches: pack_numbers(keys().map(|key| key.touch.count)),
     }
 }
 
@@ -94,73 +125,54 @@ impl Key {
     }
 }
 
-/// Returns the key numbers, sorted by descending `measure`, such as the number of accesses. Keys with the same measure
-/// keep their order.
-fn order(keys: &[Key], measure: impl Fn(&Key) -> u64) -> Vec<usize> {
-    let mut numbers: Vec<usize> = (0..keys.len()).collect();
-    numbers.sort_by_cached_key(|number| Reverse(keys.get(*number).map_or(0, &measure)));
-    numbers
-}
+/// Keys in sorted order. Each has the two halves of its inverted measure and its number, which take less room than a pair would.
+struct Order(Vec<[u32; 3]>);
 
-/// Returns the key numbers, sorted by descending number of accesses. Keys with the same number are shuffled with a
-/// fixed seed, because key numbers often follow the insertion order, and old keys would seem more popular.
-fn order_by_count(keys: &[Key]) -> Vec<usize> {
-    let mut numbers: Vec<usize> = (0..keys.len()).collect();
-    numbers.sort_by_cached_key(|number| {
-        let count = keys.get(*number).map_or(0, |key| key.touch.count);
-        (Reverse(count), derive(0, &[*number as u64]))
-    });
-    numbers
-}
-
-fn asked(keys: &[Key]) -> Vec<Key> {
-    keys.iter()
-        .filter(|key| key.touch.asked())
-        .copied()
-        .collect()
-}
-
-/// Returns the fidelity: of the most recently accessed keys, as many as survived in total, the share that are still in
-/// the server.
-fn fidelity(latest_first: &[Key], survivors: usize) -> f64 {
-    if survivors == 0 {
-        return 1.0;
-    }
-    let kept_by_lru = latest_first
-        .iter()
-        .filter(|key| key.touch.asked())
-        .take(survivors);
-    kept_by_lru.filter(|key| key.present).count() as f64 / survivors as f64
-}
-
-fn survival_of(group: &Group, keys: &[Key]) -> GroupSurvival {
-    let place = |number: u64| {
-        usize::try_from(number)
-            .unwrap_or(usize::MAX)
-            .min(keys.len())
-    };
-    let members = keys
-        .get(place(group.keys.start)..place(group.keys.end))
-        .unwrap_or_default();
-    GroupSurvival {
-        name: group.name.clone(),
-        written: members.iter().filter(|key| key.touch.written).count() as u64,
-        refused: members.iter().filter(|key| key.touch.refused).count() as u64,
-        present: members.iter().filter(|key| key.present).count() as u64,
-    }
-}
-
-/// Returns for each key its position in `latest_first`, in which the keys are sorted by last access.
-fn ranks(keys: &[Key], latest_first: &[usize]) -> Vec<u32> {
-    let mut ranks = vec![NEVER; keys.len()];
-    for (number, rank) in latest_first.iter().zip(0..NEVER) {
-        if let (Some(place), Some(key)) = (ranks.get_mut(*number), keys.get(*number))
-            && key.touch.last > 0
+impl Order {
+    /// The position of each key, or [`NEVER`] if it was not accessed.
+    fn ranks(self, accesses: &[KeyAccess]) -> Vec<u32> {
+        let mut ranks = vec![NEVER; accesses.len()];
+        for (number, rank) in self
+            .numbers()
+            .zip(0..NEVER)
+            .filter(|(number, _)| accesses[*number].last > 0)
         {
-            *place = rank;
+            ranks[number] = rank;
         }
+        ranks
     }
-    ranks
+
+    fn numbers(&self) -> impl Iterator<Item = usize> {
+        self.0.iter().map(|[.., number]| *number as usize)
+    }
+}
+
+/// Sorts the keys that have a `measure`, the highest first. Keys with the same measure keep their order.
+fn descending(count: usize, measure: impl Fn(usize) -> Option<u64>) -> Order {
+    let entry = |number: usize| {
+        measure(number).map(|measure| [(!measure >> 32) as u32, !measure as u32, number as u32])
+    };
+    let mut entries = Vec::with_capacity(count);
+    entries.extend((0..count).filter_map(entry));
+    entries.sort_unstable_by_key(|[high, low, number]| {
+        (u64::from(*high) << 32 | u64::from(*low), *number)
+    });
+    Order(entries)
+}
+
+fn survival_of(group: &Group, members: impl Iterator<Item = Key>) -> GroupSurvival {
+    let mut sum = GroupSurvival {
+        name: group.name.clone(),
+        written: 0,
+        refused: 0,
+        present: 0,
+    };
+    for key in members {
+        sum.written += u64::from(key.touch.written);
+        sum.refused += u64::from(key.touch.refused);
+        sum.present += u64::from(key.present);
+    }
+    sum
 }
 
 #[cfg(test)]
@@ -300,9 +312,21 @@ mod tests {
         let accesses: Vec<KeyAccess> = (1..=1000).map(touch).collect();
         let present: Vec<bool> = (0..1000).map(|key| key >= 500).collect();
         let record = score(&accesses, &present, &[]);
-        for bucket in &record.by_popularity {
-            assert!((10..=40).contains(&bucket.present), "{bucket:?}");
+        for same in record
+            .by_popularity
+            .chunk_by(|a, b| a.from / 50 == b.from / 50)
+        {
+            let present: u64 = same.iter().map(|bucket| bucket.present).sum();
+            assert!((10..=40).contains(&present), "{same:?}");
         }
+    }
+
+    #[test]
+    fn exact_lru_does_not_keep_expired_keys() {
+        let present = Vec::from_iter((0..10).map(|key| Some((4..8).contains(&key))));
+        let record = score_with_expiry(&accesses(), &present, &[], &|key| !(2..8).contains(&key));
+        assert!((record.fidelity - 1.0).abs() < f64::EPSILON);
+        assert_eq!(record.by_last_access[0].to, 6);
     }
 
     #[test]

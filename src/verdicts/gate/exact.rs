@@ -78,7 +78,7 @@ pub fn compare(
     let mut figures = figures::of(&baseline.plan);
     figures.retain(|one| has_memory || one.unit() != Unit::Bytes);
     figures.retain(|figure| !warm_up::skips_figure(&candidate.plan, figure, allowances));
-    figures.retain(|figure| !figure.is_momentary() || figure.tolerance(allowances).is_some());
+    figures.retain(|figure| !figure.is_on_request() || figure.tolerance(allowances).is_some());
     let retraced = changes::phases_with_other_trace(baseline, candidate);
     let is_changed = !changes::described(baseline, candidate).is_empty();
     figures.retain(|one| {

@@ -30,8 +30,27 @@ pub fn verdict(plan: &Plan, expectation: &Expectation, variant: &VariantRecord) 
             .value(variant)
             .filter(|value| value.is_finite()),
     };
-    let [left, right] = expectation.sides.map(side);
-    let held = matches!((left, right), (Some(left), Some(right)) if holds(left, expectation.comparison, right));
+    let [mut left, mut right] = expectation.sides.map(side);
+    // An eviction age that is only known to be above a bound can still be high enough.
+    let bound = |side| match side {
+        Side::Metric(metric) => Selector::of(plan, metric)?.lower_bound(variant),
+        Side::Number(_) => None,
+    };
+    let is_met = |left: Option<f64>, right: Option<f64>| {
+        left.zip(right)
+            .is_some_and(|(left, right)| holds(left, expectation.comparison, right))
+    };
+    let [left_bound, right_bound] = expectation.sides.map(bound);
+    match expectation.comparison {
+        Comparison::AtLeast | Comparison::Greater if is_met(left_bound, right) => {
+            left = left.or(left_bound)
+        }
+        Comparison::AtMost | Comparison::Less if is_met(left, right_bound) => {
+            right = right.or(right_bound)
+        }
+        _ => {}
+    }
+    let held = is_met(left, right);
     let held = held && super::failed_latency::missed(plan, expectation, variant).is_none();
     let held = held && open_range(plan, expectation, variant).is_none();
     Verdict {

@@ -16,6 +16,8 @@ pub struct Figure {
     pub metric: AnyMetric,
     /// The names of the tolerances that apply, the most specific one first.
     names: Vec<String>,
+    /// Whether it is measured only because the phases imply it.
+    is_implied: bool,
 }
 
 /// The figures of `plan`. Those of a phase come before those of its key spaces.
@@ -51,14 +53,24 @@ pub fn of(plan: &Plan) -> Vec<Figure> {
                     name: names.first().cloned().unwrap_or_default(),
                     metric: AnyMetric::Phase(index, part, measure),
                     names,
+                    is_implied: false,
                 }
             }));
         }
     }
     let groups = &plan.survival.group_names();
-    let of_run = RunMeasure::with_groups(groups).into_iter();
+    let fates = RunMeasure::of_fates(groups.len()).filter(|_| plan.follows_fates());
+    let of_run = RunMeasure::with_groups(groups).into_iter().chain(fates);
+    let written = plan.written_survival();
+    let is_implied = |measure: RunMeasure| {
+        measure.definition().topic == Topic::Survival
+            && (!written.probe || measure.group() >= Some(written.groups.len()))
+    };
     let mut of_run: Vec<Figure> = of_run
-        .map(|measure| of_whole_run(measure, groups))
+        .map(|measure| Figure {
+            is_implied: is_implied(measure),
+            ..of_whole_run(measure, groups)
+        })
         .collect();
     of_run.sort_by_key(|one| one.metric.definition().topic != Topic::Survival);
     figures.extend(of_run);
@@ -77,10 +89,13 @@ fn of_whole_run(measure: RunMeasure, groups: &[&str]) -> Figure {
     let general = match measure {
         RunMeasure::GroupSurvivors(_) => Some("survivors"),
         RunMeasure::GroupSurvival(_) | RunMeasure::LostWrites => None,
+        RunMeasure::EvictionAge(_) => Some("eviction_age"),
+        _ if measure.definition().topic == Topic::Fate => None,
         _ => name.split_once('.').map(|(_, last)| last),
     };
     let general = general.map(str::to_owned);
     Figure {
+        is_implied: false,
         name: match measure {
             RunMeasure::EvictedKeys | RunMeasure::BytesPerKey => measure.title(groups),
             _ => name.clone(),
@@ -126,9 +141,12 @@ impl Figure {
         )
     }
 
-    /// See [`PhaseMeasure::is_momentary`].
-    pub fn is_momentary(&self) -> bool {
+    /// Whether the figure is compared only if it has a tolerance. See [`PhaseMeasure::is_momentary`]. The share of one fate or cause
+    /// also rises when that of a worse one falls.
+    pub fn is_on_request(&self) -> bool {
         matches!(self.metric, AnyMetric::Phase(_, _, measure) if measure.is_momentary())
+            || self.metric.definition().topic == Topic::Fate
+            || self.is_implied
     }
 
     /// The measure, if the figure belongs to one of `phases`.

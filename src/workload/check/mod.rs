@@ -49,7 +49,6 @@ use super::context::Context;
 use super::quantity::Title;
 use super::syntax::{Timeouts, Workload};
 use cachebench_model::plan::clean_up::CleanUp;
-use cachebench_model::plan::metric::Topic;
 use cachebench_model::plan::{self, Plan};
 use cachebench_model::plan::{RateSource, Servers, ValueOptions};
 
@@ -64,17 +63,16 @@ pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
     let driven = target::target(&workload.target, &phases, application.is_some(), cx);
     let (target, servers) = (driven.target, driven.servers);
     let variants = compare::variants(&workload.compare, &target, application.as_deref(), cx);
-    let events = match &application {
-        None => events::events(workload, (&target, &servers), &variants, &phases, cx),
-        Some(_) => Vec::new(),
-    };
+    let of_cluster = || events::events(workload, (&target, &servers), &variants, &phases, cx);
+    let events = application.as_ref().map_or_else(of_cluster, |_| Vec::new());
     let prefix = existing_keys::prefix(target::key_prefix(&target, &name, workload, cx), workload);
     let (capacity, capacity_tolerance) = target::capacity(&workload.capacity, cx);
     let (own_servers, clean_up) = ownership(&target, &servers, workload);
     let mut plan = Plan {
         question: workload.question.value(),
         seed: workload.seed.value().0,
-        survival: survival::survival(&workload.survival, &keys, cx),
+        survival: survival::survival(workload, &keys, cx),
+        following: Default::default(),
         keys: keys.with_prefix(&prefix),
         target,
         nominal_rate: None,
@@ -155,12 +153,11 @@ fn complete(
     scaling::decide(plan, workload, cx);
     scaling::keep_floods(plan, workload);
     answer::mark_warm_ups(plan, workload, cx);
+    survival::complete_groups(plan, workload);
     plan.expect = expectations::expectations(workload, plan, cx);
     answer::keep(plan, workload, cx);
     plan.stop_if = expectations::stop_conditions(workload, plan, cx);
-    plan.survival.probe |=
-        plan.expect.iter().any(needs_survival) || plan.answers_with(Topic::Survival);
-    survival::check_key_count(plan, workload, cx);
+    survival::decide(plan, workload, cx);
     read_back::decide(plan, workload, cx);
     application::check(plan, workload, cx);
     traffic.check(plan, cx);

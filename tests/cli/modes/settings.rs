@@ -121,6 +121,33 @@ fn must_name_the_setting(cases: &str, code: i32, after: &str) {
 }
 
 #[test]
+fn a_simulation_leaves_room_for_the_replication_backlog() {
+    let hits = |command: &str| {
+        let place = Place::with(
+            "target: { embedded: { replicas: 1, memory-like: redis-7.0, maxmemory: 5mb, repl-backlog-size: 2mb } }\npolicy: allkeys-lru\nkeys: 400\nvalues: 10kb\n\
+             phases: [ save, read: { keys: uniform, on_miss: set, count: 3000 } ]",
+        );
+        let output = place
+            .must_end(
+                0,
+                &format!("{command} workload.yaml --out out --output-format json"),
+            )
+            .stdout;
+        let output: Value = serde_json::from_str(&output).unwrap();
+        output["metrics"]
+            .as_object()
+            .unwrap()
+            .values()
+            .next()
+            .unwrap()["read.hit_ratio"]
+            .as_f64()
+            .unwrap()
+    };
+    let (run, simulated) = (hits("run"), hits("simulate"));
+    assert!((run - simulated).abs() < 0.06, "{run} and {simulated}");
+}
+
+#[test]
 fn a_simulation_has_the_memory_of_all_masters() {
     let hits = |masters: u32| {
         let place = Place::with(&format!(

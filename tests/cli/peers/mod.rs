@@ -7,6 +7,7 @@ mod client_libraries;
 mod clients;
 mod commands;
 mod engines;
+mod fates;
 mod flood;
 mod lose_replies;
 mod server_memory;

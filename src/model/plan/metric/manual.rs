@@ -25,6 +25,7 @@ mod tests {
             Topic::Application => "Applications",
             Topic::Delivery => "Published messages",
             Topic::Survival => "Surviving keys",
+            Topic::Fate => "Fates of keys",
             Topic::Server | Topic::ServerCpu => "The server",
         }
     }

@@ -30,7 +30,7 @@ const NO_SERVER: Decision = Same("no server is contacted");
 const NO_SPEED: Decision = Same("there are no connections and no latencies");
 const ONLY_TRAFFIC: Decision = Same("only the traffic is taken from the workload");
 const NO_KEYS: Decision = Same("messages use no keys");
-const NO_LAG: Decision = Same("replicas hold the keys of their master");
+const NO_LAG: Decision = Same("replicas hold the keys of their master, and only its backlog counts");
 const SAME_SIZES: Decision = Same("only the sizes of values count");
 const OWN_CLOCK: Decision =
     Same("it belongs to the embedded server, which another target replaces");

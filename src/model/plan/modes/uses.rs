@@ -45,7 +45,7 @@ pub(super) fn of(plan: &Plan) -> Vec<Use> {
         allows_scripts, allows_modules, spawn_command,
         chosen_prefix, clean_up, threads, client, application, directives, capacity, capacity_tolerance, scaling, keys, existing_keys,
         found_keys, values, value_options, key_traffic, settle, phases, events, read_back, survival: Survival { probe, groups },
-        survival_csv, key_statistics, variants, compared, repeat, expect, stop_if,
+        following, survival_csv, key_statistics, variants, compared, repeat, expect, stop_if,
         // These are findings about the workload, and no settings.
         has_traces_with_replies: _, ignored_settings: _, warnings: _, unknown_settings: _, outside_files: _, has_early_elements: _,
     } = plan;
@@ -88,7 +88,8 @@ pub(super) fn of(plan: &Plan) -> Vec<Use> {
     uses.with(&row::EXISTING, existing_keys.is_some(), found_keys);
     uses.values(plan, values, value_options);
     uses.add(&row::READ_BACK, *read_back);
-    uses.with(&row::SURVIVAL, *probe, (groups, survival_csv));
+    let survival = (probe, groups, following, survival_csv);
+    uses.with(&row::SURVIVAL, plan.asks_for_survival(), survival);
     uses.add(&row::KEY_STATISTICS, *key_statistics);
     uses.add(&row::REPEAT, *repeat > 1);
     uses.always(&row::EXPECT, expect);

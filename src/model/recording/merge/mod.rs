@@ -46,7 +46,7 @@ pub fn add_repetition(
     let Repetition {
         phases, cluster: their_cluster, timeline: _,
         // The first part of a run has these for all. For separate runs, `add_recording` decides.
-        started_s: _, maxmemory_bytes: _, capacity_keys: _, events: _, samples: _, survival: _, read_back: _, journal: _,
+        started_s: _, maxmemory_bytes: _, capacity_keys: _, events: _, samples: _, survival: _, fates: _, read_back: _, journal: _,
         has_shared_rss: _,
     } = other;
     let began =
@@ -351,11 +351,11 @@ fn add_rates(mine: &mut [PhaseRecord], theirs: &[PhaseRecord]) {
 
 /// Whether `cachebench merge` leaves `metric` out, because it cannot be computed from separate recordings.
 pub fn leaves_out(metric: AnyMetric) -> bool {
-    use Topic::{Application, KeyFrequency, ReadBack, ServerCpu, Survival};
+    use Topic::{Application, Fate, KeyFrequency, ReadBack, ServerCpu, Survival};
     let topic = metric.definition().topic;
     matches!(
         topic,
-        Survival | ReadBack | KeyFrequency | Application | ServerCpu
+        Survival | Fate | ReadBack | KeyFrequency | Application | ServerCpu
     ) || matches!(
         metric,
         AnyMetric::Phase(
@@ -374,6 +374,7 @@ fn leave_out(mine: &mut Repetition, theirs: &Repetition) {
     // The recordings do not contain when each key was accessed. A result that only one of them has is no better: the other one may lack it
     // because it is a sum itself.
     mine.survival = None;
+    mine.fates = None;
     (mine.read_back, mine.journal) = (None, None);
     for phase in &mut mine.phases {
         // Duplicate queries and stale reads are recognized only by a process that sees all queries and updates.

@@ -1,0 +1,201 @@
+//! How long idle keys stay, why keys are gone, and whether more memory or a longer TTL can prevent misses.
+
+use super::draft::Draft;
+use super::model::Topic;
+use super::ranking;
+use super::run::{Run, Variant};
+use super::subject::Subject;
+use super::words::{LISTED_MAX, capitalized, list, quoted};
+use cachebench_model::plan::metric::{AgePercentile, RunMeasure};
+use cachebench_model::recording::fates::{Fate, MissCause};
+use cachebench_model::recording::metric::Selector;
+use cachebench_model::stats::format;
+
+/// Smaller shares of keys or misses are not worth a sentence.
+const NOTABLE: f64 = 0.05;
+
+/// If `subject` is an eviction age of which anything is known, tells it beside the TTL and returns true.
+pub(super) fn tell_age(run: &Run<'_>, subject: &Subject<'_>, draft: &mut Draft) -> bool {
+    let Selector::Run(RunMeasure::EvictionAge(of)) = subject.selector else {
+        return false;
+    };
+    let entries = ranking::contenders(run, subject);
+    if !entries.is_empty() {
+        ranking::note(run, subject, &entries, draft);
+        ranking::show(run, subject, &entries, false, draft);
+    }
+    let group = run
+        .variants
+        .iter()
+        .find_map(|variant| variant.record.fates(of.group));
+    let name = group
+        .as_ref()
+        .filter(|_| of.group.is_some())
+        .map_or_else(String::new, |group| format!("{} ", quoted(&group.name)));
+    let ttl_of = |variant: Variant<'_>| variant.record.fates(of.group)?.ttl_s;
+    let reached = entries.first().map(|longest| {
+        let ages = ranking::listing(run, &entries, format::seconds);
+        let ttl_s = ttl_of(longest.variant).filter(|ttl_s| {
+            entries
+                .iter()
+                .all(|one| ttl_of(one.variant).is_some_and(|own| is_same(own, *ttl_s)))
+        });
+        let ttl = ttl_s.map(|ttl_s| {
+            (
+                if longest.value < ttl_s / 4.0 {
+                    "long before"
+                } else {
+                    "within"
+                },
+                format::long_seconds(ttl_s),
+            )
+        });
+        match (of.percent, ttl) {
+            (50, Some((before, ttl))) => format!(
+                "An idle {name}key is evicted after about {ages}, {before} its TTL of {ttl}."
+            ),
+            (50, None) => format!("An idle {name}key is evicted after about {ages}."),
+            (percent, _) => {
+                format!("Of the idle {name}keys, {percent}% are evicted within {ages}.")
+            }
+        }
+    });
+    let unreached = unreached(run, subject, of, &name);
+    let is_told = reached.is_some() || unreached.is_some();
+    draft.say(reached);
+    draft.say(unreached);
+    is_told
+}
+
+/// Mean TTLs differ a little by chance.
+fn is_same(one_s: f64, other_s: f64) -> bool {
+    (one_s - other_s).abs() <= NOTABLE * other_s
+}
+
+/// Tells of the variants in which too few keys were evicted for the percentile.
+fn unreached(
+    run: &Run<'_>,
+    subject: &Subject<'_>,
+    of: AgePercentile,
+    name: &str,
+) -> Option<String> {
+    let bound = |variant: &Variant<'_>| {
+        subject
+            .selector
+            .lower_bound(variant.record)
+            .filter(|bound_s| *bound_s > 0.0)
+    };
+    let variants = Vec::from_iter(
+        run.variants
+            .iter()
+            .filter(|variant| bound(variant).is_some()),
+    );
+    let bound_s = variants
+        .iter()
+        .filter_map(|variant| bound(variant))
+        .reduce(f64::min)?;
+    let with = run.with(&Vec::from_iter(
+        variants.iter().map(|variant| variant.label),
+    ));
+    let share = if of.percent == 50 {
+        "half".to_owned()
+    } else {
+        format!("{}%", of.percent)
+    };
+    let ttl_s = variants
+        .first()?
+        .record
+        .fates(of.group)?
+        .ttl_s
+        .filter(|ttl_s| bound_s > 0.8 * ttl_s);
+    Some(match ttl_s {
+        Some(ttl_s) => format!(
+            "Fewer than {share} of the idle {name}keys are evicted before their TTL of {} ends{with}.",
+            format::long_seconds(ttl_s)
+        ),
+        None => format!(
+            "Fewer than {share} of the {name}keys are evicted within {} of idle time{with}; too few stayed idle for longer to tell more.",
+            format::seconds(bound_s)
+        ),
+    })
+}
+
+pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
+    let is_asked = run.plan.asks_for_fates();
+    if is_asked {
+        let notes = run.recording.fate_notes().into_iter();
+        notes
+            .filter(|note| note.contains(" unknown, because "))
+            .for_each(|note| draft.say(note.to_owned()));
+        draft.add(lever(run));
+    } else if draft.topic == Topic::Survival {
+        draft.say(expired(run));
+    } else if draft.topic == Topic::HitRatio {
+        draft.add(lever(run));
+    }
+}
+
+/// Names the groups whose keys are missing because they have expired, which a reader would blame on the eviction policy.
+fn expired(run: &Run<'_>) -> Option<String> {
+    let has_expired = |group: Option<usize>| {
+        let mut all = run
+            .variants
+            .iter()
+            .filter_map(|variant| variant.record.fates(group));
+        let fates = all.find(|fates| fates.keys.share(Fate::Expired) >= Some(NOTABLE))?;
+        Some(group.map(|_| quoted(&fates.name)))
+    };
+    let groups = Vec::from_iter(
+        run.recording
+            .followed_groups()
+            .into_iter()
+            .filter_map(has_expired)
+            .take(LISTED_MAX),
+    );
+    let names = Vec::from_iter(groups.iter().flatten());
+    let keys = if names.is_empty() {
+        "keys".to_owned()
+    } else {
+        format!("{} keys", list(&names))
+    };
+    (!groups.is_empty())
+        .then(|| format!("Eviction is not the only loss: {keys} have also expired."))
+}
+
+/// Says what can prevent the misses of the variant that has the fewest. A refilled key gets a new TTL, so more memory turns some
+/// misses after an eviction into misses after an expiry.
+fn lever(run: &Run<'_>) -> Option<String> {
+    let all = run
+        .variants
+        .iter()
+        .filter_map(|variant| Some((variant, variant.record.fates(None)?.misses)));
+    let (variant, misses) = all.min_by_key(|(variant, misses)| {
+        misses.total() / variant.record.repetitions.len().max(1) as u64
+    })?;
+    let (evicted, expired) = (
+        misses.share(MissCause::Evicted)?,
+        misses.share(MissCause::Expired)?,
+    );
+    let amount = |share: f64| if share > 0.5 { "most" } else { "some" };
+    let with = run.with(&[variant.label]);
+    Some(capitalized(
+        &match (evicted >= NOTABLE, expired >= NOTABLE) {
+            (true, true) => format!(
+                "{} misses{with} follow an eviction, where more memory can help, and {} an expiry, where a longer TTL can.",
+                amount(evicted),
+                amount(expired)
+            ),
+            (true, false) => format!(
+                "{} misses{with} follow an eviction, and more memory can prevent a part of them.",
+                amount(evicted)
+            ),
+            (false, true) => format!(
+                "{} misses{with} follow an expiry, and a longer TTL can prevent a part of them.",
+                amount(expired)
+            ),
+            (false, false) => format!(
+                "few misses{with} follow an eviction or an expiry, so neither more memory nor a longer TTL would help much."
+            ),
+        },
+    ))
+}
