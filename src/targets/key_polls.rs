@@ -6,7 +6,8 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
-use super::{Control, TargetError};
+use super::admin_connection::Control;
+use super::error::TargetError;
 use cachebench_loadgen::resp::value::Value;
 use cachebench_loadgen::{Access, MapExt as _};
 use cachebench_model::plan::KeySpace;
