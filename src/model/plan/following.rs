@@ -3,9 +3,6 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::metric::Topic;
-use super::{Group, Load, Phase, Plan, Survival};
-
 /// What a plan says about following its keys, beyond its [`Survival`].
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Following {
@@ -34,114 +31,5 @@ pub enum SurvivalSource {
 impl Following {
     pub fn is_default(&self) -> bool {
         *self == Self::default()
-    }
-}
-
-impl Plan {
-    pub fn asks_for_survival(&self) -> bool {
-        self.survival.probe && self.following.source != SurvivalSource::Implied
-    }
-
-    /// The survival as the workload has it. What is only implied does not make it another workload.
-    pub fn written_survival(&self) -> Survival {
-        let groups = &self.survival.groups;
-        Survival {
-            probe: self.asks_for_survival(),
-            groups: groups[..groups.len().saturating_sub(self.following.implied_groups)].to_vec(),
-        }
-    }
-
-    /// What does not follow from the rest of the plan.
-    pub fn written_following(&self) -> Following {
-        let is_derived = self.survival.probe && self.following.source == SurvivalSource::Implied;
-        Following {
-            source: if is_derived {
-                SurvivalSource::Workload
-            } else {
-                self.following.source
-            },
-            implied_groups: 0,
-            ..self.following
-        }
-    }
-
-    pub fn asks_for_fates(&self) -> bool {
-        let mut named = self.named_metrics();
-        self.following.wants_fates || named.any(|metric| metric.definition().topic == Topic::Fate)
-    }
-
-    pub fn follows_fates(&self) -> bool {
-        self.survival.probe || self.asks_for_fates()
-    }
-
-    /// Whether a sample of the keys is polled on a server that does not show its evictions. That would disturb a judged speed.
-    pub fn may_poll_keys(&self) -> bool {
-        let mut named = self.named_metrics();
-        let names_speed =
-            named.any(|metric| metric.definition().kind == super::metric::FigureKind::Speed);
-        self.survival.probe && !self.is_on_memcached() && (self.asks_for_fates() || !names_speed)
-    }
-
-    pub fn has_trace(&self) -> bool {
-        self.loads().any(|load| load.recorded.is_some())
-    }
-
-    /// Adds the groups `read`, `unread` and `flooded` for the keys before and in the first flood, unless the workload has groups of its own.
-    pub fn imply_groups(&mut self) {
-        let has_own = self.survival.groups.len() > self.keys.spaces.len();
-        let is_wanted = !has_own && self.following.source != SurvivalSource::Declined;
-        let Some(flood) = self
-            .phases
-            .iter()
-            .position(Phase::is_flood)
-            .filter(|_| is_wanted)
-        else {
-            return;
-        };
-        let earlier = self.phases[..flood].iter().filter_map(Phase::load);
-        let earlier = earlier.filter(|load| load.recorded.is_none() && load.fan_out.is_none());
-        let span = |counts: fn(&Load) -> bool| {
-            let ranges = earlier
-                .clone()
-                .filter(|load| counts(load))
-                .map(|load| load.keys.clone());
-            ranges
-                .reduce(|all, keys| all.start.min(keys.start)..all.end.max(keys.end))
-                .unwrap_or_default()
-        };
-        let flooded = self.phases[flood]
-            .load()
-            .map(|load| load.keys.clone())
-            .unwrap_or_default();
-        let read = span(Load::reads);
-        let written = span(Load::writes);
-        // A group is one range, so the longer end of the written keys stands for the unread ones.
-        let below = written.start..read.start.min(written.end);
-        let above = read.end.max(written.start)..written.end;
-        let length = |keys: &std::ops::Range<u64>| keys.end.saturating_sub(keys.start);
-        let unread = if length(&below) > length(&above) {
-            below
-        } else {
-            above
-        };
-        for (name, keys) in [("read", read), ("unread", unread), ("flooded", flooded)] {
-            let groups = &mut self.survival.groups;
-            // Key spaces have groups and better names already.
-            let spaces = || self.keys.spaces.iter().map(|space| &space.keys);
-            let is_whole = spaces().any(|own| own.start == keys.start)
-                && spaces().any(|own| own.end == keys.end);
-            if !keys.is_empty()
-                && !is_whole
-                && groups
-                    .iter()
-                    .all(|group| group.name != name && group.keys != keys)
-            {
-                groups.push(Group {
-                    name: name.to_owned(),
-                    keys,
-                });
-                self.following.implied_groups += 1;
-            }
-        }
     }
 }
