@@ -26,6 +26,7 @@ pub mod packed_columns;
 pub mod pauses;
 pub mod peaks;
 pub mod provenance;
+mod read_fates;
 pub mod records;
 pub mod replies;
 pub mod search;
