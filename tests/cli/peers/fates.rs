@@ -8,10 +8,11 @@ use serde_json::Value;
 use crate::common::{Kind, Server};
 use crate::tool::Place;
 
+/// No key expires, because a server also notifies of an eviction if the TTL of that key has ended already.
 const WORKLOAD: &str = "
 keys:
   pages: { count: 6000, weight: 50% }
-  tokens: { count: 6000, weight: 50%, ttl: 2s }
+  tokens: { count: 6000, weight: 50%, ttl: 2h }
 values: 2kb
 capacity: 7mb
 survival: true
