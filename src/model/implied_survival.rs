@@ -20,7 +20,7 @@ impl Plan {
         }
     }
 
-    /// What does not follow from the rest of the plan.
+    /// The part of `following` that must be stored, because it cannot be derived from the phases and the metrics.
     pub fn written_following(&self) -> Following {
         let is_derived = self.survival.probe && self.following.source == SurvivalSource::Implied;
         Following {
@@ -43,7 +43,8 @@ impl Plan {
         self.survival.probe || self.asks_for_fates()
     }
 
-    /// Whether a sample of the keys is polled on a server that does not show its evictions. That would disturb a judged speed.
+    /// Whether keys may be polled to date their evictions. Polls add load, so a workload that names a latency or a throughput gets
+    /// them only if it also names a metric of fates.
     pub fn may_poll_keys(&self) -> bool {
         let mut named = self.named_metrics();
         let names_speed = named.any(|metric| metric.definition().kind == FigureKind::Speed);

@@ -103,7 +103,8 @@ fn an_automatic_warm_up_fills_the_cache_or_says_that_its_limit_is_too_low() {
     assert_eq!(resolved("warm_up: auto, count: 4000"), (Some(4000), 1));
 }
 
-/// Each of 1,000 keys is read every 10 s and misses once in 1,010 s, so 99% hit on average. Between two waves, all do.
+/// Each of 1,000 keys is read every 10 s and misses once in 1,010 s, so the mean hit ratio is 99%. The keys expire together,
+/// and in between the hit ratio is 100%.
 #[test]
 fn a_phase_between_two_waves_of_expiry_gets_a_remark_however_long_the_warm_up() {
     let remark_after = |warm_up_s: u32, day_s: u32| {

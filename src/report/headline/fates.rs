@@ -67,7 +67,7 @@ pub(super) fn tell_age(run: &Run<'_>, subject: &Subject<'_>, draft: &mut Draft) 
     is_told
 }
 
-/// Mean TTLs differ a little by chance.
+/// Variants with the same TTL setting have slightly different mean TTLs if these are drawn at random.
 fn is_same(one_s: f64, other_s: f64) -> bool {
     (one_s - other_s).abs() <= NOTABLE * other_s
 }

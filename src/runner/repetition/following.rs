@@ -20,7 +20,7 @@ const TTL_ERROR_OF_MEMCACHED_US: u64 = 1_000_000;
 pub(crate) enum Following {
     #[default]
     No,
-    /// With the reason.
+    /// The fates cannot be known, for this reason.
     Impossible(String),
     Reported(SharedFates, ObservedSince),
     /// With the polls, or the reason why there are none.
@@ -188,7 +188,7 @@ impl Following {
                 return None;
             }
             Self::Reported(fates, since) => {
-                // The last write can leave a server above its limit, and the next command evicts for it.
+                // A server evicts before it executes a command, so the evictions that the last write causes need one more command.
                 let _ = server.control().ask::<()>(&["PING"]);
                 (fates, Some(since), None)
             }

@@ -111,7 +111,8 @@ pub struct KeyFates {
     keys: Vec<Key>,
     segments: Vec<Segment>,
     patterns: Vec<String>,
-    /// For all keys of the workload, the end of the TTL in milliseconds, or 0. It is empty until a key gets a TTL.
+    /// When each key of the workload expires, in milliseconds, or 0 without a TTL. Unlike `keys`, it also covers the keys outside the
+    /// sample. It is allocated at the first TTL.
     deadlines_ms: Vec<u32>,
     is_measured: Vec<bool>,
     is_measuring: bool,
@@ -476,7 +477,8 @@ impl KeyFates {
         all
     }
 
-    /// The polled keys whose TTL ends within this time. Without a last look, those that are evicted shortly before would count as expired.
+    /// The polled keys that expire within this time. They get one more poll, because a key that was evicted since its last poll would
+    /// otherwise count as expired.
     pub fn keys_about_to_expire(&self, within_us: std::ops::Range<u64>) -> Vec<u64> {
         let is_due = |key: &u64| {
             let own = self
