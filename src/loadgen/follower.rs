@@ -232,9 +232,10 @@ impl WorkerFollower {
             (Heard::Error, Effect::Write) => fates.refused(key, now_us),
             (Heard::Error, _) | (_, Effect::Other) => {}
             (Heard::Absent, _) => {
-                match deletes {
-                    true => fates.deleted(key, when, false),
-                    false => fates.looked_up(key, when, false),
+                if deletes {
+                    fates.deleted(key, when, false);
+                } else {
+                    fates.looked_up(key, when, false);
                 }
                 if effect.may_miss() {
                     fates.missed(key, now_us);
@@ -245,9 +246,10 @@ impl WorkerFollower {
             (Heard::Found, _) => {
                 let is_present = fates.is_present(key, now_us) == Some(true);
                 // A renewed TTL also shows that the key has not expired a moment ago.
-                match effect == Effect::Write || ttl_ms.is_some() && !is_present {
-                    true => fates.stored(key, when),
-                    false => fates.accessed(key, when),
+                if effect == Effect::Write || ttl_ms.is_some() && !is_present {
+                    fates.stored(key, when);
+                } else {
+                    fates.accessed(key, when);
                 }
                 if let Some(ttl_ms) = ttl_ms.filter(|_| !(only_adds && is_present)) {
                     let deadline_us = when.sent_us.saturating_add(ttl_ms.saturating_mul(1000));

@@ -128,6 +128,10 @@ impl Loaded {
         }
         let notes = &mut self.sampled.notes;
         notes.extend((!converted.has_rate).then(|| ASSUMED_RATE.to_owned()));
+        let replies =
+            common_maxmemory(plan).and_then(|bytes| converted.buffered_replies(plan, bytes));
+        self.caveats
+            .extend(replies.map(|text| format!("For today's server, {text}.")));
         notes.extend(estimates(plan).chain(converted.notes));
         self.caveats.extend(converted.caveats);
         self.doubts.extend(converted.doubts);

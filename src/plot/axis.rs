@@ -112,7 +112,7 @@ impl Axis {
             3e-4, 3e-3, 0.03, 0.3, 3.0, 30.0, 180.0, 1800.0, 10_800.0, 259_200.0,
         ];
         let with_ticks = |times: &[f64]| {
-            let mut times = Vec::from_iter(times.iter().filter(|at| (from..=to).contains(at)));
+            let mut times: Vec<_> = times.iter().filter(|at| (from..=to).contains(at)).collect();
             times.sort_by(|a, b| a.total_cmp(b));
             Self {
                 from: from.log10(),

@@ -32,7 +32,7 @@ pub(super) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
     };
     let groups = recording.followed_groups().into_iter().map(of_group);
     let groups = groups.filter(|lines| ages(lines).any(|age| age.percentile_s(1).is_some()));
-    let groups = Vec::from_iter(groups.take(PANELS_MAX));
+    let groups: Vec<_> = groups.take(PANELS_MAX).collect();
     let Some(range) = range(&groups) else {
         return Ok(None);
     };
@@ -49,10 +49,9 @@ pub(super) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
                 .variants
                 .iter()
                 .filter(|_| recording.variants.len() > 1);
-            let entries =
-                Vec::from_iter(variants.map(|variant| {
-                    Entry::line(Ink::of_variant(recording, variant), &variant.label)
-                }));
+            let entries: Vec<_> = variants
+                .map(|variant| Entry::line(Ink::of_variant(recording, variant), &variant.label))
+                .collect();
             let top = if entries.is_empty() {
                 0.0
             } else {
@@ -131,17 +130,15 @@ fn draw_group(canvas: &mut Canvas, panel: &Panel, recording: &Recording, lines: 
             .zip(&age.percentiles_s)
             .map(|(percent, seconds)| (*seconds, left(percent)));
         let start = [(0.0, 1.0), (age.percentile_s(1).unwrap_or(0.0), 1.0)];
-        let points = Vec::from_iter(
-            start
-                .into_iter()
-                .chain(steps)
-                .chain([(age.observed_s, left(age.percentiles_s.len()))]),
-        );
-        let curve = Vec::from_iter(
-            points
-                .iter()
-                .map(|(seconds, share)| (place(*seconds), Some(*share))),
-        );
+        let points: Vec<_> = start
+            .into_iter()
+            .chain(steps)
+            .chain([(age.observed_s, left(age.percentiles_s.len()))])
+            .collect();
+        let curve: Vec<_> = points
+            .iter()
+            .map(|(seconds, share)| (place(*seconds), Some(*share)))
+            .collect();
         let ink = Ink::of_variant(recording, variant);
         panel.draw_line(canvas, &curve, Stroke::new(ink, theme::LINE));
         if lines.len() > 1 {

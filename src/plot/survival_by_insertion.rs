@@ -139,9 +139,10 @@ fn missing_name(recording: &Recording) -> &'static str {
     let mut samples = unfollowed
         .flat_map(|variant| &variant.repetitions)
         .flat_map(|one| &one.samples);
-    match samples.any(|sample| sample.expired_keys > 0) {
-        true => "evicted or expired",
-        false => "evicted",
+    if samples.any(|sample| sample.expired_keys > 0) {
+        "evicted or expired"
+    } else {
+        "evicted"
     }
 }
 

@@ -86,7 +86,7 @@ fn line<'a>(
     (subject, is_logarithmic): (&Subject, bool),
 ) -> Option<Line<'a>> {
     let shares = shares(variant, subject.order);
-    let ranks = Vec::from_iter(shares.iter().map(|share| share.ranks));
+    let ranks: Vec<_> = shares.iter().map(|share| share.ranks).collect();
     ranks.first()?;
     let place = |rank: u64| {
         if is_logarithmic {
@@ -217,9 +217,10 @@ fn panel(area: Rect, lines: &[Line<'_>]) -> Panel {
         .unwrap_or(1) as f64;
     Panel {
         area,
-        x: match lines.iter().any(|line| line.is_logarithmic) {
-            true => Axis::log_counts(1.0, end, area.width()),
-            false => Axis::with_fitting_labels(0.0, end, area.width(), format::short),
+        x: if lines.iter().any(|line| line.is_logarithmic) {
+            Axis::log_counts(1.0, end, area.width())
+        } else {
+            Axis::with_fitting_labels(0.0, end, area.width(), format::short)
         },
         y: Axis::shares(area.height()),
     }

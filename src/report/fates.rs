@@ -30,9 +30,10 @@ pub fn section(recording: &Recording) -> Section {
     if !notes.is_empty() {
         section = section.with(prose(&notes));
     }
-    match is_asked {
-        true => section.on_screen(0),
-        false => section.detail_if(true),
+    if is_asked {
+        section.on_screen(0)
+    } else {
+        section.detail_if(true)
     }
 }
 

@@ -63,6 +63,7 @@ pub use command_uses::{LogFindings, for_each_command_use};
 pub use error::SimulateError;
 pub use setting::{CacheSetting, CacheSize, Policy};
 pub use timing::closed_loop_rate;
+pub use unmodelled::buffered_replies;
 
 use cachebench_model::ServerMemoryExt as _;
 use cachebench_model::plan::modes::Mode;
@@ -283,9 +284,15 @@ fn empty_bytes(plan: &Plan, variant: Option<&Variant>, server: ServerMemory) -> 
         + topology_bytes(plan, variant, server)
 }
 
+/// Like [`empty_bytes`], after the last phase. A server keeps statistics of each command that it has seen.
+pub fn final_empty_bytes(plan: &Plan, variant: Option<&Variant>, server: ServerMemory) -> u64 {
+    let statistics = caches::bytes_for_commands(plan, Some(server)).last();
+    empty_bytes(plan, variant, server) + statistics.unwrap_or(0)
+}
+
 /// The memory that the masters of `variant` need because they are a cluster or have replicas. Writes fill the replication backlog, and
 /// it counts against `maxmemory`.
-pub fn topology_bytes(plan: &Plan, variant: Option<&Variant>, server: ServerMemory) -> u64 {
+fn topology_bytes(plan: &Plan, variant: Option<&Variant>, server: ServerMemory) -> u64 {
     let (masters, target) = (plan.masters_of(variant), plan.target_of(variant));
     let has_replicas = target
         .cluster_size()

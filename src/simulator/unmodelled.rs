@@ -8,7 +8,7 @@ use super::timing::in_flight;
 use super::{CacheSetting, CacheSize, Counts, room_for_keys};
 use cachebench_model::OperationExt as _;
 use cachebench_model::ServerMemoryExt as _;
-use cachebench_model::plan::{Load, Plan};
+use cachebench_model::plan::{Load, Phase, Plan};
 use cachebench_support::words;
 
 /// The loss of a smaller share of the keys changes a hit ratio by less than the error of a simulation.
@@ -39,16 +39,35 @@ pub(super) fn warnings(
             let size = room_for_keys(plan, Some(variant), *setting).size;
             evicting_reply_bytes(phase.load()?, size, before, after)
         });
-        all.extend(evicting.max().map(|bytes| {
-            format!(
-                "the buffers for replies are not simulated. In the phase `{}`, up to {} of replies are in flight, which a server counts \
-                 against `maxmemory` and evicts keys for; use `cachebench run`, or lower `clients` or `pipeline`",
-                phase.name,
-                words::bytes(bytes)
-            )
-        }));
+        all.extend(evicting.max().map(|bytes| of_replies(phase, bytes)));
     }
     all
+}
+
+fn of_replies(phase: &Phase, bytes: u64) -> String {
+    format!(
+        "the buffers for replies are not simulated. In the phase `{}`, up to {} of replies are in flight, which a server counts against \
+         `maxmemory` and evicts keys for; use `cachebench run`, or lower `clients` or `pipeline`",
+        phase.name,
+        words::bytes(bytes)
+    )
+}
+
+/// The warning about buffers for a cache whose requests were not simulated one by one. `reply_bytes` is the mean size of a reply, and
+/// `used_bytes` what the server needs for other things.
+pub fn buffered_replies(
+    phase: &Phase,
+    reply_bytes: f64,
+    used_bytes: f64,
+    limit_bytes: u64,
+) -> Option<String> {
+    let replies = (in_flight(phase.load()?) - 1) as f64 * reply_bytes;
+    let free = (limit_bytes as f64 - used_bytes).max(0.0);
+    displaces_keys(replies, free, limit_bytes).then(|| of_replies(phase, replies as u64))
+}
+
+fn displaces_keys(reply_bytes: f64, free_bytes: f64, limit_bytes: u64) -> bool {
+    reply_bytes - free_bytes > LOST_SHARE_MAX * limit_bytes as f64
 }
 
 /// Returns the size of the unsent replies that a command of `load` can meet, if a real server would lose many keys for them.
@@ -81,7 +100,7 @@ fn evicting_reply_bytes(
         true => 0,
         false => bytes.saturating_sub(after.used_bytes + server?.table_bytes(after.keys)),
     };
-    (replies - free as f64 > LOST_SHARE_MAX * bytes as f64).then_some(replies as u64)
+    displaces_keys(replies, free as f64, bytes).then_some(replies as u64)
 }
 
 fn of_memcached(plan: &Plan, caches: &[Simulated]) -> Option<String> {

@@ -17,8 +17,9 @@ use cachebench_traffic::fates::{KeyFates, SharedFates, When};
 /// The rounds of polls within the usual eviction age, and the shortest and the longest time between two.
 const ROUNDS_PER_AGE: u32 = 8;
 const PERIODS: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(1));
-/// Between two rounds, only the keys that are about to expire are polled.
-const TICKS_PER_ROUND: u32 = 5;
+/// Between two rounds, the keys that are about to expire are polled this often. Those that are evicted after their last poll count as
+/// expired, and if the eviction age is near the TTL, that is a percent of them in each tick.
+const TICK: Duration = Duration::from_millis(20);
 /// More commands at once would delay the requests of the load.
 const BATCH: usize = 50;
 const NAME: &str = "MEMORY USAGE";
@@ -72,11 +73,10 @@ impl Poller {
         }
         for (node, (keys, names)) in self.nodes.iter_mut().zip(&by_node) {
             for (keys, names) in keys.chunks(BATCH).zip(names.chunks(BATCH)) {
-                let commands = Vec::from_iter(
-                    names
-                        .iter()
-                        .map(|name| vec![&b"MEMORY"[..], b"USAGE", name]),
-                );
+                let commands: Vec<_> = names
+                    .iter()
+                    .map(|name| vec![&b"MEMORY"[..], b"USAGE", name])
+                    .collect();
                 let sent = Instant::now();
                 let replies = node.pipeline(&commands, NAME)?;
                 if let Some(Value::Error(text)) = replies
@@ -98,16 +98,16 @@ impl Poller {
         stop: &Receiver<()>,
     ) -> Result<(), TargetError> {
         let since_us = |at: Instant| at.saturating_duration_since(origin).as_micros() as u64;
-        let (mut tick, mut polled_writes) = (PERIODS.0 / TICKS_PER_ROUND, 0);
-        for number in (1..=TICKS_PER_ROUND).cycle() {
-            if stop.recv_timeout(tick) != Err(RecvTimeoutError::Timeout) {
-                break;
-            }
-            let (began, is_round) = (Instant::now(), number == TICKS_PER_ROUND);
-            let due = |fates: &mut KeyFates| match is_round {
-                true => fates.keys_to_poll(since_us(began)),
-                false => {
-                    fates.keys_about_to_expire(since_us(began)..since_us(began + tick * 3 / 2))
+        let mut next_round = Instant::now() + PERIODS.0;
+        let mut polled_writes = 0;
+        while stop.recv_timeout(TICK) == Err(RecvTimeoutError::Timeout) {
+            let began = Instant::now();
+            let is_round = began >= next_round;
+            let due = |fates: &mut KeyFates| {
+                if is_round {
+                    fates.keys_to_poll(since_us(began))
+                } else {
+                    fates.keys_about_to_expire(since_us(began)..since_us(began + TICK * 3 / 2))
                 }
             };
             let Some((keys, writes, age_us)) =
@@ -131,16 +131,15 @@ impl Poller {
                 });
             };
             // Without writes nothing is evicted, so the server is left alone during pauses and phases that only read.
-            match polled_writes == writes {
-                true => tell(began, &keys, &[]),
-                false => self.poll(&keys, &mut tell)?,
+            if polled_writes == writes {
+                tell(began, &keys, &[]);
+            } else {
+                self.poll(&keys, &mut tell)?;
             }
             if is_round {
                 let age = age_us.map_or_else(|| origin.elapsed(), Duration::from_micros);
-                (tick, polled_writes) = (
-                    (age / ROUNDS_PER_AGE).clamp(PERIODS.0, PERIODS.1) / TICKS_PER_ROUND,
-                    writes,
-                );
+                next_round = Instant::now() + (age / ROUNDS_PER_AGE).clamp(PERIODS.0, PERIODS.1);
+                polled_writes = writes;
             }
         }
         Ok(())

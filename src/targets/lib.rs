@@ -104,7 +104,7 @@ pub use guard::output_buffer::BufferAllowance;
 pub use guard::{ADMINISTRATION_BYTES, Demand, readers_max};
 pub use info_sampler::Polled;
 pub use info_sampler::{Watch, Watched};
-pub use key_events::{KeyEventsExt, ObservedSince, PatternOf};
+pub use key_events::{KeyEventsExt, ObservedSince};
 pub use key_list::KeyList;
 pub use key_polls::KeyPolls;
 pub use lease::Reservation;

@@ -120,11 +120,10 @@ fn each_key_has_the_fate_that_a_model_of_exact_lru_gives_it() {
                 .skip(1)
                 .map(|row| row.rsplit(',').nth(1).unwrap()),
         );
-        let wrong = Vec::from_iter(
-            (0..KEYS)
-                .filter(|key| found[*key] != fates[*key])
-                .map(|key| (key, found[key], fates[key])),
-        );
+        let wrong: Vec<_> = (0..KEYS)
+            .filter(|key| found[*key] != fates[*key])
+            .map(|key| (key, found[key], fates[key]))
+            .collect();
         assert_eq!(wrong, [], "{command}");
         assert_eq!(misses.len(), 4);
         for (cause, count) in &misses {

@@ -52,7 +52,10 @@ pub enum MissCause {
 /// The fates of keys, the causes of misses and the eviction ages. Warm-ups count only for the fates.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct FateRecord {
-    /// Sentences that say which figures are missing or come from a sample, and why.
+    /// Sentences that say which figures are unknown, and why.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub gaps: Vec<String>,
+    /// Sentences that say how exact the other figures are.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<String>,
     /// The figures of all keys together.
@@ -78,7 +81,7 @@ impl FateRecord {
     /// A record without figures.
     pub fn unknown(reason: &str) -> Self {
         Self {
-            notes: vec![format!(
+            gaps: vec![format!(
                 "What became of the keys is unknown, because {reason}."
             )],
             ..Self::default()

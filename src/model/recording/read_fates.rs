@@ -61,21 +61,35 @@ impl Recording {
                 .iter()
                 .any(|variant| variant.fates(*group).is_some())
         };
-        let groups = Vec::from_iter((0..count.unwrap_or(0)).map(Some).filter(is_followed));
-        match groups.is_empty() {
-            true => [None].into_iter().filter(is_followed).collect(),
-            false => groups,
+        let groups: Vec<_> = (0..count.unwrap_or(0))
+            .map(Some)
+            .filter(is_followed)
+            .collect();
+        if groups.is_empty() {
+            [None].into_iter().filter(is_followed).collect()
+        } else {
+            groups
         }
     }
 
-    /// What the reader must know about the fates, from the first repetition of each variant.
+    /// Which figures about fates are unknown, and why.
+    pub fn fate_gaps(&self) -> Vec<&str> {
+        self.fate_sentences(|fates| &fates.gaps)
+    }
+
+    /// All that the reader must know about the fates.
     pub fn fate_notes(&self) -> Vec<&str> {
+        [self.fate_gaps(), self.fate_sentences(|fates| &fates.notes)].concat()
+    }
+
+    /// The sentences from the first repetition of each variant.
+    fn fate_sentences(&self, of: fn(&FateRecord) -> &[String]) -> Vec<&str> {
         let firsts = self
             .variants
             .iter()
             .filter_map(|variant| variant.repetitions.first()?.fates.as_ref());
         let mut notes: Vec<&str> = Vec::new();
-        for note in firsts.flat_map(|fates| &fates.notes) {
+        for note in firsts.flat_map(|fates| of(fates)) {
             // Those of variants differ only in their numbers.
             let words = |text: &str| {
                 text.split(|one: char| one.is_ascii_digit())

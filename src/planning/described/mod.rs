@@ -18,8 +18,9 @@ use crate::patterns::PatternRules;
 use cachebench_model::plan::{Plan, Rate, Ttl};
 use cachebench_model::server_memory::ServerVersion;
 use cachebench_model::stats::format;
+use cachebench_simulator::buffered_replies;
 use cachebench_simulator::variants::parameters;
-use cachebench_sizing::fit::described::Described;
+use cachebench_sizing::fit::described::{Described, DescribedPattern};
 use cachebench_sizing::fit::simulation::Simulation;
 use description::Description;
 use simulated::WorkloadSimulator;
@@ -36,6 +37,8 @@ pub(crate) struct Converted {
     /// Some names of the keys of each pattern.
     pub(crate) names: Vec<Vec<u8>>,
     pub(crate) has_rate: bool,
+    /// The phases of the traffic.
+    pub(crate) phases: Vec<usize>,
     /// Whether it reads collections that it never writes.
     pub(crate) has_unknown_sizes: bool,
     /// What must be said before the answer, and what else the user should know.
@@ -43,6 +46,25 @@ pub(crate) struct Converted {
     pub(crate) notes: Vec<String>,
     /// Why the plan is undecided.
     pub(crate) doubts: Vec<String>,
+}
+
+impl Converted {
+    /// Says so if a server with this `maxmemory` would evict many keys for the buffers of replies.
+    pub(crate) fn buffered_replies(&self, plan: &Plan, limit_bytes: u64) -> Option<String> {
+        let patterns = &self.workload.patterns;
+        let keys_bytes: f64 = patterns.iter().map(DescribedPattern::all_bytes).sum();
+        let used_bytes = self.workload.empty_bytes as f64 + keys_bytes;
+        let reply_bytes = reply_bytes(patterns);
+        let mut phases = self.phases.iter().map(|phase| &plan.phases[*phase]);
+        phases.find_map(|phase| buffered_replies(phase, reply_bytes, used_bytes, limit_bytes))
+    }
+}
+
+/// The mean bytes of values that a request asks for.
+fn reply_bytes(patterns: &[DescribedPattern]) -> f64 {
+    let read = |pattern: &DescribedPattern| pattern.reads_per_s() * pattern.network_bytes;
+    let requests_per_s: f64 = patterns.iter().map(DescribedPattern::requests_per_s).sum();
+    patterns.iter().map(read).sum::<f64>() / requests_per_s
 }
 
 /// Returns `None` if no phase reads or writes a key. `given_per_s` is the rate of a closed loop.
@@ -94,6 +116,7 @@ pub(crate) fn convert(
         notes.push(USUAL_PARAMETERS.to_owned());
     }
     let masters = plan.masters_of(None);
+    let empty_bytes = cachebench_simulator::final_empty_bytes(plan, None, server.memory());
     let mut stored = streams.all.iter().filter(|stream| stream.store().is_some());
     Some(Converted {
         workload: Described {
@@ -101,10 +124,11 @@ pub(crate) fn convert(
             seconds: stages.iter().map(stages::seconds).sum(),
             simulation,
             masters,
-            cluster_bytes: cachebench_simulator::topology_bytes(plan, None, server.memory()),
+            empty_bytes,
             miniature: cachebench_simulator::miniature::misses_per_s,
         },
         names,
+        phases: stages[busiest].iter().map(|sender| sender.phase).collect(),
         has_rate: stages[busiest].iter().any(|sender| sender.has_rate),
         has_unknown_sizes: stored.any(|stream| effects.shapes[stream.shape].has_unknown_size),
         caveats: caveats.into_iter().flatten().collect(),

@@ -6,6 +6,7 @@ use super::streams::{Stream, Streams};
 use super::{key_patterns, usage};
 use cachebench_model::plan::{Action, Phase, Plan, Rate};
 use cachebench_model::server_memory::ServerMemory;
+use cachebench_sizing::fit::described::DescribedPattern;
 use cachebench_sizing::model::{Class, Pattern, Shape};
 
 /// So many sizes stand for those of a pattern.
@@ -24,6 +25,8 @@ pub(crate) struct SteadyTraffic {
     pub(crate) per_s: f64,
     pub(crate) has_rate: bool,
     pub(crate) seconds: f64,
+    /// The mean bytes of values that a request asks for.
+    pub(crate) reply_bytes: f64,
     /// For how long earlier phases have sent such traffic, at most at this rate.
     pub(crate) warmed_s: f64,
     /// Whether the workload is about what happens when its traffic changes.
@@ -38,6 +41,22 @@ fn shortest_ttl_s(streams: &Streams) -> f64 {
         .iter()
         .map(|stream| usage::Ttls::of(stream.ttl()));
     ttls.map(|ttls| ttls.mean_s).fold(f64::INFINITY, f64::min)
+}
+
+/// Whether a ramp, another rate or a pause matters. Unless keys expire, a cache has the same hits at any rate, and after any pause.
+fn has_other_pace(description: &Description<'_>, stage: &Stage<'_>, ttl_s: f64) -> bool {
+    let has_other_rate = |other: &Stage<'_>| {
+        description.is_measured(other) && stages::per_s(other) != stages::per_s(stage)
+    };
+    let lets_keys_expire = |phase: &Phase| match phase.action {
+        Action::Pause(length) => length.as_secs_f64() > PAUSE_MAX_TTLS * ttl_s,
+        _ => false,
+    };
+    ttl_s.is_finite() && description.stages.iter().any(has_other_rate)
+        || description.plan.phases.iter().any(lets_keys_expire)
+        || stage
+            .iter()
+            .any(|sender| matches!(sender.load.pace, Rate::Profile(_)))
 }
 
 impl SteadyTraffic {
@@ -75,30 +94,24 @@ impl SteadyTraffic {
             .iter()
             .filter(|other| description.is_measured(other));
         let is_warmed_up = warmed_s > 0.0 && plan.phases.iter().any(|phase| phase.is_warm_up);
-        // Unless keys expire, a cache has the same hits at any rate, and after any pause.
-        let ttl_s = shortest_ttl_s(&streams);
-        let has_other_rate =
-            |other: &Stage<'_>| ttl_s.is_finite() && stages::per_s(other) != stages::per_s(stage);
-        let lets_keys_expire = |phase: &Phase| matches!(phase.action, Action::Pause(length) if length.as_secs_f64() > PAUSE_MAX_TTLS * ttl_s);
-        let changes = measured.any(|other| !is_alike(&other) || has_other_rate(other))
-            || plan.phases.iter().any(lets_keys_expire)
-            || stage
-                .iter()
-                .any(|sender| matches!(sender.load.pace, Rate::Profile(_)))
-            || !is_warmed_up
-                && streams.all.iter().any(|stream| {
-                    stream.is_sequence() && sender.requests <= stream.count() as f64 + 0.5
-                });
+        let is_one_pass = |stream: &Stream| {
+            stream.is_sequence() && sender.requests <= stream.count() as f64 + 0.5
+        };
+        let changes = measured.any(|other| !is_alike(&other))
+            || has_other_pace(&description, stage, shortest_ttl_s(&streams))
+            || !is_warmed_up && streams.all.iter().any(is_one_pass);
+        let described = describe(&mut description, &streams);
         Some(Self {
             spaces: streams
                 .all
                 .iter()
                 .map(|stream| description.effects.shapes[stream.shape].space)
                 .collect(),
-            patterns: streams
-                .all
-                .iter()
-                .map(|stream| pattern(&mut description, stream))
+            reply_bytes: super::reply_bytes(&described),
+            patterns: described
+                .into_iter()
+                .zip(&streams.all)
+                .map(pattern)
                 .collect(),
             phase: sender.phase,
             per_s: sender.per_s,
@@ -157,14 +170,16 @@ fn note_obstacles(streams: &mut Streams, plan: &Plan, stage: &Stage<'_>) {
         .for_each(|(applies, obstacle)| streams.note(applies, obstacle));
 }
 
-fn pattern(description: &mut Description<'_>, stream: &Stream) -> Pattern {
-    let name = description.effects.name(stream.shape, stream.keys.start);
-    let described = key_patterns::pattern(
-        description.plan,
-        &mut description.effects,
-        &[stream],
-        &[name],
-    );
+fn describe(description: &mut Description<'_>, streams: &Streams) -> Vec<DescribedPattern> {
+    let Description { plan, effects, .. } = description;
+    let describe = |stream: &Stream| {
+        let name = effects.name(stream.shape, stream.keys.start);
+        key_patterns::pattern(plan, effects, &[stream], &[name])
+    };
+    streams.all.iter().map(describe).collect()
+}
+
+fn pattern((described, stream): (DescribedPattern, &Stream)) -> Pattern {
     let (bytes, mean) = (&described.key_bytes, |bytes: &[f64]| {
         bytes.iter().sum::<f64>() / bytes.len() as f64
     });
@@ -178,6 +193,7 @@ fn pattern(description: &mut Description<'_>, stream: &Stream) -> Pattern {
         ..Shape::default()
     };
     let mut pattern = Pattern::new(shape, described.usage, described.classes);
+    pattern.part_of_pass = stream.part_of_pass;
     if stream.is_saved && !stream.reads() {
         pattern.is_preloaded = true;
         pattern.classes = pattern

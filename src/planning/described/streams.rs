@@ -5,6 +5,7 @@ use std::ops::Range;
 use super::stages::Sender;
 use cachebench_model::plan::{KeyChoice, KeyDistribution, KeyTraffic, Load, Members, Plan, Ttl};
 use cachebench_simulator::key_effects::{KeyEffect, KeyEffects, space_ranges};
+use cachebench_sizing::model::Pattern;
 
 /// Why the formulas do not hold for the traffic, as the end of a sentence.
 pub(super) type Obstacle = &'static str;
@@ -31,6 +32,8 @@ pub(super) struct Stream {
     pub(super) loaded: f64,
     /// Whether they stay, although this traffic would not store them.
     pub(super) is_saved: bool,
+    /// See [`Pattern::part_of_pass`].
+    pub(super) part_of_pass: [f64; 2],
 }
 
 pub(super) const UNIFORM: Members = Members::Lasting {
@@ -52,6 +55,7 @@ impl Stream {
             first: Vec::new(),
             loaded: 0.0,
             is_saved: false,
+            part_of_pass: Pattern::WHOLE_PASS,
         }
     }
 
@@ -231,29 +235,31 @@ impl Streams {
                     scattered: load.scattered,
                 }
             };
-            for (space, (keys, share)) in self
-                .ranges(plan, load, index)
-                .into_iter()
-                .enumerate()
-                .filter(|(_, (_, share))| *share > 0.0)
-            {
+            let parts = self.parts(plan, load, index).into_iter().enumerate();
+            for (space, part) in parts.filter(|(_, part)| part.share > 0.0) {
                 for effect in effects.of_request(sender.phase, index, space) {
                     let requests = Requests {
                         effect: *effect,
-                        per_s: sender.per_s * operation.share * share * f64::from(operation.keys()),
+                        per_s: sender.per_s
+                            * operation.share
+                            * part.share
+                            * f64::from(operation.keys()),
                     };
                     self.add(if effects.shapes[effect.shape].form.is_constant() {
                         Stream::new(0..1, UNIFORM, requests)
                     } else {
-                        Stream::new(keys.clone(), members.clone(), requests)
+                        Stream {
+                            part_of_pass: part.of_pass,
+                            ..Stream::new(part.keys.clone(), members.clone(), requests)
+                        }
                     });
                 }
             }
         }
     }
 
-    /// For each key space, the keys that the operation with this index draws from it, and their share of its requests.
-    fn ranges(&mut self, plan: &Plan, load: &Load, index: usize) -> Vec<(Range<u64>, f64)> {
+    /// For each key space, the keys that the operation with this index draws from it.
+    fn parts(&mut self, plan: &Plan, load: &Load, index: usize) -> Vec<Part> {
         let operation = &load.operations[index];
         let spaces = space_ranges(plan);
         let is_chosen_by_key = load
@@ -283,10 +289,27 @@ impl Streams {
             _ => parts[space].end.saturating_sub(parts[space].start) as f64,
         };
         let all: f64 = (0..parts.len()).map(weight).sum();
-        (0..parts.len())
-            .map(|space| (parts[space].clone(), weight(space) / all))
-            .collect()
+        let passed =
+            |key: u64| key.saturating_sub(drawn.start) as f64 / (drawn.end - drawn.start) as f64;
+        let part = |(space, keys): (usize, &Range<u64>)| Part {
+            keys: keys.clone(),
+            share: weight(space) / all,
+            of_pass: if spans && !load.scattered {
+                [keys.start, keys.end].map(passed)
+            } else {
+                Pattern::WHOLE_PASS
+            },
+        };
+        parts.iter().enumerate().map(part).collect()
     }
+}
+
+/// The keys that an operation draws from one key space.
+struct Part {
+    keys: Range<u64>,
+    /// Their share of its requests.
+    share: f64,
+    of_pass: [f64; 2],
 }
 
 fn common(keys: &Range<u64>, other: &Range<u64>) -> Range<u64> {

@@ -359,10 +359,7 @@ fn each_of_todays_masters_takes_the_memory_of_an_empty_server() {
             .todays_server
             .unwrap();
         assert_eq!(today.memory, Verdict::NotEnough);
-        assert!(
-            (truth - 0.2..truth + 0.02).contains(&today.hit_ratio.value),
-            "{today:?}"
-        );
+        assert!((today.hit_ratio.value - truth).abs() < 0.02, "{today:?}");
     }
 }
 
@@ -408,4 +405,16 @@ fn a_plan_is_in_doubt_if_a_hash_tag_uses_only_one_master() {
     };
     assert_eq!(doubts("{{shop}}:{i}").len(), 1);
     assert_eq!(doubts("{{shop:{i}}}").len(), 0);
+}
+
+#[test]
+fn a_plan_says_when_the_replies_to_many_clients_would_evict_keys_today() {
+    let warning = |clients: u32, limit_mib: u64| {
+        let yaml = format!(
+            "keys: 20k\nvalues: 1kb\nphases: [ read: {{ keys: uniform, on_miss: set, clients: {clients}, pipeline: 8 }} ]"
+        );
+        converted(&yaml).buffered_replies(&parsed(&yaml), limit_mib << 20)
+    };
+    assert!(warning(100, 10).unwrap().contains("buffers for replies"));
+    assert_eq!([warning(2, 10), warning(100, 40)], [None, None]);
 }

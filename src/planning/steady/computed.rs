@@ -4,6 +4,7 @@ use std::thread;
 
 use super::caches::{Caches, is_about_a_change, state};
 use crate::described::steady_traffic::SteadyTraffic;
+use cachebench_model::ServerMemoryExt as _;
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure, RunMeasure};
 use cachebench_model::plan::modes::Mode;
 use cachebench_model::plan::{Capacity, Expectation, Plan};
@@ -13,7 +14,9 @@ use cachebench_model::recording::records::{
 use cachebench_model::recording::steady_state::Relation;
 use cachebench_model::recording::warning::Warning;
 use cachebench_simulator::miniature::{EXACT, NeverSteady, ROUGH, Steady};
-use cachebench_simulator::{CacheSetting, CacheSize, Policy, SimulateError, steady_caches};
+use cachebench_simulator::{
+    CacheSetting, CacheSize, Policy, SimulateError, buffered_replies, steady_caches,
+};
 use cachebench_workload::POLICY;
 
 /// A curve has so many sizes, each half of the next.
@@ -290,6 +293,7 @@ fn with_effort(caches: Caches<'_>, effort: f64) -> Result<Recording, SimulateErr
             warnings.push(format!("keys expire, so the results depend on the assumed {:.0} requests/s; give the phase a `rate`", traffic.per_s));
         }
     }
+    warnings.extend(replies(caches, &results));
     warnings.dedup();
     (plan.survival, plan.following) = (plan.written_survival(), Default::default());
     plan.survival.probe = false;
@@ -304,6 +308,24 @@ fn with_effort(caches: Caches<'_>, effort: f64) -> Result<Recording, SimulateErr
     });
     recording.warn(warnings);
     Ok(recording)
+}
+
+/// Says so if a real server would evict many keys for the buffers of replies.
+fn replies(caches: Caches<'_>, results: &[(SteadyTraffic, Option<Steady>)]) -> Option<String> {
+    let mut all = caches.settings.iter().zip(results);
+    all.find_map(|(setting, (traffic, steady))| {
+        let CacheSize::Bytes { bytes, server } = setting.size else {
+            return None;
+        };
+        server?.model()?;
+        let phase = &caches.plan.phases[traffic.phase];
+        buffered_replies(
+            phase,
+            traffic.reply_bytes,
+            steady.as_ref()?.used_bytes,
+            bytes,
+        )
+    })
 }
 
 fn check_writes(recording: &Recording) -> Result<(), SimulateError> {

@@ -2,8 +2,10 @@
 
 use super::unsteady::{self, Answered};
 use super::{Caches, auto_warm_up, computed};
+use cachebench_model::ServerMemoryExt as _;
 use cachebench_model::plan::Plan;
 use cachebench_model::recording::steady_state::Relation;
+use cachebench_model::server_memory::ServerMemory;
 use cachebench_simulator::miniature::ROUGH;
 use cachebench_simulator::{CacheSetting, CacheSize, Policy, simulate};
 
@@ -129,4 +131,52 @@ fn an_automatic_warm_up_waits_for_the_counters_of_lfu() {
     auto_warm_up::resolve(&mut plan, &setting("allkeys-lfu", 10_000), None, false);
     let requests = plan.phases[0].load().unwrap().until.count().unwrap();
     assert!(requests >= 20_000 * 60, "{requests}");
+}
+
+fn redis_with(bytes: u64) -> ([CacheSetting; 1], Option<ServerMemory>) {
+    let server = ServerMemory::named("redis-7.0");
+    let setting = CacheSetting {
+        size: CacheSize::Bytes { bytes, server },
+        ..setting("allkeys-lru", 0)[0]
+    };
+    ([setting], server)
+}
+
+/// While the sequence passes the large keys, each write evicts more keys than while it passes the small ones.
+#[test]
+fn a_sequence_passes_one_key_space_after_the_other() {
+    let mix = "operations: { get: 5, set: 4, del: 1 }, keys: sequential, rate: 100/s, for: 30m";
+    let plan = cachebench_workload::parse(&format!(
+        "keys: {{ small: {{ count: 2000, values: 500b }}, large: {{ count: 1000, values: 3kb }} }}
+phases: [ mix: {{ name: warm, warm_up: true, {mix} }}, mix: {{ name: day, {mix} }} ]"
+    ))
+    .unwrap();
+    let (settings, server) = redis_with(3_500_000);
+    let steady = computed::recording(Caches::new(&plan, &settings, server)).unwrap();
+    let full_size = simulate(&plan, &Default::default(), &settings, 1.0, Vec::new()).unwrap();
+    for space in ["small", "large"] {
+        let [found, truth] = [&steady, &full_size].map(|recording| {
+            let reads = recording.variants[0].repetitions[0].phases[1].reads_by_space[space];
+            reads.hits as f64 / (reads.hits + reads.misses) as f64
+        });
+        assert!(
+            (found - truth).abs() < 0.015,
+            "{space}: {found} for {truth}"
+        );
+    }
+}
+
+#[test]
+fn a_steady_state_says_when_the_replies_to_many_clients_would_evict_keys() {
+    let warnings = |clients: u32| {
+        let plan = cachebench_workload::parse(&format!(
+            "keys: 20k\nvalues: 1kb\nphases: [ read: {{ keys: uniform, on_miss: set, clients: {clients}, pipeline: 8 }} ]"
+        ))
+        .unwrap();
+        let (settings, server) = redis_with(10 << 20);
+        let recording = computed::recording(Caches::new(&plan, &settings, server)).unwrap();
+        format!("{:?}", recording.warnings)
+    };
+    assert!(warnings(100).contains("buffers for replies"));
+    assert!(!warnings(2).contains("buffers for replies"));
 }

@@ -85,11 +85,11 @@ fn unreached(
             .lower_bound(variant.record)
             .filter(|bound_s| *bound_s > 0.0)
     };
-    let variants = Vec::from_iter(
-        run.variants
-            .iter()
-            .filter(|variant| bound(variant).is_some()),
-    );
+    let variants: Vec<_> = run
+        .variants
+        .iter()
+        .filter(|variant| bound(variant).is_some())
+        .collect();
     let bound_s = variants
         .iter()
         .filter_map(|variant| bound(variant))
@@ -123,10 +123,9 @@ fn unreached(
 pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
     let is_asked = run.plan.asks_for_fates();
     if is_asked {
-        let notes = run.recording.fate_notes().into_iter();
-        notes
-            .filter(|note| note.contains(" unknown, because "))
-            .for_each(|note| draft.say(note.to_owned()));
+        for gap in run.recording.fate_gaps() {
+            draft.say(gap.to_owned());
+        }
         draft.add(lever(run));
     } else if draft.topic == Topic::Survival {
         draft.say(expired(run));
@@ -145,14 +144,14 @@ fn expired(run: &Run<'_>) -> Option<String> {
         let fates = all.find(|fates| fates.keys.share(Fate::Expired) >= Some(NOTABLE))?;
         Some(group.map(|_| quoted(&fates.name)))
     };
-    let groups = Vec::from_iter(
-        run.recording
-            .followed_groups()
-            .into_iter()
-            .filter_map(has_expired)
-            .take(LISTED_MAX),
-    );
-    let names = Vec::from_iter(groups.iter().flatten());
+    let groups: Vec<_> = run
+        .recording
+        .followed_groups()
+        .into_iter()
+        .filter_map(has_expired)
+        .take(LISTED_MAX)
+        .collect();
+    let names: Vec<_> = groups.iter().flatten().collect();
     let keys = if names.is_empty() {
         "keys".to_owned()
     } else {

@@ -7,14 +7,14 @@ use cachebench_loadgen::follower::unclear_command;
 use cachebench_model::plan::Plan;
 use cachebench_model::recording::fates::FateRecord;
 use cachebench_model::recording::records::Repetition;
-use cachebench_targets::{KeyEventsExt as _, KeyPolls, ObservedSince, PatternOf, RunningTarget};
+use cachebench_targets::{KeyEventsExt as _, KeyPolls, ObservedSince, RunningTarget};
 use cachebench_traces::Traces;
 use cachebench_traces::key_pattern::matching::{classifier, followed_patterns};
-use cachebench_traffic::fates::{Ending, KeyFates, SharedFates, Sight};
+use cachebench_traffic::fates::{Ending, KeyFates, PatternOf, SharedFates, Sight};
 
-/// Servers read their clocks once for many commands. memcached counts whole seconds.
-const TTL_ERROR_US: u64 = 1000;
-const TTL_ERROR_OF_MEMCACHED_US: u64 = 1_000_000;
+/// The resolution of a server's TTLs. A key can expire so much earlier than its command says.
+const TTL_RESOLUTION_US: u64 = 1000;
+const TTL_RESOLUTION_OF_MEMCACHED_US: u64 = 1_000_000;
 
 #[derive(Debug, Default)]
 pub(crate) enum Following {
@@ -109,9 +109,9 @@ impl Following {
         }
         let mut fates = KeyFates::new(plan, Sight::Inferred, Vec::new());
         fates.ttl_error_us = if plan.is_on_memcached() {
-            TTL_ERROR_OF_MEMCACHED_US
+            TTL_RESOLUTION_OF_MEMCACHED_US
         } else {
-            TTL_ERROR_US
+            TTL_RESOLUTION_US
         };
         let fates = SharedFates::new(fates);
         let polls = if plan.is_on_memcached() {
@@ -227,10 +227,10 @@ fn failed(error: &cachebench_targets::TargetError) -> String {
 
 /// Gives the pattern of a key of a trace, by the name that it has on the server.
 fn pattern_of(plan: &Plan, patterns: &[String]) -> PatternOf {
-    let prefixes = Vec::from_iter(
-        plan.loads()
-            .filter_map(|load| Some(load.recorded.as_ref()?.prefix.clone())),
-    );
+    let prefixes: Vec<_> = plan
+        .loads()
+        .filter_map(|load| Some(load.recorded.as_ref()?.prefix.clone()))
+        .collect();
     let of_name = classifier(patterns);
     Box::new(move |name| {
         of_name(

@@ -18,6 +18,8 @@ pub(super) struct Requests {
     pub(super) class_of: Vec<u32>,
     /// For each class, its requests so far.
     turns: Vec<u64>,
+    /// The classes whose keys come in a sequence.
+    sequences: Vec<usize>,
     pub(super) sent: u64,
     pub(super) per_s: f64,
     /// The milliseconds of the cache in a second of the traffic.
@@ -34,8 +36,10 @@ impl Requests {
         staggered_s: f64,
     ) -> Self {
         let rates: Vec<_> = classes.iter().map(ScaledClass::events_per_s).collect();
+        let is_sequence = |place: &usize| classes[*place].usage.sequence_jitter.is_some();
         Self {
             turns: vec![0; classes.len()],
+            sequences: (0..classes.len()).filter(is_sequence).collect(),
             classes,
             sizes,
             picks: Alias::new(&rates),
@@ -62,7 +66,7 @@ impl Requests {
     /// Sends `count` touches, and adds the real misses that they stand for to those of their patterns.
     pub(super) fn send(&mut self, cache: &mut SimulatedCache, count: u64, misses: &mut [f64]) {
         for _ in 0..count {
-            let place = self.picks.draw(&mut self.random);
+            let place = self.next_class();
             let (touch, reads) = self.touch(place);
             let class = &self.classes[place];
             cache.advance_to(touch.at_ms);
@@ -74,6 +78,20 @@ impl Requests {
         }
     }
 
+    /// A sequence passes one key space after the other. If their keys differ in size, the eviction age rises and falls within a pass.
+    #[inline]
+    fn next_class(&mut self) -> usize {
+        let drawn = self.picks.draw(&mut self.random);
+        if self.classes[drawn].usage.sequence_jitter.is_none() {
+            return drawn;
+        }
+        let due_s = |place: usize| self.classes[place].due_s(self.turns[place]);
+        let sequences = self.sequences.iter().copied();
+        sequences
+            .min_by(|a, b| due_s(*a).total_cmp(&due_s(*b)))
+            .unwrap_or(drawn)
+    }
+
     /// Also returns the chance that the touch reads.
     #[inline]
     fn touch(&mut self, place: usize) -> (Touch, f64) {
@@ -81,11 +99,11 @@ impl Requests {
         let is_new = self.happens(
             class.deaths_per_s / (class.deaths_per_s + class.touches_per_s * (1.0 + usage.deletes)),
         );
-        self.turns[place] += 1;
         let member = match usage.sequence_jitter {
             Some(_) => self.turns[place] % class.keys as u64,
             None => (self.unit() * class.keys) as u64,
         };
+        self.turns[place] += 1;
         let next = self.class_of.len() as u32;
         let key = self.numbers.entry((place as u32, member)).or_insert(next);
         if is_new || *key == next {

@@ -20,6 +20,7 @@ pub(super) struct ScaledClass {
     pub(super) class: Class,
     pub(super) weight: f64,
     pub(super) usage: Usage,
+    part_of_pass: [f64; 2],
     /// What the real class has beyond these keys with their weight, by the formulas.
     pub(super) more_keys: f64,
     pub(super) more_misses_per_s: f64,
@@ -29,6 +30,14 @@ impl ScaledClass {
     pub(super) fn events_per_s(&self) -> f64 {
         self.class.keys
             * (self.class.deaths_per_s + self.class.touches_per_s * (1.0 + self.usage.deletes))
+    }
+
+    /// When a sequence is due to send the request with this number.
+    pub(super) fn due_s(&self, turn: u64) -> f64 {
+        let [start, end] = self.part_of_pass;
+        let passes = turn as f64 / self.class.keys;
+        let pass_s = self.class.keys / self.events_per_s();
+        (passes.floor() + start + passes.fract() * (end - start)) * pass_s
     }
 }
 
@@ -91,14 +100,15 @@ impl Scale {
             pattern
                 .classes
                 .iter()
-                .map(move |class| (place, *class, pattern.usage))
+                .map(move |class| (place, *class, pattern))
         });
         all.filter(|(_, class, _)| class.all_touches_per_s() > 0.0)
-            .map(|(place, class, usage)| self.class(place, class, usage))
+            .map(|(place, class, pattern)| self.class(place, class, pattern))
             .collect()
     }
 
-    fn class(&self, pattern: usize, real: Class, real_usage: Usage) -> ScaledClass {
+    fn class(&self, place: usize, real: Class, pattern: &Pattern) -> ScaledClass {
+        let real_usage = pattern.usage;
         let slower = (self.shortest_ttl_s / real_usage.ttl_s).max(1.0);
         let usage = Usage {
             ttl_s: real_usage.ttl_s * slower,
@@ -124,10 +134,11 @@ impl Scale {
         let [truth, own] = [(real, real_usage), (class, usage)]
             .map(|(class, usage)| class.keys_and_misses(usage, self.age_s));
         ScaledClass {
-            pattern,
+            pattern: place,
             class,
             weight,
             usage,
+            part_of_pass: pattern.part_of_pass,
             more_keys: truth[0] - weight * own[0],
             more_misses_per_s: truth[1] - weight * own[1],
         }

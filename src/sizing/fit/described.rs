@@ -33,9 +33,9 @@ pub struct Described {
     pub seconds: f64,
     pub simulation: Option<Simulation>,
     pub miniature: Miniature,
-    /// The number of today's masters, and the memory that cluster mode takes on all of them.
+    /// The number of today's masters, and their memory without keys, with the workload's clients.
     pub masters: u64,
-    pub cluster_bytes: u64,
+    pub empty_bytes: u64,
 }
 
 #[derive(Debug, Clone)]
@@ -67,7 +67,14 @@ impl DescribedPattern {
         self.sum(|class| class.reads_per_s(self.usage))
     }
 
-    fn requests_per_s(&self) -> f64 {
+    /// The memory of the keys if none is evicted, without the hash tables.
+    pub fn all_bytes(&self) -> f64 {
+        let keys = self.sum(|class| class.keys_and_misses(self.usage, 30.0 * DAY_S)[0]);
+        let mean_bytes = self.key_bytes.iter().sum::<f64>() / self.key_bytes.len() as f64;
+        keys.max(self.saved_keys as f64) * mean_bytes
+    }
+
+    pub fn requests_per_s(&self) -> f64 {
         self.sum(|class| {
             class.all_touches_per_s() + class.keys * class.touches_per_s * self.plain_deletes
         })
@@ -203,7 +210,7 @@ impl Fitted {
         };
         let keys = workload.sum(stored).max(1.0);
         let all = workload.patterns.iter();
-        let patterns = Vec::from_iter(all.map(|pattern| pattern.fitted(sources, keys)));
+        let patterns: Vec<_> = all.map(|pattern| pattern.fitted(sources, keys)).collect();
         let bytes = workload
             .patterns
             .iter()
@@ -253,7 +260,7 @@ impl Fitted {
             counted_misses: None,
             disagreement: None,
             masters: workload.masters as f64,
-            cluster_bytes: workload.cluster_bytes as f64,
+            stated_empty_bytes: Some(workload.empty_bytes as f64),
         };
         fitted.spread_constant_traffic();
         fitted

@@ -131,8 +131,8 @@ pub(crate) struct Fitted {
     /// Present if the model must not be used.
     pub(crate) disagreement: Option<Disagreement>,
     pub(crate) masters: f64,
-    /// The memory that cluster mode takes on all of today's masters, unless `other_bytes` includes it.
-    pub(crate) cluster_bytes: f64,
+    /// The memory of all of today's masters without keys, if a workload describes them.
+    pub(crate) stated_empty_bytes: Option<f64>,
 }
 
 impl Fitted {
@@ -223,7 +223,7 @@ impl Fitted {
             }),
             policy: sources.policy(),
             maxmemory_bytes: sources.maxmemory_bytes(),
-            cluster_bytes: 0.0,
+            stated_empty_bytes: None,
             reading,
             is_steady: reader.log.is_some_and(|log| log.is_steady),
             is_described: false,

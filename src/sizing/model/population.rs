@@ -35,9 +35,13 @@ pub struct Pattern {
     pub constant_per_s: f64,
     /// The part of [`Model::other_misses_per_s`] that asks for keys with this name.
     pub other_misses_per_s: f64,
+    /// For keys in a sequence, the shares of a pass at which it reaches the first of them and leaves the last.
+    pub part_of_pass: [f64; 2],
 }
 
 impl Pattern {
+    pub const WHOLE_PASS: [f64; 2] = [0.0, 1.0];
+
     /// Keys without a name, for which only their traffic matters.
     pub fn new(shape: Shape, usage: Usage, classes: Vec<Class>) -> Self {
         Self {
@@ -50,6 +54,7 @@ impl Pattern {
             classes,
             constant_per_s: 0.0,
             other_misses_per_s: 0.0,
+            part_of_pass: Self::WHOLE_PASS,
         }
     }
 

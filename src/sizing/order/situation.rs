@@ -12,7 +12,7 @@ use crate::predict::forecast::{Forecast, Scenario};
 use crate::predict::predictor::Predictor;
 
 /// The connections of a node, if no source shows what they take.
-const CLIENTS: u64 = 10;
+pub(super) const CLIENTS: u64 = 10;
 /// Two amounts of memory or two loads of the database are alike if they differ by less than this factor.
 pub(crate) const ALIKE: f64 = 1.05;
 

@@ -2,7 +2,7 @@
 
 use super::margin::cautious;
 use super::orders::NODE_REQUESTS_PER_S;
-use super::situation::{ALIKE, Outcome, Situation};
+use super::situation::{ALIKE, CLIENTS, Outcome, Situation};
 use crate::answer::{Estimate, Goal};
 use crate::details::{TodaysServer, Verdict};
 use crate::miss_curve::hits;
@@ -41,7 +41,13 @@ impl Situation<'_> {
             Some(full) => full,
             None if maxmemory_bytes == 0 => f64::INFINITY,
             None => {
-                maxmemory_bytes as f64 - sale.server_bytes * fitted.masters - fitted.cluster_bytes
+                let buffers = self.predictor.buffer_room(outcome.scenario(), CLIENTS);
+                let empty = fitted
+                    .stated_empty_bytes
+                    .map_or(sale.server_bytes * fitted.masters, |stated| {
+                        stated + buffers * fitted.masters
+                    });
+                maxmemory_bytes as f64 - empty
             }
         };
         let (point, holds_keys) = (sale.curve.at(bytes), bytes >= sale.least_bytes);

@@ -199,6 +199,7 @@ impl Predictor {
             is_preloaded: pattern.fixed.is_some(),
             constant_per_s: pattern.constant_per_s * self.fitted.today.busier,
             other_misses_per_s: 0.0,
+            part_of_pass: Pattern::WHOLE_PASS,
             classes: classes
                 .iter()
                 .map(|class| Class {

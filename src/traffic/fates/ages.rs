@@ -46,9 +46,10 @@ impl Spells {
         }
         self.weight_max = self.weight_max.max(weight);
         self.bins[from].entered += weight;
-        match is_evicted {
-            true => self.bins[to].evicted += weight,
-            false => self.bins[to].censored += weight,
+        if is_evicted {
+            self.bins[to].evicted += weight;
+        } else {
+            self.bins[to].censored += weight;
         }
     }
 

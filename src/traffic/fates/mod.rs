@@ -4,6 +4,7 @@
 //! have been evicted, and polls of a sample tell when. Times are microseconds since the start of the repetition.
 
 mod ages;
+mod listener;
 mod places;
 mod record;
 #[cfg(test)]
@@ -16,6 +17,7 @@ use ages::Spells;
 use cachebench_model::limits::{FOLLOWED_KEYS, FOLLOWED_TRACE_KEYS};
 use cachebench_model::plan::Plan;
 use cachebench_model::recording::fates::{Fate, MissCause, MissCounts};
+pub use listener::{Executed, Listener, PatternOf};
 use places::Places;
 pub use record::Ending;
 
@@ -236,7 +238,9 @@ impl KeyFates {
 
     fn leave(&mut self, slot: usize, fate: Fate, cause: MissCause, at_us: u64) {
         let own = &mut self.keys[slot];
-        (own.fate, own.cause, own.seen_us) = (Some(fate), Some(cause), at_us);
+        own.fate = Some(fate);
+        own.cause = Some(cause);
+        own.seen_us = at_us;
     }
 
     /// If the time at which the key goes becomes known, the number of followed keys that it stands for.
@@ -310,15 +314,18 @@ impl KeyFates {
         let Some(slot) = self.slot(key, now_us) else {
             return;
         };
-        match self.keys[slot].is_present() {
-            true => self.censor(slot, now_us),
-            false => self.keys[slot].deadline_us = 0,
+        if self.keys[slot].is_present() {
+            self.censor(slot, now_us);
+        } else {
+            self.keys[slot].deadline_us = 0;
         }
         let is_polled = self.sight == Sight::Inferred && self.watched(slot).is_some();
         let own = &mut self.keys[slot];
         own.is_doubtful = own.deletes > 0 || when.sent_us < own.deleted_us;
-        (own.fate, own.used_us, own.seen_us, own.has_lapsed) =
-            (Some(Fate::Present), now_us, now_us, false);
+        own.fate = Some(Fate::Present);
+        own.used_us = now_us;
+        own.seen_us = now_us;
+        own.has_lapsed = false;
         if is_polled && !std::mem::replace(&mut own.is_listed, true) {
             self.segments[usize::from(own.segment)].polled.push(key);
         }

@@ -49,8 +49,10 @@ impl Places {
         let of_groups = groups
             .iter()
             .flat_map(|group| [group.keys.start, group.keys.end]);
-        let mut bounds =
-            Vec::from_iter(of_groups.chain([0, count]).filter(|bound| *bound <= count));
+        let mut bounds: Vec<_> = of_groups
+            .chain([0, count])
+            .filter(|bound| *bound <= count)
+            .collect();
         bounds.sort_unstable();
         bounds.dedup();
         let each = if count <= most {
@@ -104,7 +106,9 @@ mod tests {
             keys: 0..40,
         };
         let places = Places::new(10_040, &[hot], 200);
-        let followed = Vec::from_iter((0..10_040).filter_map(|key| Some((key, places.slot(key)?))));
+        let followed: Vec<_> = (0..10_040)
+            .filter_map(|key| Some((key, places.slot(key)?)))
+            .collect();
         assert_eq!(followed.iter().filter(|(key, _)| *key < 40).count(), 40);
         assert_eq!(followed.len(), 140);
         assert_eq!(

@@ -246,15 +246,19 @@ impl KeyFates {
                 .take_if(|_| is_short || ending.without_polls.is_some());
         }
         let within = format::seconds(within_s);
-        record.notes.extend(match &ending.without_polls {
+        record.gaps.extend(match &ending.without_polls {
             Some(_) if ending.evicted_keys == Some(0) => Some("The eviction age is unknown, because the server evicted nothing.".to_owned()),
             Some(reason) => Some(format!("When keys were evicted is unknown, because {reason}.")),
             None if is_too_short => Some(format!(
                 "Some eviction ages are unknown, because keys were evicted sooner than polls about {within} apart can tell; lower the \
                  `rate`, or use the embedded server."
             )),
-            None => (self.inferred.dated > 0)
-                .then(|| format!("The times of evictions come from polls of a sample of the keys, about {within} apart.")),
+            None => None,
         });
+        if record.gaps.is_empty() && self.inferred.dated > 0 {
+            record.notes.push(format!(
+                "The times of evictions come from polls of a sample of the keys, about {within} apart."
+            ));
+        }
     }
 }

@@ -164,5 +164,5 @@ fn polls_of_a_sample_tell_evicted_keys_from_expired_ones() {
         },
     );
     assert_eq!(unexplained.all.keys, FateCounts::default());
-    assert!(unexplained.notes[0].contains("only 3 evictions"));
+    assert!(unexplained.gaps[0].contains("only 3 evictions"));
 }

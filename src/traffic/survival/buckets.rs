@@ -73,12 +73,11 @@ mod tests {
             })
             .collect();
         let from_top = buckets_from_top(keys.iter().copied(), 10_000);
-        let ends = Vec::from_iter(
-            from_top
-                .iter()
-                .take(7)
-                .map(|bucket| (bucket.to, bucket.present)),
-        );
+        let ends: Vec<_> = from_top
+            .iter()
+            .take(7)
+            .map(|bucket| (bucket.to, bucket.present))
+            .collect();
         assert_eq!(
             ends,
             [

@@ -323,7 +323,7 @@ mod tests {
 
     #[test]
     fn exact_lru_does_not_keep_expired_keys() {
-        let present = Vec::from_iter((0..10).map(|key| Some((4..8).contains(&key))));
+        let present: Vec<_> = (0..10).map(|key| Some((4..8).contains(&key))).collect();
         let record = score_with_expiry(&accesses(), &present, &[], &|key| !(2..8).contains(&key));
         assert!((record.fidelity - 1.0).abs() < f64::EPSILON);
         assert_eq!(record.by_last_access[0].to, 6);

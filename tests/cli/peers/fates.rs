@@ -83,7 +83,7 @@ fn inferred_fates_agree_with_keyspace_notifications() {
             "{causes:?} {metrics}"
         );
         for space in ["pages", "tokens"] {
-            let own = Vec::from_iter(last.iter().filter(|(key, _)| key.contains(space)));
+            let own: Vec<_> = last.iter().filter(|(key, _)| key.contains(space)).collect();
             let evicted = own.iter().filter(|(_, event)| *event == "evicted").count() as f64
                 / own.len() as f64;
             assert!(

@@ -154,7 +154,10 @@ fn a_frozen_master_is_left_before_any_request_times_out() {
         .unwrap();
     wait_for_load(&mut run, &nodes[1]);
     nodes[1].signal(rustix::process::Signal::STOP);
-    wait_for_load(&mut run, &nodes[4]);
+    // The other masters refuse requests until each of them has heard of the failover.
+    for master in [4, 0, 2] {
+        wait_for_load(&mut run, &nodes[master]);
+    }
     nodes[1].kill();
     let (events, report) = stop(run, &place);
     assert!(events[0].recovery_s().is_some(), "{events:?}");
