@@ -1,5 +1,8 @@
 //! Simulates traffic for which `plan` has no formula, and measures the keys of each pattern in the second half of its last phases.
 
+use std::sync::mpsc;
+use std::thread;
+
 use super::accesses::Classify;
 use super::cache::SimulatedCache;
 use super::executor::{Change, Executor, Holder};
@@ -20,6 +23,7 @@ use cachebench_traces::Traces;
 const BYTES_MAX: u64 = 2 << 30;
 /// How often the memory is checked for a peak. A prime number does not fall into step with waves of expiry.
 const PEAK_CHECKS: f64 = 61.0;
+const CHUNKS_AHEAD: usize = 8;
 
 /// A plan whose phases from `first_measured` on run together for `seconds`.
 pub struct LongRun<'a> {
@@ -95,25 +99,23 @@ impl LongRun<'_> {
 
     fn request_whole_keys(&self, caches: &mut [Measured], sizes: ValueSizes) -> Option<()> {
         let traces = Traces::default();
-        let mut chunk = Vec::new();
         let mut requests = PlanRequests::new(self.plan, &traces, sizes);
-        (requests.sampling, requests.expiry) = (KeySampling::new(self.share), None);
+        requests.sampling = KeySampling::new(self.share);
+        requests.expiry = None;
         requests.classify(Some(self.pattern_of));
-        // Without gaps between their numbers, the sampled keys need little memory.
-        let mut numbers = foldhash::HashMap::default();
-        while let Some(phase) = requests.next_turn().ok()? {
-            while requests.read(&mut chunk).is_ok() && !chunk.is_empty() {
-                for request in &mut chunk {
-                    let next = numbers.len() as u32;
-                    request.key = *numbers.entry(request.key).or_insert(next);
-                }
-                for cache in &mut *caches {
-                    cache.halfway_ms = self.halfway_ms(phase, requests.began_ms());
-                    chunk.iter().for_each(|request| cache.process(request));
+        // Drawing the requests for all keys takes about as long as simulating those for the sample.
+        thread::scope(|scope| {
+            let (sender, chunks) = mpsc::sync_channel(CHUNKS_AHEAD);
+            scope.spawn(|| process(caches, chunks));
+            while let Some(phase) = requests.next_turn().ok()? {
+                let mut chunk = Vec::new();
+                while requests.read(&mut chunk).is_ok() && !chunk.is_empty() {
+                    let halfway_ms = self.halfway_ms(phase, requests.began_ms());
+                    sender.send((halfway_ms, std::mem::take(&mut chunk))).ok()?;
                 }
             }
-        }
-        Some(())
+            Some(())
+        })
     }
 
     fn execute(&self, caches: &mut [Measured], sizes: ValueSizes) -> Option<()> {
@@ -146,6 +148,22 @@ impl LongRun<'_> {
             }
         }
         Some(())
+    }
+}
+
+/// Each of the `chunks` comes with the time at which the second half of its phase begins.
+fn process(caches: &mut [Measured], chunks: mpsc::Receiver<(u64, Vec<Request>)>) {
+    // Without gaps between their numbers, the sampled keys need little memory.
+    let mut numbers = foldhash::HashMap::default();
+    for (halfway_ms, mut chunk) in chunks {
+        for request in &mut chunk {
+            let next = numbers.len() as u32;
+            request.key = *numbers.entry(request.key).or_insert(next);
+        }
+        for cache in &mut *caches {
+            cache.halfway_ms = halfway_ms;
+            chunk.iter().for_each(|request| cache.process(request));
+        }
     }
 }
 
