@@ -9,6 +9,8 @@ mod buckets;
 pub mod last_access;
 mod released;
 
+use std::cmp::Reverse;
+
 use crate::rng::derive;
 use crate::survival::last_access::KeyAccess;
 use cachebench_model::plan::Group;
@@ -67,7 +69,7 @@ pub fn score_with_expiry(
         .count();
     let fidelity = (kept_by_lru + usize::from(survivors == 0)) as f64 / survivors.max(1) as f64;
     let by_last_access = buckets(latest_first(), competitors);
-    let ranks = by_last.ranks(&accesses[..count]);
+    let last_access_ranks = pack_numbers(by_last.ranks(&accesses[..count]));
     let unread = accesses.iter().zip(present);
     let unread = unread.filter(|(touch, present)| touch.written && present.is_none());
     let of_group = |group: &Group| {
@@ -88,7 +90,7 @@ pub fn score_with_expiry(
         by_popularity,
         present_bits: pack_bits(keys().map(|key| key.present)),
         written_bits: pack_bits(keys().map(|key| key.touch.written)),
-        last_access_ranks: pack_numbers(ranks),
+        last_access_ranks,
         touches: pack_numbers(keys().map(|key| key.touch.count)),
     }
 }
@@ -125,38 +127,42 @@ impl Key {
     }
 }
 
-/// Keys in sorted order. Each has the two halves of its inverted measure and its number, which take less room than a pair would.
-struct Order(Vec<[u32; 3]>);
+/// Keys in sorted order. Each has a word for scratch and its number, so that ten million keys need no more than 80 MB.
+struct Order(Vec<[u32; 2]>);
 
 impl Order {
     /// The position of each key, or [`NEVER`] if it was not accessed.
-    fn ranks(self, accesses: &[KeyAccess]) -> Vec<u32> {
-        let mut ranks = vec![NEVER; accesses.len()];
-        for (number, rank) in self
-            .numbers()
-            .zip(0..NEVER)
-            .filter(|(number, _)| accesses[*number].last > 0)
-        {
-            ranks[number] = rank;
+    fn ranks(self, accesses: &[KeyAccess]) -> impl Iterator<Item = u32> + use<> {
+        let mut entries = self.0;
+        let sorted = entries.len();
+        entries.resize(accesses.len(), [NEVER, 0]);
+        entries.iter_mut().for_each(|[rank, _]| *rank = NEVER);
+        for (place, rank) in (0..sorted).zip(0..NEVER) {
+            let number = entries[place][1] as usize;
+            if accesses[number].last > 0 {
+                entries[number][0] = rank;
+            }
         }
-        ranks
+        entries.into_iter().map(|[rank, _]| rank)
     }
 
     fn numbers(&self) -> impl Iterator<Item = usize> {
-        self.0.iter().map(|[.., number]| *number as usize)
+        self.0.iter().map(|[_, number]| *number as usize)
     }
 }
 
 /// Sorts the keys that have a `measure`, the highest first. Keys with the same measure keep their order.
 fn descending(count: usize, measure: impl Fn(usize) -> Option<u64>) -> Order {
-    let entry = |number: usize| {
-        measure(number).map(|measure| [(!measure >> 32) as u32, !measure as u32, number as u32])
-    };
+    // The highest 32 bits decide nearly all comparisons.
+    let highest = (0..count).filter_map(&measure).max().unwrap_or(0);
+    let shift = (u64::BITS - highest.leading_zeros()).saturating_sub(u32::BITS);
+    let entry = |number: usize| Some([!((measure(number)? >> shift) as u32), number as u32]);
     let mut entries = Vec::with_capacity(count);
     entries.extend((0..count).filter_map(entry));
-    entries.sort_unstable_by_key(|[high, low, number]| {
-        (u64::from(*high) << 32 | u64::from(*low), *number)
-    });
+    entries.sort_unstable_by_key(|[high, number]| u64::from(*high) << 32 | u64::from(*number));
+    for ties in entries.chunk_by_mut(|one, other| one[0] == other[0]) {
+        ties.sort_unstable_by_key(|[_, number]| (Reverse(measure(*number as usize)), *number));
+    }
     Order(entries)
 }
 
@@ -210,6 +216,20 @@ mod tests {
             name: name.to_owned(),
             keys,
         }
+    }
+
+    #[test]
+    fn measures_that_differ_only_in_their_lowest_bits_are_sorted_too() {
+        let measures = [
+            Some(5),
+            Some(1 << 50),
+            None,
+            Some(7),
+            Some((1 << 50) + 1),
+            Some(5),
+        ];
+        let order = descending(measures.len(), |number| measures[number]);
+        assert_eq!(order.numbers().collect::<Vec<_>>(), [4, 1, 3, 0, 5]);
     }
 
     #[test]
