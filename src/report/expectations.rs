@@ -6,7 +6,9 @@ use cachebench_model::plan::Unit;
 use cachebench_model::plan::metric::{AnyMetric, RunMeasure, Topic};
 use cachebench_model::plan::{Comparison, Expectation};
 use cachebench_model::recording::merge::leaves_out;
-use cachebench_model::recording::records::{Outcome, Recording, Verdict};
+use cachebench_model::recording::metric::Selector;
+use cachebench_model::recording::records::{Outcome, Recording, VariantRecord, Verdict};
+use cachebench_model::stats::format;
 use cachebench_verdicts::gate::expectations::{has_missed_goal, holds, open_range};
 use cachebench_verdicts::gate::{batched_latency, failed_latency};
 
@@ -178,10 +180,37 @@ fn why_not_measured(
     let phase = phase.and_then(|index| recording.plan.phases.get(index));
     let mut variants = recording.variants.iter();
     let variant = variants.find(|variant| variant.label == verdict.variant);
+    let of_fates = expectation
+        .zip(variant)
+        .and_then(|(expectation, variant)| why_no_fate(recording, expectation, variant));
+    if let Some(why) = of_fates {
+        return why;
+    }
     match phase.zip(variant) {
         None => "for example because the run ended early or no request succeeded".to_owned(),
         Some((phase, variant)) => format!("because {}", variant.why_no_recovery(&phase.name)),
     }
+}
+
+/// Returns `None` if `expectation` has no metric of fates that lacks a value.
+fn why_no_fate(
+    recording: &Recording,
+    expectation: &Expectation,
+    variant: &VariantRecord,
+) -> Option<String> {
+    let lacking = expectation
+        .metrics()
+        .filter(|metric| metric.definition().topic == Topic::Fate)
+        .filter_map(|metric| Selector::of(&recording.plan, metric))
+        .find(|selector| selector.value(variant).is_none())?;
+    if let Some(bound_s) = lacking.lower_bound(variant) {
+        return Some(format!(
+            "because the run shows only that it is above {}; let the keys stay idle for longer",
+            format::seconds(bound_s)
+        ));
+    }
+    let has_gaps = !recording.fate_gaps().is_empty();
+    has_gaps.then(|| "because this run cannot tell what became of the keys".to_owned())
 }
 
 /// Returns the index of the phase if `expectation` is about the metric `recovery` of a phase.

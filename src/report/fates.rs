@@ -1,12 +1,19 @@
 //! What became of each group of keys, after which idle time its keys were evicted, and why reads missed them.
 
-use super::document::{Cell, Column, Section, TableOf, brief, either, prose};
+use super::document::{Cell, Column, Section, TableOf, prose};
+use cachebench_model::plan::Plan;
 use cachebench_model::recording::fates::{EvictionAge, Fate, GroupFates, MissCause};
 use cachebench_model::recording::records::Recording;
 use cachebench_model::stats::format;
+use cachebench_workload::has_times;
 
 const CAPTION: &str = "What had become of the written keys at the end. Eviction age: the idle time by which half of the keys are \
     evicted. A miss counts as expired if the TTL had ended, even if the key was evicted before, because more memory would not have kept it.";
+
+const ASSUMED_TIMES: &str = "The eviction ages are times of the virtual clock, which advances at an assumed `nominal_rate`.";
+
+/// A variant and a group of its keys.
+type Row<'a> = (&'a str, GroupFates);
 
 pub fn section(recording: &Recording) -> Section {
     let groups = recording.followed_groups();
@@ -15,17 +22,28 @@ pub fn section(recording: &Recording) -> Section {
             .iter()
             .filter_map(|group| Some((variant.label.as_str(), variant.fates(*group)?)))
     });
-    let rows: Vec<(&str, GroupFates)> = rows.collect();
-    let notes = recording.fate_notes().join(" ");
+    let rows: Vec<Row<'_>> = rows.collect();
+    let mut notes = recording.fate_notes();
+    if !rows.is_empty() && has_assumed_times(&recording.plan) {
+        notes.push(ASSUMED_TIMES);
+    }
+    let notes = notes.join(" ");
     if rows.is_empty() && notes.is_empty() {
         return Section::default();
     }
+    let is_compared = recording.variants.len() > 1;
     let is_asked = recording.plan.asks_for_fates();
     let mut section = Section::new("Fates of the keys");
     if !rows.is_empty() {
-        section = section
-            .caption(CAPTION)
-            .with(table(&rows, recording.variants.len() > 1));
+        section = section.caption(CAPTION).with(fates(&rows, is_compared));
+    }
+    let missing: Vec<_> = rows
+        .iter()
+        .filter(|row| row.1.misses.total() > 0)
+        .cloned()
+        .collect();
+    if !missing.is_empty() {
+        section = section.with(misses(&missing, is_compared));
     }
     if !notes.is_empty() {
         section = section.with(prose(&notes));
@@ -37,17 +55,28 @@ pub fn section(recording: &Recording) -> Section {
     }
 }
 
-fn table<'a>(
-    rows: &'a [(&'a str, GroupFates)],
-    is_compared: bool,
-) -> TableOf<&'a (&'a str, GroupFates)> {
-    let share = |share: Option<f64>| Cell::or_missing(share.map(format::percent));
-    let any = |has: &dyn Fn(&GroupFates) -> bool| rows.iter().any(|(_, fates)| has(fates));
+/// A workload that asks for fates gets a warning instead.
+fn has_assumed_times(plan: &Plan) -> bool {
+    plan.nominal_rate.is_some()
+        && !plan.has_given_rate()
+        && !plan.asks_for_fates()
+        && plan.phases.iter().any(|phase| !has_times(phase))
+}
+
+fn share(share: Option<f64>) -> Cell {
+    Cell::or_missing(share.map(format::percent))
+}
+
+fn table<'a>(rows: &'a [Row<'a>], title: &str, is_compared: bool) -> TableOf<&'a Row<'a>> {
     let mut table = TableOf::new(rows);
     if is_compared {
         table = table.by_variant(|row| row.0);
     }
-    table = table.column(Column::words("keys"), |row| row.1.name.clone());
+    table.column(Column::words(title), |row| row.1.name.clone())
+}
+
+fn fates<'a>(rows: &'a [Row<'a>], is_compared: bool) -> TableOf<&'a Row<'a>> {
+    let mut table = table(rows, "keys", is_compared);
     let fates = [
         (Fate::Present, "present"),
         (Fate::Evicted, "evicted"),
@@ -58,12 +87,17 @@ fn table<'a>(
     ];
     for (fate, title) in fates {
         let is_shown = matches!(fate, Fate::Present | Fate::Evicted)
-            || any(&|one| one.keys.share(fate) > Some(0.0));
+            || rows.iter().any(|row| row.1.keys.share(fate) > Some(0.0));
         table = table.column_if(is_shown, title, |row| share(row.1.keys.share(fate)));
     }
-    table = table.column(either("eviction age", "age"), |row| {
+    table.column("eviction age", |row| {
         Cell::or_missing(row.1.eviction_age.as_ref().and_then(median))
-    });
+    })
+}
+
+/// In one table with the fates, a terminal would be too narrow for all causes.
+fn misses<'a>(rows: &'a [Row<'a>], is_compared: bool) -> TableOf<&'a Row<'a>> {
+    let mut table = table(rows, "misses by cause", is_compared);
     let causes = [
         (MissCause::FirstUse, "first use"),
         (MissCause::Evicted, "evicted"),
@@ -71,20 +105,11 @@ fn table<'a>(
         (MissCause::Deleted, "deleted"),
         (MissCause::Refused, "refused"),
     ];
-    let causes = causes
-        .into_iter()
-        .filter(|(cause, _)| any(&|one| one.misses.share(*cause) > Some(0.0)));
     for (cause, title) in causes {
-        let short = if cause == MissCause::FirstUse {
-            "new"
-        } else {
-            title
-        };
-        table = table.column(either(format!("misses: {title}"), short), |row| {
-            share(row.1.misses.share(cause))
-        });
+        let is_shown = rows.iter().any(|row| row.1.misses.share(cause) > Some(0.0));
+        table = table.column_if(is_shown, title, |row| share(row.1.misses.share(cause)));
     }
-    table.legend(brief("Left of the eviction age: keys by their fate. Right of it: misses by their cause; a new key was never written."))
+    table
 }
 
 fn median(age: &EvictionAge) -> Option<String> {

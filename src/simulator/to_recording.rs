@@ -11,7 +11,7 @@ use super::variants::asks_for_memory;
 use super::{CacheSetting, CacheSize, Counts, bytes_of, empty_bytes};
 use cachebench_model::ClockKindExt as _;
 use cachebench_model::host;
-use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure};
+use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure, Topic};
 use cachebench_model::plan::modes::Mode;
 use cachebench_model::plan::{Directive, Expectation, MEMORY_LIKE, Plan};
 use cachebench_model::recording::fates::FateRecord;
@@ -76,10 +76,11 @@ pub(super) fn of_repetitions(
     warnings.extend(without_reads(&plan, &variants));
     let verdicts = expectations::verdicts(&plan, &variants);
     let (expectations, unknown): (Vec<_>, Vec<_>) = verdicts.into_iter().partition(|verdict| {
-        // These metrics have no value only without reads or with a missed goal, and then the expectation fails as in a run.
+        // Where these metrics have no value, a run would have none either, so the expectation fails as in a run.
         let mut all = plan.expect.iter();
         verdict.left.is_some() && verdict.right.is_some()
-            || all.any(|one| one.text == verdict.text && is_about_reads(one))
+            || all
+                .any(|one| one.text == verdict.text && (is_about_reads(one) || is_about_fates(one)))
     });
     let mut unknown: Vec<_> = unknown
         .into_iter()
@@ -223,6 +224,11 @@ fn is_about_speed(expectation: &Expectation) -> bool {
     expectation
         .metrics()
         .any(|metric| metric.definition().kind == FigureKind::Speed)
+}
+
+fn is_about_fates(expectation: &Expectation) -> bool {
+    let mut metrics = expectation.metrics();
+    metrics.any(|metric| metric.definition().topic == Topic::Fate)
 }
 
 /// Whether an expectation needs no other metrics than hit ratios, and the times until a hit ratio or a rate of misses.

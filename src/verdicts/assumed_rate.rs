@@ -32,6 +32,8 @@ pub fn effects(plan: &Plan, variant: &Variant, repetition: &Repetition, rate: f6
                     .is_some_and(|phase| !has_times(phase))
             })
             .then(|| "the time to a goal is measured".to_owned()),
+        plan.asks_for_fates()
+            .then(|| "the idle times of keys are measured".to_owned()),
         (last.expired_keys > 0).then(|| "keys expired".to_owned()),
         (has_decayed && last.evicted_keys > 0)
             .then(|| format!("the access counters of {policy} decayed")),

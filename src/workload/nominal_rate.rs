@@ -5,7 +5,8 @@
 //! grows with the cache, and a workload takes the same virtual time when all of its numbers are multiplied.
 //!
 //! If keys can expire, all sizes get the slow rate. Otherwise a larger cache would see more requests
-//! within a TTL, and have more hits even if nothing is evicted.
+//! within a TTL, and have more hits even if nothing is evicted. The same holds if eviction ages are asked for, which would be the same
+//! for all sizes.
 
 use super::eviction::written_limit;
 use super::ttl;
@@ -54,7 +55,7 @@ pub fn of_cache(plan: &Plan, limits: &[Capacity], index: usize) -> Option<f64> {
 
 /// The rate for the requests of `plan` and caches with these limits.
 pub fn for_caches(plan: &Plan, limits: impl Iterator<Item = Capacity>) -> f64 {
-    if can_expire(plan) {
+    if can_expire(plan) || plan.asks_for_fates() {
         SLOW
     } else {
         by_size(plan, limits)

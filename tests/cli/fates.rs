@@ -230,3 +230,71 @@ fn the_misses_of_a_trace_have_their_causes_by_key_pattern() {
         );
     }
 }
+
+/// At the assumed 1,000 writes per second, LRU evicts a key when as many newer ones were written as fit.
+#[test]
+fn without_a_rate_all_sizes_have_the_same_clock_and_the_report_says_so() {
+    let place = Place::with(
+        "keys: 100k\nvalues: 10b\npolicy: allkeys-lru-exact\nphases: [ save ]\nanswer: eviction_age",
+    );
+    let output = output(&place, "simulate workload.yaml --capacity 25k,50k");
+    let mut ages_s: Vec<f64> = output["metrics"]
+        .as_object()
+        .unwrap()
+        .values()
+        .map(|metrics| metrics["eviction_age.p50"].as_f64().unwrap())
+        .collect();
+    ages_s.sort_by(f64::total_cmp);
+    assert!(
+        (ages_s[0] - 25.0).abs() < 0.5 && (ages_s[1] - 50.0).abs() < 1.0,
+        "{ages_s:?}"
+    );
+    let warnings = output["warnings"].to_string();
+    assert!(
+        warnings.contains("assumed `nominal_rate` of 1,000"),
+        "{warnings}"
+    );
+}
+
+fn words(place: &Place, code: i32, line: &str) -> String {
+    let report = place.must_end(code, &format!("{line} --out out")).stdout;
+    report.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+fn an_eviction_age_beyond_the_length_of_the_run_is_not_met_and_the_reason_is_given() {
+    let place = Place::with(
+        "keys: 2000\nvalues: 1kb\npolicy: allkeys-lru\nphases: [ save ]\nexpect: [eviction_age.p10 >= 30m]",
+    );
+    for command in COMMANDS {
+        let report = words(
+            &place,
+            3,
+            &format!("{command} workload.yaml --capacity 30mb"),
+        );
+        assert!(
+            report.contains("the run shows only that it is above"),
+            "{report}"
+        );
+    }
+    let search = "simulate workload.yaml --objective eviction_age.p10>=30m";
+    for sizes in ["", "--capacity 2mb,30mb"] {
+        let report = words(&place, 3, &format!("{search} {sizes}"));
+        assert!(report.contains("cannot tell which size"), "{report}");
+    }
+}
+
+#[test]
+fn an_answer_about_survivors_tells_deletes_and_expiry_from_evictions() {
+    let place = Place::with(
+        "keys: { hot: { count: 1000 }, short: { count: 100, ttl: 1s }, batch: { count: 2000 } }\ncapacity: 30mb\npolicy: allkeys-lru\n\
+         phases: [ save: { keys: 0..1100 }, mix: { keys: hot, operations: del, count: 600 }, flood: { keys: batch } ]",
+    );
+    let report = words(&place, 0, "simulate workload.yaml");
+    for sentence in [
+        "No key was evicted, but “short” keys have expired.",
+        "leave out the keys that the workload has deleted",
+    ] {
+        assert!(report.contains(sentence), "{report}");
+    }
+}

@@ -129,6 +129,7 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
         draft.add(lever(run));
     } else if draft.topic == Topic::Survival {
         draft.say(expired(run));
+        draft.say(deleted(run));
     } else if draft.topic == Topic::HitRatio {
         draft.add(lever(run));
     }
@@ -157,8 +158,24 @@ fn expired(run: &Run<'_>) -> Option<String> {
     } else {
         format!("{} keys", list(&names))
     };
-    (!groups.is_empty())
-        .then(|| format!("Eviction is not the only loss: {keys} have also expired."))
+    (!groups.is_empty()).then(|| {
+        if has_fate(run, Fate::Evicted) || has_fate(run, Fate::EvictedOrExpired) {
+            format!("Eviction is not the only loss: {keys} have also expired.")
+        } else {
+            format!("No key was evicted, but {keys} have expired.")
+        }
+    })
+}
+
+fn has_fate(run: &Run<'_>, fate: Fate) -> bool {
+    let mut all = run.variants.iter().filter_map(|one| one.record.fates(None));
+    all.any(|fates| fates.keys.share(fate) > Some(0.0))
+}
+
+/// A survival rate is a share of the keys that should be there.
+fn deleted(run: &Run<'_>) -> Option<String> {
+    has_fate(run, Fate::Deleted)
+        .then(|| "These shares leave out the keys that the workload has deleted.".to_owned())
 }
 
 /// Says what can prevent the misses of the variant that has the fewest. A refilled key gets a new TTL, so more memory turns some

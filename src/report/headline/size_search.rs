@@ -35,7 +35,12 @@ pub(super) fn tell<'a>(run: &Run<'a>, draft: &mut Draft) -> Option<Subject<'a>> 
             .peekable();
         verdicts.peek().is_some() && verdicts.all(|verdict| verdict.held)
     }));
-    if chosen.is_empty() {
+    if !chosen.is_empty() {
+        tell_needs(run, &goal, &chosen, draft);
+        draft.say(are_given.then(|| "Only the given sizes were tried.".to_owned()));
+    } else if let Some(open) = too_short(run, &subjects, &goal) {
+        draft.say(open);
+    } else {
         let which = if are_given {
             "None of these sizes"
         } else {
@@ -54,12 +59,28 @@ pub(super) fn tell<'a>(run: &Run<'a>, draft: &mut Draft) -> Option<Subject<'a>> 
             }
         });
         draft.say(format!("{which} gives {goal}{}.", best.unwrap_or_default()));
-    } else {
-        tell_needs(run, &goal, &chosen, draft);
-        draft.say(are_given.then(|| "Only the given sizes were tried.".to_owned()));
     }
     draft.say(start(run).map(str::to_owned));
     Some(subject.clone())
+}
+
+/// Says so if a cache may meet the goal, but its keys did not stay idle for long enough to show their eviction age.
+fn too_short(run: &Run<'_>, subjects: &[Subject<'_>], goal: &str) -> Option<String> {
+    let undecided = run.recording.expectations.iter();
+    let mut undecided = undecided.filter(|one| one.left.is_none() || one.right.is_none());
+    undecided.find_map(|verdict| {
+        let variant = run.variants.iter().find(|one| one.label == verdict.variant)?;
+        subjects.iter().find_map(|subject| {
+            let bound_s = subject.selector.lower_bound(variant.record)?;
+            Some(format!(
+                "The workload cannot tell which size gives {goal}. With {}, it shows only that the {} is above {}; let the keys stay \
+                 idle for longer.",
+                variant.label,
+                subject.title(),
+                subject.format(bound_s)
+            ))
+        })
+    })
 }
 
 pub(super) fn is_search(run: &Run<'_>) -> bool {

@@ -105,7 +105,9 @@ fn winners(run: &Run<'_>, subject: &Subject<'_>, sizes: &[&[Entry<'_>]]) -> Stri
         .map(|(name, won)| format!("{name} {}", at(won)));
     match winners.as_slice() {
         [] => "No variant is clearly ahead of the others of its size".to_owned(),
-        [(name, won)] if won.len() == sizes.len() => format!("{name} is ahead at every size"),
+        [(name, won)] if won.len() == sizes.len() => {
+            format!("{name} is ahead at each of the compared sizes")
+        }
         [(name, won)] => format!(
             "{name} is ahead {}, with no clear winner at the other sizes",
             at(won)
