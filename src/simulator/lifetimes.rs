@@ -18,6 +18,13 @@ pub(super) struct Cycle {
 }
 
 impl Cycle {
+    /// That of one server with the default `hz` and `active-expire-effort`.
+    pub(super) const USUAL: Self = Self {
+        period_ms: 100,
+        effort: 1,
+        per_period: 1.0,
+    };
+
     fn count_until(self, at_ms: u64) -> u64 {
         ((at_ms / self.period_ms) as f64 * self.per_period) as u64
     }

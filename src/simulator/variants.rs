@@ -246,8 +246,8 @@ pub(super) fn expire_cycle(
     // Without a limit, the memory of expired keys is missed by no other key.
     (is_server && !memcached::is_memcached(plan, setting) && setting.size != CacheSize::Unlimited)
         .then(|| Cycle {
-            period_ms: 1000 / number(directive("hz"), 10_u64).clamp(1, 500),
-            effort: number(directive("active-expire-effort"), 1),
+            period_ms: 1000 / number(directive("hz"), 1000 / Cycle::USUAL.period_ms).clamp(1, 500),
+            effort: number(directive("active-expire-effort"), Cycle::USUAL.effort),
             per_period: share * plan.masters_of(Some(variant)) as f64,
         })
 }

@@ -418,3 +418,17 @@ fn a_plan_says_when_the_replies_to_many_clients_would_evict_keys_today() {
     assert!(warning(100, 10).unwrap().contains("buffers for replies"));
     assert_eq!([warning(2, 10), warning(100, 40)], [None, None]);
 }
+
+/// A simulation of 25 minutes gets 79.1% hits. It gets 82.1% if the server removes expired keys at once.
+#[test]
+fn expired_keys_take_room_from_living_ones_under_lfu() {
+    let plan = parsed(
+        "target: { embedded: { memory-like: redis-7.0 } }\npolicy: allkeys-lfu\ncapacity: 40mb\nkeys:
+  pages: { values: 4kb, ttl: 2m, operations: { read: 90%, write: 10% }, count: 7000, rate: 525/s, distribution: uniform }
+  users: { values: 4kb, ttl: 1m, operations: read, new: 45/s, lifetime: 30s, rate: 180/s }
+phases: [ traffic: { for: 5m } ]",
+    );
+    let planned = planned_for(plan, Given::default(), 1.0, Some(50.0));
+    let today = planned.details.todays_server.unwrap();
+    assert!((today.hit_ratio.value - 0.791).abs() < 0.015, "{today:?}");
+}

@@ -331,7 +331,7 @@ impl Miniature<'_> {
     }
 }
 
-/// The misses per second of each pattern in a cache whose living keys have so many `bytes`, for `plan`.
+/// The misses per second of each pattern on a server whose keys have so many `bytes`, expired ones included, for `plan`.
 pub fn misses_per_s(patterns: &[Pattern], policy: &str, bytes: f64) -> Option<Vec<f64>> {
     let setting = CacheSetting {
         policy: Policy::named(policy).ok()?,
@@ -346,7 +346,7 @@ pub fn misses_per_s(patterns: &[Pattern], policy: &str, bytes: f64) -> Option<Ve
         setting,
         server: None,
         empty_bytes: 0.0,
-        cycle: None,
+        cycle: Some(Cycle::USUAL),
     };
     Some(miniature.steady(ROUGH).ok()?.misses_per_s)
 }

@@ -55,5 +55,5 @@ pub struct Simulation {
     pub obstacle: Option<&'static str>,
 }
 
-/// Returns the steady misses per second of each pattern, under the policy with this name and with so many bytes for living keys.
+/// Returns the steady misses per second of each pattern, under the policy with this name and with so many bytes for keys, expired ones included.
 pub type Miniature = fn(&[crate::model::Pattern], &str, f64) -> Option<Vec<f64>>;

@@ -343,27 +343,38 @@ impl Predictor {
     }
 
     fn add_expired(&self, forecast: &mut Forecast) {
-        if self.fitted.reading.is_exact && !forecast.scenario.policy.evicts_nothing() {
-            return;
-        }
-        let ttls = self.fitted.patterns.iter().zip(&forecast.scenario.ttls_s);
-        let have_ttl: Vec<bool> = ttls
-            .map(|(one, ttl_s)| ttl_s.map_or(one.has_ttl(), f64::is_finite))
-            .collect();
-        let living = forecast.sum(|row| &row.keys, Members::ZERO, |place| have_ttl[place]);
-        for (row, (age, living)) in forecast.ages.iter().zip(living).enumerate() {
-            let expiring = forecast.patterns.iter().map(|rows| rows[row].expiring);
-            let waiting = expired::waiting(expiring, living.median(), age * sampled_eviction_age());
-            for (place, (rows, mut keys)) in forecast.patterns.iter_mut().zip(waiting).enumerate() {
-                // Expired keys are among those that a workload has saved, not beside them.
-                let absent = self.fitted.patterns[place].loaded_keys - rows[row].keys.median();
-                if self.fitted.patterns[place].loaded_keys > 0.0 && absent > -0.5 {
-                    keys = keys.min(absent.max(0.0));
-                }
+        for row in 0..forecast.ages.len() {
+            let expired = self.expired_in(forecast, row);
+            for (rows, keys) in forecast.patterns.iter_mut().zip(expired) {
                 rows[row].expired = Members::all(keys);
                 rows[row].keys.add_scaled(1.0, &Members::all(keys));
             }
         }
+    }
+
+    /// For each pattern, the expired keys that LRU keeps beside the living ones of a row. Empty if these already include them.
+    pub(super) fn expired_in(&self, forecast: &Forecast, row: usize) -> Vec<f64> {
+        if self.fitted.reading.is_exact && !forecast.scenario.policy.evicts_nothing() {
+            return Vec::new();
+        }
+        let rows = || forecast.patterns.iter().map(|rows| &rows[row]);
+        let mut living = Members::ZERO;
+        let ttls = self.fitted.patterns.iter().zip(&forecast.scenario.ttls_s);
+        for ((pattern, ttl_s), own) in ttls.zip(rows()) {
+            if ttl_s.map_or(pattern.has_ttl(), f64::is_finite) {
+                living.add_scaled(1.0, &own.keys);
+            }
+        }
+        let age_s = forecast.ages[row] * sampled_eviction_age();
+        let mut waiting = expired::waiting(rows().map(|own| own.expiring), living.median(), age_s);
+        for ((keys, pattern), own) in waiting.iter_mut().zip(&self.fitted.patterns).zip(rows()) {
+            // Expired keys are among those that a workload has saved, not beside them.
+            let absent = pattern.loaded_keys - own.keys.median();
+            if pattern.loaded_keys > 0.0 && absent > -0.5 {
+                *keys = keys.min(absent.max(0.0));
+            }
+        }
+        waiting
     }
 
     /// The living keys of a pattern with the recorded traffic and today's TTLs, in a cache without a limit.

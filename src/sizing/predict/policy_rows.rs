@@ -94,10 +94,15 @@ impl Predictor {
         places: &[usize],
         row: usize,
     ) -> Option<ExtraMisses> {
+        // LRU soon evicts expired keys, but LFU keeps those with high counters until the server finds them.
+        let expired = self.expired_in(forecast, row);
+        let expired_bytes = places.iter().filter_map(|place| {
+            Some(expired.get(*place)? * self.fitted.patterns[*place].shape.memory_bytes)
+        });
         let misses = self.miniature?(
             &evictable.patterns,
             &forecast.scenario.policy.0,
-            self.known_bytes(forecast, places, row)?,
+            self.known_bytes(forecast, places, row)? + expired_bytes.sum::<f64>(),
         )?;
         let rows = || places.iter().map(|place| &forecast.patterns[*place][row]);
         let keys: f64 = rows().map(|row| row.keys.mean()).sum();
