@@ -7,48 +7,59 @@ use cachebench_model::recording::records::Recording;
 use cachebench_model::stats::format;
 use cachebench_workload::has_times;
 
-const CAPTION: &str = "What had become of the written keys at the end. Eviction age: the idle time by which half of the keys are \
-    evicted. A miss counts as expired if the TTL had ended, even if the key was evicted before, because more memory would not have kept it.";
-
+const CAPTION: &str = "What had become of the written keys at the end. Eviction age: the idle time by which half of the keys are evicted.";
+const CAPTION_OF_MISSES: &str = "A miss counts as expired if the TTL had ended, even if the key was evicted before, because more memory would \
+    not have kept it.";
 const ASSUMED_TIMES: &str = "The eviction ages are times of the virtual clock, which advances at an assumed `nominal_rate`.";
 
 /// A variant and a group of its keys.
 type Row<'a> = (&'a str, GroupFates);
 
-pub fn section(recording: &Recording) -> Section {
+fn rows(recording: &Recording) -> Vec<Row<'_>> {
     let groups = recording.followed_groups();
     let rows = recording.variants.iter().flat_map(|variant| {
         groups
             .iter()
             .filter_map(|group| Some((variant.label.as_str(), variant.fates(*group)?)))
     });
-    let rows: Vec<Row<'_>> = rows.collect();
+    rows.collect()
+}
+
+pub fn section(recording: &Recording) -> Section {
+    let rows = rows(recording);
     let mut notes = recording.fate_notes();
     if !rows.is_empty() && has_assumed_times(&recording.plan) {
         notes.push(ASSUMED_TIMES);
     }
-    let notes = notes.join(" ");
     if rows.is_empty() && notes.is_empty() {
         return Section::default();
     }
-    let is_compared = recording.variants.len() > 1;
-    let is_asked = recording.plan.asks_for_fates();
     let mut section = Section::new("Fates of the keys");
     if !rows.is_empty() {
+        let is_compared = recording.variants.len() > 1;
         section = section.caption(CAPTION).with(fates(&rows, is_compared));
     }
-    let missing: Vec<_> = rows
-        .iter()
-        .filter(|row| row.1.misses.total() > 0)
-        .cloned()
-        .collect();
-    if !missing.is_empty() {
-        section = section.with(misses(&missing, is_compared));
-    }
     if !notes.is_empty() {
-        section = section.with(prose(&notes));
+        section = section.with(prose(&notes.join(" ")));
     }
-    if is_asked {
+    shown_if_asked(section, &recording.plan)
+}
+
+/// In one table with the fates, a terminal would be too narrow for all causes.
+pub fn section_of_misses(recording: &Recording) -> Section {
+    let mut rows = rows(recording);
+    rows.retain(|row| row.1.misses.total() > 0);
+    if rows.is_empty() {
+        return Section::default();
+    }
+    let section = Section::new("Causes of misses")
+        .caption(CAPTION_OF_MISSES)
+        .with(misses(&rows, recording.variants.len() > 1));
+    shown_if_asked(section, &recording.plan)
+}
+
+fn shown_if_asked(section: Section, plan: &Plan) -> Section {
+    if plan.asks_for_fates() {
         section.on_screen(0)
     } else {
         section.detail_if(true)
@@ -95,7 +106,6 @@ fn fates<'a>(rows: &'a [Row<'a>], is_compared: bool) -> TableOf<&'a Row<'a>> {
     })
 }
 
-/// In one table with the fates, a terminal would be too narrow for all causes.
 fn misses<'a>(rows: &'a [Row<'a>], is_compared: bool) -> TableOf<&'a Row<'a>> {
     let mut table = table(rows, "misses by cause", is_compared);
     let causes = [

@@ -134,6 +134,7 @@ fn sections(recording: &Recording, figures: &Figures, plots: Option<&[Plot]>) ->
         clients::section(recording),
         survival::section(recording, variants).folded_if(!is_about(&[Topic::Survival])),
         fates::section(recording).folded_if(!is_about(&[Topic::Survival, Topic::HitRatio])),
+        fates::section_of_misses(recording).folded_if(!is_about(&[Topic::HitRatio])),
         load::section(recording, variants, &headline.phases).folded_if(!is_load),
         node_latency::section(recording),
         replies::section(recording),
