@@ -47,7 +47,18 @@ pub fn run_for_each_key(
 pub fn run_for_keys(
     access: &Access,
     encoder: &Encoder,
-    keys: impl Iterator<Item = u64>,
+    mut keys: impl Iterator<Item = u64>,
+    limit: Duration,
+    interrupt: &StopFlag,
+) -> Result<Vec<bool>, LoadError> {
+    run_for_any_keys(access, encoder, &mut keys, limit, interrupt)
+}
+
+/// A generic function would be compiled in its caller's crate, without optimization.
+fn run_for_any_keys(
+    access: &Access,
+    encoder: &Encoder,
+    keys: &mut dyn Iterator<Item = u64>,
     limit: Duration,
     interrupt: &StopFlag,
 ) -> Result<Vec<bool>, LoadError> {

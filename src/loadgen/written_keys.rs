@@ -7,14 +7,12 @@ use cachebench_traffic::RegeneratedRequestsExt as _;
 use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
 use cachebench_traffic::phase::requested_keys::RegeneratedRequests;
 
-/// With more requests for each key of the workload, all its keys are deleted.
-const REQUESTS_PER_KEY_MAX: u64 = 4;
+/// If the requests name each key of the workload more often than this, all its keys are deleted.
+const DRAWS_PER_KEY_MAX: u64 = 4;
 
 /// Returns the keys that `phases` may have written. Each comes with the number of requests of each of its workers. The result is
 /// `None` if the requests cannot be generated again, or if that would take longer than deleting all keys.
-pub fn written_keys<'a>(
-    phases: impl Iterator<Item = (PhaseTraffic<'a>, &'a [u64])>,
-) -> Option<KeyNumbers> {
+pub fn written_keys(phases: &[(PhaseTraffic<'_>, &[u64])]) -> Option<KeyNumbers> {
     let mut written = KeyNumbers::default();
     for (traffic, taken) in phases {
         let load = traffic.load;
@@ -25,10 +23,10 @@ pub fn written_keys<'a>(
         if load.fan_out.is_some() || only_reads {
             continue;
         }
-        if !is_regenerated(&traffic, taken) {
+        if !is_regenerated(traffic, taken) {
             return None;
         }
-        let mut requests = RegeneratedRequests::of(&traffic, taken);
+        let mut requests = RegeneratedRequests::of(traffic, taken);
         while let Some((key, _)) = requests.next() {
             if writes.get(requests.operation()) == Some(&true) {
                 written.insert(key);
@@ -40,8 +38,12 @@ pub fn written_keys<'a>(
 
 /// Whether the requests of a phase can be generated again, in less time than it takes to delete all keys.
 pub fn is_regenerated(traffic: &PhaseTraffic<'_>, taken: &[u64]) -> bool {
-    let requests: u64 = taken.iter().sum();
-    repeats_exactly(traffic.load) && requests / REQUESTS_PER_KEY_MAX <= traffic.keys.count
+    let operations = traffic.load.operations.iter();
+    let keys_per_request: f64 = operations
+        .map(|one| one.share * f64::from(one.keys()))
+        .sum();
+    let draws = taken.iter().sum::<u64>() as f64 * keys_per_request;
+    repeats_exactly(traffic.load) && draws.round() as u64 / DRAWS_PER_KEY_MAX <= traffic.keys.count
 }
 
 /// Whether the keys of `load` depend only on the seed, and not on a trace or on the order of replies.

@@ -116,5 +116,6 @@ pub(super) fn acknowledged_keys<'a>(
             && operations.iter().all(writes_or_only_reads)
             && is_regenerated(traffic, taken)
     };
-    written_keys(phases.filter(is_certain)).unwrap_or_default()
+    let certain: Vec<_> = phases.filter(is_certain).collect();
+    written_keys(&certain).unwrap_or_default()
 }

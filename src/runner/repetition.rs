@@ -119,7 +119,7 @@ impl Run<'_> {
     /// Tells an external server's cleanup which keys were written, if they are known.
     fn note_written_keys(&self, state: &mut RepetitionState) {
         let phases = self.generated_phases(state);
-        if let Some(keys) = phases.and_then(|phases| written_keys(phases.into_iter())) {
+        if let Some(keys) = phases.and_then(|phases| written_keys(&phases)) {
             state.server.note_written(keys);
         }
     }
