@@ -369,6 +369,7 @@ fn save_and_print(recording: &Recording, arguments: &Arguments) -> anyhow::Resul
     } else {
         let mut report = simulation.describe(&answer, memory_note, &caches);
         (report.sections).push(report::fates::section(recording));
+        (report.sections).push(report::fates::section_of_misses(recording));
         (report.sections).push(report::policy_names::section(recording));
         (report.sections).push(report::replayed_log::section(recording));
         report
