@@ -151,7 +151,7 @@ impl LongRun<'_> {
     }
 }
 
-/// Each of the `chunks` comes with the time at which the second half of its phase begins.
+/// Sends each chunk of requests to all caches. With it comes the time in milliseconds from which misses are counted.
 fn process(caches: &mut [Measured], chunks: mpsc::Receiver<(u64, Vec<Request>)>) {
     // Without gaps between their numbers, the sampled keys need little memory.
     let mut numbers = foldhash::HashMap::default();

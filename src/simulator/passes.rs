@@ -21,7 +21,7 @@ pub(super) struct Passes<'a> {
     /// For each cache, the requests per second of a closed loop.
     pub(super) rates: &'a [f64],
     pub(super) spaces: &'a [Space],
-    /// The patterns of the keys of traces whose fates are followed.
+    /// The key patterns, such as `session:*`, by which the fates of a trace's keys are reported.
     pub(super) patterns: &'a [String],
     pub(super) sampling: KeySampling,
 }

@@ -9,7 +9,7 @@ impl FateRecord {
     ///
     /// # Errors
     ///
-    /// When the columns are corrupt.
+    /// When `fates` or `gone_at` cannot be decoded for `count` keys.
     pub fn of_keys(&self, count: u64) -> Result<impl Iterator<Item = KeyFate>, Damaged> {
         let column =
             |text: &str| unpack_numbers(text, if self.fates.is_empty() { 0 } else { count });

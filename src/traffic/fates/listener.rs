@@ -8,7 +8,7 @@ use crate::{KeyNames, KeyNamesExt as _};
 use cachebench_model::command_table::{Command, Flag};
 use cachebench_model::plan::Effect;
 
-/// Gives the index of the pattern of a key of a trace.
+/// Takes the name of a key from a trace, and returns the index of the key pattern that it matches, such as `session:*`.
 pub type PatternOf = Box<dyn Fn(&[u8]) -> u8 + Send>;
 
 /// The database and the name of a key.

@@ -357,7 +357,7 @@ impl KeyFates {
         let Some(slot) = self.look(key, when, true) else {
             return;
         };
-        // A hit shows of any key that it has stayed, so all keys count, and not only the polled ones.
+        // A hit proves that the key was not evicted while it was idle. That needs no poll, so every key counts here.
         self.end_spell(slot, when.answered_us, false, 1);
         self.keys[slot].used_us = when.answered_us;
     }

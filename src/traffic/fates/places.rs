@@ -40,7 +40,7 @@ pub(super) struct Places {
     pub(super) spans: Vec<Span>,
     /// The number of the workload's keys. Those of traces have the numbers after them.
     pub(super) count: u64,
-    /// The number of slots for the workload's keys.
+    /// How many of the workload's keys are followed. A slot is the index of such a key in `KeyFates::keys`, and not a hash slot.
     pub(super) slots: u64,
 }
 

@@ -137,7 +137,7 @@ impl KeyFates {
         }
     }
 
-    /// Counts the fates in each segment, and in each range of the plot by insertion.
+    /// Counts the keys by fate twice: for each segment, and for each bar of the plot "Survival by insertion order".
     fn tally(&mut self, is_certain: bool, has_polls: bool) -> (Vec<FateCounts>, Vec<FateCounts>) {
         let size = bucket_size(self.places.count);
         let mut segments = vec![Tally::default(); self.segments.len()];

@@ -99,7 +99,7 @@ pub(super) fn decide(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) {
         system::address_space_bytes(),
         system::container_memory_bytes(),
     ];
-    // The workload must still run where it did without the check, so most of the memory stays free for the rest.
+    // A check that nobody asked for must not make a run exceed its memory limit, so it may use only a quarter of that limit.
     let is_too_large = |cap: u64| {
         plan.keys
             .count

@@ -104,7 +104,7 @@ mod tests {
     use cachebench_model::SurvivalExt as _;
     use cachebench_model::plan::metric::AnyMetric;
 
-    /// The full name of the metric, or the message about it.
+    /// Returns the full name of the metric in `text`, or the error message if it is invalid.
     fn read(text: &str) -> String {
         let plan =
             crate::parse("keys: { pages: { count: 9 } }\nphases: [ read: { name: day } ]").unwrap();
