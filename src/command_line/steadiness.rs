@@ -64,7 +64,10 @@ pub(super) fn judge_simulation(recording: &mut Recording, passes: &[Simulated]) 
 }
 
 pub(super) fn judge_run(recording: &mut Recording, plan: &Plan) {
-    let Some(answered) = answered(recording).filter(|_| recording.parts.is_empty()) else {
+    if !recording.parts.is_empty() {
+        return;
+    }
+    let Some(answered) = answered(recording) else {
         return;
     };
     let all: Vec<_> = (0..recording.variants.len())

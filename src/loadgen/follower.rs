@@ -55,7 +55,8 @@ impl Meaning {
             return (!command.has(Flag::Scripting) && !operation.may_delete_any_key())
                 .then_some(Self::NOTHING);
         }
-        let (words, effect) = (example(operation), operation.effect);
+        let words = example(operation);
+        let effect = operation.effect;
         let mut uses = Vec::new();
         let request = Request {
             at_ns: 0,
@@ -251,7 +252,9 @@ impl WorkerFollower {
                 } else {
                     fates.accessed(key, when);
                 }
-                if let Some(ttl_ms) = ttl_ms.filter(|_| !(only_adds && is_present)) {
+                if let Some(ttl_ms) = ttl_ms
+                    && !(only_adds && is_present)
+                {
                     let deadline_us = when.sent_us.saturating_add(ttl_ms.saturating_mul(1000));
                     fates.set_deadline(key, when.sent_us, (ttl_ms > 0).then_some(deadline_us));
                 }

@@ -58,13 +58,10 @@ impl Plan {
     /// Adds the groups `read`, `unread` and `flooded` for the keys before and in the first flood, unless the workload has groups of its own.
     pub fn imply_groups(&mut self) {
         let has_own = self.survival.groups.len() > self.keys.spaces.len();
-        let is_wanted = !has_own && self.following.source != SurvivalSource::Declined;
-        let Some(flood) = self
-            .phases
-            .iter()
-            .position(Phase::is_flood)
-            .filter(|_| is_wanted)
-        else {
+        if has_own || self.following.source == SurvivalSource::Declined {
+            return;
+        }
+        let Some(flood) = self.phases.iter().position(Phase::is_flood) else {
             return;
         };
         let earlier = self.phases[..flood].iter().filter_map(Phase::load);

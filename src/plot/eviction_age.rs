@@ -45,11 +45,13 @@ pub(super) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
         "Survival by idle time",
         &how_to_read,
         |canvas| {
-            let variants = recording
-                .variants
+            // A single variant needs no legend.
+            let named = match &recording.variants[..] {
+                [_] => &[],
+                several => several,
+            };
+            let entries: Vec<_> = named
                 .iter()
-                .filter(|_| recording.variants.len() > 1);
-            let entries: Vec<_> = variants
                 .map(|variant| Entry::line(Ink::of_variant(recording, variant), &variant.label))
                 .collect();
             let top = if entries.is_empty() {
@@ -112,9 +114,8 @@ fn draw_group(canvas: &mut Canvas, panel: &Panel, recording: &Recording, lines: 
         if index == 0 {
             draw_panel_name(canvas, &panel.area, &fates.name);
         }
-        if let Some(ttl_s) = fates
-            .ttl_s
-            .filter(|_| ttls.is_empty() || recording.plan.has_own_plans())
+        if let Some(ttl_s) = fates.ttl_s
+            && (ttls.is_empty() || recording.plan.has_own_plans())
         {
             mark_ttl(canvas, panel, ttl_s, &mut ttls);
         }

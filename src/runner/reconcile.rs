@@ -55,6 +55,14 @@ impl Account {
     }
 }
 
+/// The variant whose keys are reconciled.
+#[derive(Debug, Clone, Copy)]
+struct Subject<'a> {
+    label: &'a str,
+    is_external: bool,
+    asks_for_survival: bool,
+}
+
 impl Run<'_> {
     /// Reads the counters of a server before the first phase. Those of the embedded server are cachebench's own, and need no check.
     pub(super) fn removals_before(&self, state: &mut RepetitionState) -> Option<Removals> {
@@ -78,13 +86,12 @@ impl Run<'_> {
             (state.repetition.samples.iter_mut()).for_each(|one| one.expired_keys = 0);
         }
         let label = self.label(state.variant);
-        let is_external = self.plan.target.is_external();
-        self.warn(settle(
-            &account,
-            gone,
-            (&mut state.repetition, self.plan.asks_for_survival()),
-            (&label, is_external),
-        ));
+        let subject = Subject {
+            label: &label,
+            is_external: self.plan.target.is_external(),
+            asks_for_survival: self.plan.asks_for_survival(),
+        };
+        self.warn(settle(&account, gone, &mut state.repetition, subject));
     }
 
     /// Returns the number of written keys that are gone, and the counters of the server after they were looked up. Without `survival`,
@@ -120,8 +127,12 @@ impl Run<'_> {
 fn settle(
     account: &Account,
     gone: u64,
-    (repetition, asks_for_survival): (&mut Repetition, bool),
-    (label, is_external): (&str, bool),
+    repetition: &mut Repetition,
+    Subject {
+        label,
+        is_external,
+        asks_for_survival,
+    }: Subject<'_>,
 ) -> Option<Warning> {
     let doubt = |kind, text| about_keys(kind, label, Some(text));
     let unexplained = gone.saturating_sub(account.explained());
@@ -166,12 +177,11 @@ fn settle(
     if must_be_evictions && is_external {
         // Without samples, the results have no number of evicted keys instead of 0. They have no memory either, which is too high a
         // price unless the workload asks what became of its keys.
-        let so = match asks_for_survival {
-            true => {
-                repetition.samples.clear();
-                "its memory and evictions are missing in the results"
-            }
-            false => "the 0 evictions in the results may be wrong",
+        let so = if asks_for_survival {
+            repetition.samples.clear();
+            "its memory and evictions are missing in the results"
+        } else {
+            "the 0 evictions in the results may be wrong"
         };
         return Some(Warning::remark(&format!(
             "{all} written keys are gone, but the server reports no evictions in INFO, so {so}. Look for them in the monitoring of the \
@@ -190,6 +200,14 @@ mod tests {
     use super::*;
     use cachebench_model::recording::fixture;
 
+    fn external(asks_for_survival: bool) -> Subject<'static> {
+        Subject {
+            label: "a",
+            is_external: true,
+            asks_for_survival,
+        }
+    }
+
     /// Returns the evicted keys in the results, and the warning.
     fn settled(account: Account, gone: u64) -> (Option<u64>, String) {
         let mut repetition = fixture::lru_flood()
@@ -202,7 +220,7 @@ mod tests {
             .iter_mut()
             .for_each(|phase| phase.errors.clear());
         repetition.samples.last_mut().unwrap().evicted_keys = account.evicted;
-        let warning = settle(&account, gone, (&mut repetition, true), ("a", true));
+        let warning = settle(&account, gone, &mut repetition, external(true));
         let evicted = repetition.samples.last().map(|last| last.evicted_keys);
         (evicted, warning.map(|one| one.text).unwrap_or_default())
     }
@@ -232,7 +250,7 @@ mod tests {
         let repetition = &mut variant.repetitions[0];
         (repetition.phases.iter_mut()).for_each(|phase| phase.errors.clear());
         let samples = repetition.samples.len();
-        let warning = settle(&Account::default(), 1, (repetition, false), ("a", true)).unwrap();
+        let warning = settle(&Account::default(), 1, repetition, external(false)).unwrap();
         assert_eq!(repetition.samples.len(), samples);
         assert!(warning.text.contains("0 evictions in the results may be"));
         assert_eq!(settled(Account::default(), 1).0, None);

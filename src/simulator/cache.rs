@@ -299,8 +299,8 @@ impl SimulatedCache {
     }
 
     /// Returns the fates of the keys, and the time in microseconds.
-    pub(super) fn fates(&self) -> Option<(&KeyFates, u64)> {
-        Some((self.cache.fates.as_deref()?, self.cache.now_us()))
+    pub(super) fn take_fates(&mut self) -> Option<(KeyFates, u64)> {
+        Some((*self.cache.fates.take()?, self.cache.now_us()))
     }
 
     /// The number and the memory of each key that takes memory, if the size of the cache is in bytes.

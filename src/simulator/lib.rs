@@ -160,7 +160,7 @@ pub fn with_progress(
         sampling,
     };
     let Results {
-        caches,
+        mut caches,
         phases,
         processed,
     } = passes.run(progress)?;
@@ -168,7 +168,7 @@ pub fn with_progress(
         return Err(SimulateError::NoSizes);
     }
     let mut recording =
-        to_recording::recording(plan, traces, settings, share, &phases, &caches, look);
+        to_recording::recording(plan, traces, settings, share, &phases, &mut caches, look);
     recording.command = command;
     recording.warn(processed.sizes.warning());
     recording.warn(processed.warnings);
@@ -293,7 +293,8 @@ pub fn final_empty_bytes(plan: &Plan, variant: Option<&Variant>, server: ServerM
 /// The memory that the masters of `variant` need because they are a cluster or have replicas. Writes fill the replication backlog, and
 /// it counts against `maxmemory`.
 fn topology_bytes(plan: &Plan, variant: Option<&Variant>, server: ServerMemory) -> u64 {
-    let (masters, target) = (plan.masters_of(variant), plan.target_of(variant));
+    let masters = plan.masters_of(variant);
+    let target = plan.target_of(variant);
     let has_replicas = target
         .cluster_size()
         .is_some_and(|(_, replicas)| replicas > 0);

@@ -131,23 +131,18 @@ impl Passes<'_> {
             );
             let sizes = ValueSizes::new(plan, self.server(leader), bytes_of(settings).1);
             let all = (&mut caches[..], settings.len());
-            let processed = match executes {
-                true => Some(executing_caches::run(
+            let recorded = (self.traces, self.patterns);
+            let processed = if executes {
+                Some(executing_caches::run(
                     plan,
-                    (self.traces, self.patterns),
+                    recorded,
                     all,
                     sizes,
                     self.sampling,
                     progress,
-                )?),
-                false => caches::run(
-                    plan,
-                    (self.traces, self.patterns),
-                    all,
-                    sizes,
-                    self.sampling,
-                    progress,
-                )?,
+                )?)
+            } else {
+                caches::run(plan, recorded, all, sizes, self.sampling, progress)?
             };
             if let Some(mut processed) = processed {
                 caches::wait_for_end(&mut caches, &mut processed);

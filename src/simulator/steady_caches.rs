@@ -61,7 +61,7 @@ pub fn recording(
             *setting,
             1.0,
             &nothing,
-            &[],
+            &mut [],
         );
         complete(index, &mut repetition);
         repetition

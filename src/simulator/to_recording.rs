@@ -37,7 +37,7 @@ pub(super) fn recording(
     settings: &[CacheSetting],
     share: f64,
     phases: &[Vec<Counts>],
-    caches: &[Simulated],
+    caches: &mut [Simulated],
     look: Look,
 ) -> Recording {
     let remarks = look.warnings();
@@ -255,8 +255,13 @@ pub(super) fn repetition(
     setting: CacheSetting,
     share: f64,
     phases: &[Vec<Counts>],
-    caches: &[Simulated],
+    caches: &mut [Simulated],
 ) -> Repetition {
+    let left = caches.iter_mut().find_map(|cache| match cache {
+        Simulated::One(number, cache) if *number == index => Some(left_keys(plan, cache)),
+        _ => None,
+    });
+    let (survival, fates) = left.unwrap_or_default();
     let cache = caches.iter().find_map(|cache| match cache {
         Simulated::One(number, cache) if *number == index => Some(cache),
         _ => None,
@@ -293,9 +298,6 @@ pub(super) fn repetition(
         records.push(record);
         before = counts;
     }
-    let (survival, fates) = cache
-        .map(|cache| left_keys(plan, cache))
-        .unwrap_or_default();
     Repetition {
         maxmemory_bytes: match setting.size.reported() {
             CacheSize::Bytes { bytes, .. } => bytes,
@@ -316,12 +318,13 @@ pub(super) fn repetition(
 /// Which keys are left in `cache`, and what became of the others.
 fn left_keys(
     plan: &Plan,
-    cache: &SimulatedCache,
+    cache: &mut SimulatedCache,
 ) -> (Option<SurvivalRecord>, Option<Box<FateRecord>>) {
-    let Some((fates, now_us)) = cache.fates() else {
+    let Some((fates, now_us)) = cache.take_fates() else {
         return (None, None);
     };
-    let (groups, survival) = (&plan.survival.groups, cache.survival());
+    let groups = &plan.survival.groups;
+    let survival = cache.survival();
     let has_lapsed = |key| fates.has_lapsed(key, now_us);
     let record = survival.as_ref().map(|(accesses, present)| {
         score_with_expiry(accesses.keys(), present, groups, &has_lapsed)
@@ -332,10 +335,7 @@ fn left_keys(
         present: survival.as_ref().map_or(&[], |(_, present)| present),
         ..Ending::default()
     };
-    (
-        record,
-        Some(Box::new(fates.clone().finish(groups, &ending))),
-    )
+    (record, Some(Box::new(fates.finish(groups, &ending))))
 }
 
 fn phase_record(name: &str, before: Counts, after: Counts) -> PhaseRecord {

@@ -53,12 +53,10 @@ impl Poller {
         keys: &[u64],
         tell: &mut impl FnMut(Instant, &[u64], &[Value]),
     ) -> Result<(), TargetError> {
-        let map = self
-            .access
-            .cluster
-            .as_ref()
-            .filter(|_| self.nodes.len() > 1);
-        let map = map.map(|map| (map, map.router()));
+        let map = match &self.access.cluster {
+            Some(map) if self.nodes.len() > 1 => Some((map, map.router())),
+            _ => None,
+        };
         let mut by_node = vec![(Vec::new(), Vec::new()); self.nodes.len()];
         for key in keys {
             let mut name = Vec::new();

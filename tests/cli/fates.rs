@@ -229,6 +229,8 @@ fn the_misses_of_a_trace_have_their_causes_by_key_pattern() {
             "{line}"
         );
     }
+    let screen = words(&place, 0, "simulate app.monitor --capacity 1000 --fates");
+    assert!(screen.contains("first use"), "{screen}");
 }
 
 /// At the assumed 1,000 writes per second, LRU evicts a key when as many newer ones were written as fit.

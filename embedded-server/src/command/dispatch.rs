@@ -434,7 +434,9 @@ fn reject(
     if let Some(code) = reply.take_error_code() {
         server.stats.count_error(code);
     }
-    if let Some(command) = command.filter(|_| text == refusal::OOM.as_bytes()) {
+    if let Some(command) = command
+        && text == refusal::OOM.as_bytes()
+    {
         server.report_keys(client.db, (command, arguments), None);
     }
     if let Some(stats) = command.and_then(|command| server.stats.of_mut(command)) {

@@ -180,9 +180,8 @@ fn describe(description: &mut Description<'_>, streams: &Streams) -> Vec<Describ
 }
 
 fn pattern((described, stream): (DescribedPattern, &Stream)) -> Pattern {
-    let (bytes, mean) = (&described.key_bytes, |bytes: &[f64]| {
-        bytes.iter().sum::<f64>() / bytes.len() as f64
-    });
+    let bytes = &described.key_bytes;
+    let mean = |bytes: &[f64]| bytes.iter().sum::<f64>() / bytes.len() as f64;
     let parts = SIZES.min(bytes.len());
     let sizes = (0..parts).map(|part| {
         mean(&bytes[part * bytes.len() / parts..(part + 1) * bytes.len() / parts]) as u32

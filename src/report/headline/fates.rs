@@ -28,10 +28,10 @@ pub(super) fn tell_age(run: &Run<'_>, subject: &Subject<'_>, draft: &mut Draft) 
         .variants
         .iter()
         .find_map(|variant| variant.record.fates(of.group));
-    let name = group
-        .as_ref()
-        .filter(|_| of.group.is_some())
-        .map_or_else(String::new, |group| format!("{} ", quoted(&group.name)));
+    let name = match &group {
+        Some(group) if of.group.is_some() => format!("{} ", quoted(&group.name)),
+        _ => String::new(),
+    };
     let ttl_of = |variant: Variant<'_>| variant.record.fates(of.group)?.ttl_s;
     let reached = entries.first().map(|longest| {
         let ages = ranking::listing(run, &entries, format::seconds);

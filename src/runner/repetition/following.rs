@@ -165,13 +165,16 @@ impl Following {
                 "only the embedded server and `cachebench simulate` follow the keys of a trace",
             ),
         ];
-        let first = obstacles.into_iter().find(|(applies, _)| *applies);
-        first.map(|(_, reason)| reason.to_owned()).or_else(|| {
-            let command = unclear_command(plan).filter(|_| is_inferred)?;
-            Some(format!(
-                "the replies to {command} do not show whether its key is left; the embedded server and `cachebench simulate` see that"
-            ))
-        })
+        if let Some((_, reason)) = obstacles.into_iter().find(|(applies, _)| *applies) {
+            return Some(reason.to_owned());
+        }
+        if !is_inferred {
+            return None;
+        }
+        let command = unclear_command(plan)?;
+        Some(format!(
+            "the replies to {command} do not show whether its key is left; the embedded server and `cachebench simulate` see that"
+        ))
     }
 
     /// Call this after the last phase. If the fates cannot be known, the repetition gets a record that says so.

@@ -124,10 +124,14 @@ impl Miniature<'_> {
 
     /// The keys of each pattern if LRU evicts after `age_s`.
     fn keys(&self, age_s: f64) -> Vec<f64> {
-        let keys = |pattern: &Pattern| match pattern.is_preloaded {
-            _ if self.is_protected(pattern) => pattern.stored_keys(FOREVER_S),
-            true => 0.0,
-            false => pattern.stored_keys(age_s),
+        let keys = |pattern: &Pattern| {
+            if self.is_protected(pattern) {
+                pattern.stored_keys(FOREVER_S)
+            } else if pattern.is_preloaded {
+                0.0
+            } else {
+                pattern.stored_keys(age_s)
+            }
         };
         self.patterns.iter().map(keys).collect()
     }

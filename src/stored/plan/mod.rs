@@ -175,7 +175,8 @@ fn stored_single(plan: &Plan) -> frozen::Plan {
         unknown_settings, found_keys: _, compared: _, stop_if: _, allows_scripts: _, allows_modules: _,
         outside_files: _, has_early_elements: _, spawn_command: _, following: _,
     } = plan.clone();
-    let (later, survival) = (Later::of(plan), plan.written_survival());
+    let later = Later::of(plan);
+    let survival = plan.written_survival();
     let of_phases = notes::OfPhases::of(&phases);
     let rate = |source| (rate_source == source).then(|| notes::NOMINAL_RATE.to_owned());
     let is_hashed = value_options.files.iter().any(|file| file.xxh128.is_some());

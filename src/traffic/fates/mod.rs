@@ -134,7 +134,8 @@ impl KeyFates {
         let places = Places::new(count, &plan.survival.groups, FOLLOWED_KEYS);
         let mut keys = vec![Key::default(); places.slots as usize];
         for (segment, span) in (0..).zip(&places.spans) {
-            span.followed()
+            span.clone()
+                .followed()
                 .for_each(|(_, slot)| keys[slot].segment = segment);
         }
         let strides = places
@@ -176,11 +177,10 @@ impl KeyFates {
 
     /// Follows a key of a trace from now on, if it is new. `pattern` gives the index of its pattern. Returns whether it is followed.
     pub fn add_trace_key(&mut self, key: u64, pattern: impl FnOnce() -> u8) -> bool {
-        let Some(slot) = self
-            .places
-            .slot(key)
-            .filter(|_| key >= self.places.count && !self.patterns.is_empty())
-        else {
+        if key < self.places.count || self.patterns.is_empty() {
+            return false;
+        }
+        let Some(slot) = self.places.slot(key) else {
             return false;
         };
         if key - self.places.count >= FOLLOWED_TRACE_KEYS {
@@ -401,7 +401,9 @@ impl KeyFates {
     /// Counts a miss, with the reason for which the key is missing, or last was.
     #[inline]
     pub fn missed(&mut self, key: u64, now_us: u64) {
-        if let Some(slot) = self.slot(key, now_us).filter(|_| self.is_measuring) {
+        if let Some(slot) = self.slot(key, now_us)
+            && self.is_measuring
+        {
             let own = &self.keys[slot];
             let segment = &mut self.segments[usize::from(own.segment)];
             *segment.misses.of(own.cause.unwrap_or(MissCause::FirstUse)) += segment.stride;

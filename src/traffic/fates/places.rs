@@ -27,11 +27,12 @@ impl Span {
     }
 
     /// Each followed key with its slot.
-    pub(super) fn followed(&self) -> impl Iterator<Item = (u64, usize)> {
+    pub(super) fn followed(self) -> impl Iterator<Item = (u64, usize)> {
+        let end = self.keys.end;
         let all = self
             .slots()
-            .map(|slot| (self.key_of(slot - self.first_slot), slot as usize));
-        all.filter(|(key, _)| *key < self.keys.end)
+            .map(move |slot| (self.key_of(slot - self.first_slot), slot as usize));
+        all.filter(move |(key, _)| *key < end)
     }
 }
 

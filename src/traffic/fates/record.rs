@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use super::ages::Spells;
+use super::places::Span;
 use super::{KeyFates, Segment, Sight};
 use crate::survival::bucket_size;
 use cachebench_model::limits::{FOLLOWED_KEYS, FOLLOWED_TRACE_KEYS};
@@ -108,19 +109,15 @@ impl KeyFates {
     fn followed(&self) -> impl Iterator<Item = (u64, usize)> + use<> {
         let spans = self.places.spans.clone().into_iter();
         let of_traces = (self.places.count..).zip(self.places.slots as usize..self.keys.len());
-        spans
-            .flat_map(|span| Vec::from_iter(span.followed()))
-            .chain(of_traces)
+        spans.flat_map(Span::followed).chain(of_traces)
     }
 
     fn apply_lookup(&mut self, ending: &Ending<'_>) {
         for (key, slot) in self.followed() {
-            let is_found = ending
-                .present
-                .get(key as usize)
-                .copied()
-                .flatten()
-                .filter(|_| key < self.places.count);
+            let is_found = match ending.present.get(key as usize) {
+                Some(is_found) if key < self.places.count => *is_found,
+                _ => None,
+            };
             match is_found {
                 Some(true) if self.keys[slot].fate.is_some() && !self.keys[slot].is_present() => {
                     self.keys[slot].fate = Some(Fate::Present);
@@ -143,7 +140,7 @@ impl KeyFates {
         let mut segments = vec![Tally::default(); self.segments.len()];
         let mut ranges = vec![Tally::default(); self.places.count.div_ceil(size) as usize];
         for (key, slot) in self.followed() {
-            let polled = self.watched(slot).filter(|_| has_polls);
+            let polled = if has_polls { self.watched(slot) } else { None };
             let own = &mut self.keys[slot];
             if own.fate == Some(Fate::Expired) && !is_certain && polled.is_none() {
                 own.fate = Some(Fate::EvictedOrExpired);
@@ -155,9 +152,12 @@ impl KeyFates {
                 ttls.1 + u64::from(own.ttl_s > 0.0),
             );
             let keys = *stride;
-            let range = ranges
-                .get_mut((key / size) as usize)
-                .filter(|_| key < self.places.count);
+            let is_of_trace = key >= self.places.count;
+            let range = if is_of_trace {
+                None
+            } else {
+                ranges.get_mut((key / size) as usize)
+            };
             for tally in range.into_iter().chain(segments.get_mut(segment)) {
                 match own.fate {
                     Some(fate) => *tally.counts.of(fate) += keys,
@@ -165,7 +165,8 @@ impl KeyFates {
                 }
                 let is_early = own.has_lapsed && own.fate == Some(Fate::Evicted);
                 tally.evicted_early += u64::from(is_early) * keys;
-                if let Some(weight) = polled.filter(|_| is_early || own.fate == Some(Fate::Expired))
+                if let Some(weight) = polled
+                    && (is_early || own.fate == Some(Fate::Expired))
                 {
                     tally.polled.0 += weight * keys;
                     tally.polled.1 += u64::from(is_early) * weight * keys;

@@ -59,14 +59,17 @@ pub fn of(plan: &Plan) -> Vec<Figure> {
         }
     }
     let groups = &plan.survival.group_names();
-    let fates = RunMeasure::of_fates(groups.len()).filter(|_| plan.follows_fates());
-    let of_run = RunMeasure::with_groups(groups).into_iter().chain(fates);
+    let mut of_run = Vec::from_iter(RunMeasure::with_groups(groups));
+    if plan.follows_fates() {
+        of_run.extend(RunMeasure::of_fates(groups.len()));
+    }
     let written = plan.written_survival();
     let is_implied = |measure: RunMeasure| {
         measure.definition().topic == Topic::Survival
             && (!written.probe || measure.group() >= Some(written.groups.len()))
     };
     let mut of_run: Vec<Figure> = of_run
+        .into_iter()
         .map(|measure| Figure {
             is_implied: is_implied(measure),
             ..of_whole_run(measure, groups)
