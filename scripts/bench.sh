@@ -12,6 +12,7 @@
 #   flood      the part of cpu in which each write evicts a key or expires
 #   memory     their memory per key for every type, and that of Redis 8.8
 #   client     CPU time and memory of the load generators
+#   loads      CPU time for clusters, TLS and other commands, beside valkey-benchmark; throughput on a cluster, also beside memtier_benchmark
 #   memcached  CPU time per request on memcached, beside memtier_benchmark
 #   lateness   CPU time and lateness of paced load, beside valkey-benchmark, a minimal client and the last release
 #   few-cores  paced load with more threads than cores, and under a CPU quota beside valkey-benchmark

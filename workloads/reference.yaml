@@ -220,6 +220,8 @@ phases:
       read_from: masters        # (default) the servers that get reads. replicas: the replicas in turn, also without a cluster. any:
                                 # both in turn. An older value from a replica is not an error, and passes verify: true
       lost_replies: none        # (default) or first, all: replies that get lost after the server has executed the request. Needs client
+      cluster_pipeline: split   # (default) a client's pipeline is split among the masters. one_master: each client sends whole pipelines to
+                                # one, as in redis-benchmark. each_master: it has a whole pipeline for each, as in memtier_benchmark
                                 # reconnect_every: 100    requests after which a client opens a new connection. Default: never
 
   - read:

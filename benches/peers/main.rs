@@ -25,6 +25,7 @@ mod few_cores;
 mod flood;
 mod floor;
 mod lateness;
+mod loads;
 mod logs;
 mod memcached;
 mod memory;
@@ -42,7 +43,7 @@ use std::process::Command;
 
 use common::{program, program_or_skip};
 
-const PARTS: &str = "job floor names cpu server flood memory client lateness few-cores cluster simulate proxy logs memcached sale build regressions long-log";
+const PARTS: &str = "job floor names cpu server flood memory client loads lateness few-cores cluster simulate proxy logs memcached sale build regressions long-log";
 
 /// The command line options of this benchmark.
 struct Options {
@@ -147,6 +148,9 @@ fn measure(options: &Options) {
     }
     if options.wants("client") {
         client::measure(options.rounds);
+    }
+    if options.wants("loads") {
+        loads::measure(options.rounds);
     }
     if options.wants("memcached") {
         memcached::measure(options.rounds);

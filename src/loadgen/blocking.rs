@@ -9,13 +9,21 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::runtime::Runtime;
 use tokio::time::timeout;
 
-use crate::resp::scan::{Scanner, Step};
-use crate::resp::value::Value;
+use crate::resp::scan::{Reply, Scanner, Step};
+use crate::resp::value::{FromReply, Value};
 use crate::transport::Stream;
 use crate::{Access, LoadError, PeerExt as _, open_unguarded};
+use cachebench_traffic::phase::encode::append_command;
 
 /// Maximum length in bytes of the reply to an administrative command.
 const REPLY_MAX: usize = 256 << 20;
+
+/// The replies that a caller needs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Wanted {
+    All,
+    Errors,
+}
 
 pub struct Connection {
     stream: Stream,
@@ -44,38 +52,47 @@ impl Connection {
         limit: Duration,
         requests: &[u8],
         count: usize,
+        wanted: Wanted,
     ) -> io::Result<Vec<Value>> {
         let replies =
-            runtime.block_on(async { timeout(limit, self.replies(requests, count)).await });
+            runtime.block_on(async { timeout(limit, self.replies(requests, count, wanted)).await });
         replies.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
     }
 
-    async fn replies(&mut self, requests: &[u8], count: usize) -> io::Result<Vec<Value>> {
+    async fn replies(
+        &mut self,
+        requests: &[u8],
+        count: usize,
+        wanted: Wanted,
+    ) -> io::Result<Vec<Value>> {
         self.stream.write_all(requests).await?;
         self.stream.flush().await?;
         let (mut replies, mut used) = (Vec::new(), 0);
         for _ in 0..count {
-            replies.push(self.next_reply(&mut used).await?);
+            replies.extend(self.next_reply(&mut used, wanted).await?);
         }
         self.received.drain(..used);
         Ok(replies)
     }
 
     /// Reads the reply at `start` in `received`, and moves `start` behind it.
-    async fn next_reply(&mut self, start: &mut usize) -> io::Result<Value> {
+    async fn next_reply(&mut self, start: &mut usize, wanted: Wanted) -> io::Result<Option<Value>> {
         let invalid = |error| io::Error::new(io::ErrorKind::InvalidData, error);
         let (mut scanner, mut scanned) = (Scanner::default(), 0);
         loop {
             let rest = self.received.get(*start + scanned..).unwrap_or_default();
             match scanner.next(rest).map_err(invalid)? {
-                Step::Reply(used, _) => {
+                Step::Reply(used, kind) => {
                     let reply = self
                         .received
                         .get(*start..*start + scanned + used)
                         .unwrap_or_default();
                     *start += reply.len();
                     self.reply_bytes += reply.len();
-                    return Value::parse(reply).map_err(invalid);
+                    if wanted == Wanted::Errors && kind != Reply::Error {
+                        return Ok(None);
+                    }
+                    return Value::parse(reply).map(Some).map_err(invalid);
                 }
                 Step::More(used) => scanned += used,
             }
@@ -88,6 +105,40 @@ impl Connection {
                 return Err(io::ErrorKind::UnexpectedEof.into());
             }
         }
+    }
+}
+
+/// The keys in a reply to SCAN. What is done for each key is done here, because the crates that call this are not optimized.
+#[derive(Debug)]
+pub struct ScannedKeys {
+    pub cursor: String,
+    keys: Vec<Vec<u8>>,
+}
+
+impl FromReply for ScannedKeys {
+    fn from_reply(reply: Value) -> Option<Self> {
+        let (cursor, keys) = FromReply::from_reply(reply)?;
+        Some(Self { cursor, keys })
+    }
+}
+
+impl ScannedKeys {
+    pub fn is_empty(&self) -> bool {
+        self.keys.is_empty()
+    }
+
+    /// Encodes DEL for each key except `kept`, each after ASKING if `asks` is set. Also returns the number of commands.
+    pub fn into_deletions(self, kept: &[u8], asks: bool) -> (Vec<u8>, usize) {
+        let (mut requests, mut commands, mut asking) = (Vec::new(), 0, Vec::new());
+        if asks {
+            append_command(&[b"ASKING"], &mut asking);
+        }
+        for key in self.keys.iter().filter(|key| *key != kept) {
+            requests.extend_from_slice(&asking);
+            append_command(&[b"DEL", key], &mut requests);
+            commands += 1 + usize::from(asks);
+        }
+        (requests, commands)
     }
 }
 

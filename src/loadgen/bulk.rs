@@ -149,10 +149,15 @@ pub(super) struct Answer<'a> {
     /// Verifies the checksum of a value. If the reply contains a value, all of its bytes have been passed to the
     /// verifier.
     pub(super) verifier: &'a mut Verifier,
-    /// The number in the reply, if the reply is an integer or the text of one.
-    pub(super) number: Option<u64>,
     /// The digits of a number, or the first `text_max` bytes of a string.
     pub(super) text: &'a [u8],
+}
+
+impl Answer<'_> {
+    /// The number in the reply, if the reply is an integer or the text of one.
+    pub(super) fn number(&self) -> Option<u64> {
+        std::str::from_utf8(self.text).ok()?.trim_end().parse().ok()
+    }
 }
 
 impl PipelinedConnection {
@@ -224,13 +229,11 @@ impl PipelinedConnection {
                         Some([b':' | b',' | b'+', digits @ ..]) if text.is_empty() => digits,
                         _ => text.as_slice(),
                     };
-                    let number = std::str::from_utf8(content).ok();
                     take(Answer {
                         reply,
                         error,
                         verifier,
                         text: content,
-                        number: number.and_then(|text| text.trim_end().parse().ok()),
                     })?;
                     *verifier = Verifier::default();
                     text.clear();

@@ -8,7 +8,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::time::timeout;
 
 use super::allowance::{Allowance, GuardedConnection, Payer};
-use super::cluster::{ClusterConnection, LibraryConnection};
+use super::cluster::{Binding, ClusterConnection, LibraryConnection};
 use super::error::LoadError;
 use super::memcached::{self, Refusal};
 use super::renewed_password::{self, Renewals};
@@ -83,6 +83,23 @@ pub async fn open_unguarded(access: &Access) -> Result<Stream, LoadError> {
     opened
 }
 
+/// Like [`open_connection`]. With a `binding`, only the connections to its masters are opened at first.
+pub(super) async fn open_bound(
+    access: &Access,
+    binding: Option<&Binding>,
+) -> Result<Stream, LoadError> {
+    let (Some(map), Some(binding)) = (&access.cluster, binding) else {
+        return open_connection(access).await;
+    };
+    let opened = timeout(
+        access.timeout,
+        ClusterConnection::open(map, access, binding.slots()),
+    )
+    .await;
+    let cluster = opened.unwrap_or_else(|_| Err(timeout_error(access)))?;
+    Ok(Stream::Cluster(Box::new(cluster)))
+}
+
 async fn open_in_time(access: &Access) -> Result<Stream, LoadError> {
     timeout(access.timeout, open(access))
         .await
@@ -109,7 +126,7 @@ async fn open(access: &Access) -> Result<Stream, LoadError> {
         return Ok(Stream::Library(LibraryConnection::new(library)));
     }
     if let Some(map) = &access.cluster {
-        let shards = ClusterConnection::open(map, access).await?;
+        let shards = ClusterConnection::open(map, access, Vec::new()).await?;
         return Ok(Stream::Cluster(Box::new(shards)));
     }
     if access.wire().is_memcached() {

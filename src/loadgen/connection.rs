@@ -8,8 +8,8 @@ use std::time::Instant;
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-use super::cluster::{Client, ClusterConnection};
-use super::connect::open_connection;
+use super::cluster::{Binding, Client, ClusterConnection, Destination};
+use super::connect::open_bound;
 use super::engine::{AsideRequest, OpenRequests, Purpose};
 use super::error::LoadError;
 use super::journal::Request;
@@ -24,7 +24,7 @@ use cachebench_traffic::value_checksum::Verifier;
 pub(super) const UNCOUNTED: u16 = u16::MAX;
 
 /// A request that was sent and is not answered yet.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Sent {
     pub(super) key: u64,
     pub(super) due_ns: u64,
@@ -37,6 +37,8 @@ pub(super) struct Sent {
 #[derive(Debug)]
 pub(super) struct Connection {
     stream: Stream,
+    /// Present if the connection sends only the requests for some masters.
+    pub(super) binding: Option<Binding>,
     pub(super) scanner: Scanner,
     /// Verifies the checksum of the value that is being received, if values are verified.
     pub(super) verifier: Verifier,
@@ -76,9 +78,14 @@ pub(super) struct Connection {
 
 impl Connection {
     /// Connects to the server and sends the login commands.
-    pub(super) async fn open(access: &Access, pipeline: usize) -> Result<Self, LoadError> {
+    pub(super) async fn open(
+        access: &Access,
+        pipeline: usize,
+        binding: Option<Binding>,
+    ) -> Result<Self, LoadError> {
         Ok(Self {
-            stream: open_connection(access).await?,
+            stream: open_bound(access, binding.as_ref()).await?,
+            binding,
             scanner: Scanner::default(),
             verifier: Verifier::default(),
             pending: VecDeque::with_capacity(pipeline),
@@ -132,8 +139,10 @@ impl Connection {
     #[inline]
     pub(super) fn note_replies(&mut self, watch: &mut StallWatch, origin: Instant, now_ns: u64) {
         if let Stream::Cluster(cluster) = &mut self.stream {
-            for (node, during) in cluster.take_timed_replies() {
-                watch.note_reply(node, since(origin, during.start)..since(origin, during.end));
+            for replies in cluster.take_timed_replies() {
+                let during_ns =
+                    since(origin, replies.during.start)..since(origin, replies.during.end);
+                watch.note_replies(replies.node, during_ns, replies.count);
             }
         } else if let Some(oldest) = self.pending.front() {
             watch.note_wait(Place::Server, oldest.sent_ns..now_ns);
@@ -216,6 +225,22 @@ impl Connection {
             self.wake();
         }
         Ok(())
+    }
+
+    /// Sends a request to each of `destinations` in a cluster. `encode` appends the next one.
+    #[inline]
+    pub(super) fn send_to(
+        &mut self,
+        destinations: &[Destination],
+        encode: impl FnMut(&mut Vec<u8>),
+    ) {
+        if let Stream::Cluster(cluster) = &mut self.stream {
+            cluster.send_batch(
+                destinations,
+                encode,
+                self.reader.as_ref().unwrap_or(Waker::noop()),
+            );
+        }
     }
 
     /// Sends buffered requests as far as the socket accepts them. The calling task is woken when the socket accepts

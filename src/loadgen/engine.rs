@@ -3,6 +3,7 @@
 //!
 //! An engine belongs to one worker. It gets the current time from its caller and does not use sockets.
 
+mod by_master;
 mod counted;
 mod log;
 mod reply_value;
@@ -10,11 +11,13 @@ mod sequence_rules;
 mod sequences;
 mod set_aside;
 
+pub(super) use by_master::Queues;
 pub(super) use log::{LogInFlight, Purpose};
 pub(super) use sequences::{OpenRequests, Sequences};
 pub(super) use set_aside::{AsideRequest, put_all_back};
 
 use super::acked_writes;
+use super::cluster::{Destination, KeySlots};
 use super::connection::{Connection, Sent};
 use super::counters::WorkerCounters;
 use super::error::LoadError;
@@ -78,6 +81,12 @@ pub(super) struct Engine {
     pub(super) batch: Vec<Sent>,
     /// The second and further keys of the requests in `batch`, in the same order.
     pub(super) drawn: Vec<u64>,
+    /// Present if the load generates requests for a cluster or for sharded servers.
+    pub(super) slots: Option<Box<KeySlots>>,
+    /// Where the requests in `batch` belong, if that was found when they were drawn.
+    pub(super) destinations: Vec<Destination>,
+    /// Present if the connections are bound to masters.
+    pub(super) queues: Option<Box<Queues>>,
     /// Number of requests that were sent because of a reply, such as a `SET` after a miss.
     pub(super) follow_ups: u64,
     /// Number of requests that were sent and are not answered yet, on all connections.
@@ -205,9 +214,18 @@ impl Engine {
             Some(false) => return self.fill_pipeline_from_trace(connection, free, now_ns, out),
             None => {}
         }
-        self.take_batch(free, now_ns);
-        self.draw_batch();
+        self.next_batch(connection, free, now_ns);
         self.issue_batch(connection, out);
+    }
+
+    /// Puts up to `limit` scheduled requests for `connection` into `batch`, with their operations and keys.
+    #[inline]
+    fn next_batch(&mut self, connection: &Connection, limit: usize, now_ns: u64) {
+        if let Some(binding) = &connection.binding {
+            return self.take_batch_for(binding, limit, now_ns);
+        }
+        self.take_batch(limit, now_ns);
+        self.draw_batch();
     }
 
     /// Moves up to `limit` scheduled requests from the schedule into `batch`. A batch is processed in separate loops
@@ -248,11 +266,18 @@ impl Engine {
             }
             return;
         }
+        if let Some(cycle) = &mut source.cycle
+            && self.is_counted == Some(true)
+            && self.rules.iter().all(|rule| rule.further_keys == 0)
+        {
+            let places = self.batch.iter_mut();
+            return cycle.draw_all(places.map(|sent| (&mut sent.operation, &mut sent.key)));
+        }
         if source.cycle.is_some() || !source.by_key.is_empty() {
             for sent in &mut self.batch {
                 (sent.operation, sent.key) = source.request(&self.rules);
                 if let Some(rule) = self.rules.get(usize::from(sent.operation)) {
-                    for _ in 1..rule.keys {
+                    for _ in 0..rule.further_keys {
                         self.drawn.push(source.further_key(*rule));
                     }
                 }
@@ -265,7 +290,7 @@ impl Engine {
                 return;
             };
             sent.key = source.key(*rule);
-            for _ in 1..rule.keys {
+            for _ in 0..rule.further_keys {
                 self.drawn.push(source.draw(*rule));
             }
         }
@@ -278,11 +303,11 @@ impl Engine {
         let mut drawn = std::mem::take(&mut self.drawn);
         let mut left = drawn.as_slice();
         for sent in &batch {
-            let keys = self.rule(sent.operation).map_or(1, |rule| rule.keys);
-            let further = keys.saturating_sub(1) as usize;
-            let (others, rest) = left.split_at_checked(further).unwrap_or_default();
-            left = rest;
-            connection.further_keys.extend(others);
+            let others = take_further(&self.rules, sent, &mut left);
+            // The numbers for `{draw}` are not keys of the request, so its reply says nothing about them.
+            if self.rule(sent.operation).is_some_and(|rule| rule.keys > 1) {
+                connection.further_keys.extend(others);
+            }
             self.tell_time(sent.due_ns, out);
             self.issue(connection, *sent, others, out);
             if let Some(publisher) = &mut self.publisher {
@@ -774,6 +799,18 @@ fn further(connection: &mut Connection, place: u32, first: u64) -> Option<u64> {
     } else {
         connection.further_keys.pop_front()
     }
+}
+
+/// Removes the further keys of `sent` from the start of `drawn`, and returns them.
+#[inline]
+fn take_further<'a>(rules: &[Rule], sent: &Sent, drawn: &mut &'a [u64]) -> &'a [u64] {
+    if drawn.is_empty() {
+        return &[];
+    }
+    let count = rules
+        .get(usize::from(sent.operation))
+        .map_or(0, |rule| rule.further_keys);
+    drawn.split_off(..count as usize).unwrap_or_default()
 }
 
 fn asked(sent: Sent) -> Asked {

@@ -343,7 +343,7 @@ fn turn(measured: Measured, active_ns: u64) -> SliceResult {
 }
 
 async fn side(job: &Job<'_>) -> Result<State, LoadError> {
-    let connections = connect_all(job, job.traffic.load.clients.max(1) as usize).await?;
+    let connections = connect_all(job, 0..job.traffic.load.clients.max(1) as usize).await?;
     let began_ns = nanoseconds(job.origin.elapsed());
     let mut side = State::new(
         job,

@@ -1,30 +1,60 @@
 //! A set of key numbers whose memory depends on its members, and not on the size of the key space.
 
-/// One bit for each key, in blocks of 64. Blocks without a member are left out.
+/// New keys are sorted in when there are at least this many.
+const UNSORTED_MIN: usize = 1 << 20;
+
+/// One bit for each key, in blocks of 64, in ascending order. Blocks without a member are left out.
 #[derive(Debug, Default)]
-pub struct KeyNumbers(foldhash::HashMap<u64, u64>);
+pub struct KeyNumbers(Vec<(u64, u64)>);
 
 impl KeyNumbers {
+    /// The keys may repeat, in any order. Sorting them in bulk avoids a cache miss for each.
+    pub fn of(keys: &mut dyn Iterator<Item = u64>) -> Self {
+        let (mut blocks, mut unsorted) = (Vec::new(), Vec::new());
+        loop {
+            unsorted.extend(keys.take(UNSORTED_MIN.max(blocks.len())));
+            if unsorted.is_empty() {
+                return Self(blocks);
+            }
+            unsorted.sort_unstable();
+            let block = |keys: &[u64]| {
+                (
+                    keys[0] / 64,
+                    keys.iter().fold(0, |bits, key| bits | 1 << (key % 64)),
+                )
+            };
+            blocks.extend(
+                unsorted
+                    .chunk_by(|one, other| one / 64 == other / 64)
+                    .map(block),
+            );
+            unsorted.clear();
+            // The stable sort merges the two sorted runs in one pass.
+            blocks.sort_by_key(|(block, _)| *block);
+            blocks.dedup_by(|next, kept| {
+                let is_same = next.0 == kept.0;
+                if is_same {
+                    kept.1 |= next.1;
+                }
+                is_same
+            });
+        }
+    }
+
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    pub fn insert(&mut self, key: u64) {
-        *self.0.entry(key / 64).or_default() |= 1 << (key % 64);
-    }
-
     pub fn len(&self) -> u64 {
         self.0
-            .values()
-            .map(|bits| u64::from(bits.count_ones()))
+            .iter()
+            .map(|(_, bits)| u64::from(bits.count_ones()))
             .sum()
     }
 
     /// The keys in ascending order. Without the box, the iterator would be compiled in its caller's crate, without optimization.
-    pub fn iter(&self) -> Box<dyn Iterator<Item = u64>> {
-        let mut blocks: Vec<_> = self.0.iter().map(|(block, bits)| (*block, *bits)).collect();
-        blocks.sort_unstable_by_key(|(block, _)| *block);
-        Box::new(blocks.into_iter().flat_map(|(block, mut bits)| {
+    pub fn iter(&self) -> Box<dyn Iterator<Item = u64> + '_> {
+        Box::new(self.0.iter().copied().flat_map(|(block, mut bits)| {
             std::iter::from_fn(move || {
                 let lowest = (bits != 0).then(|| bits.trailing_zeros())?;
                 bits &= bits - 1;
@@ -40,10 +70,12 @@ mod tests {
 
     #[test]
     fn each_key_is_listed_once_and_in_order() {
-        let mut keys = KeyNumbers::default();
-        for key in [u64::MAX, 64, 0, 63, 64, 5_000_000_000] {
-            keys.insert(key);
-        }
+        let repeated = std::iter::repeat_n(64, UNSORTED_MIN);
+        let mut all = [u64::MAX, 0]
+            .into_iter()
+            .chain(repeated)
+            .chain([63, 5_000_000_000]);
+        let keys = KeyNumbers::of(&mut all);
         let listed: Vec<_> = keys.iter().collect();
         assert_eq!(listed, [0, 63, 64, 5_000_000_000, u64::MAX]);
         assert_eq!(keys.len(), 5);

@@ -186,7 +186,7 @@ async fn longest(
         .await?;
     let mut longest = 0;
     let mut take_length = |answer: Answer<'_>| {
-        longest = longest.max(answer.number.unwrap_or(0));
+        longest = longest.max(answer.number().unwrap_or(0));
         unless_refused(&answer)
     };
     pipe.exchange(

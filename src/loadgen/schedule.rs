@@ -223,6 +223,12 @@ impl Schedule {
         }
     }
 
+    /// The most requests that can still be taken.
+    #[inline]
+    pub(super) fn left(&self) -> u64 {
+        self.count.saturating_sub(self.taken)
+    }
+
     /// Lets a closed loop send this many further requests, and no more.
     pub(super) fn allow(&mut self, requests: u64) {
         self.count = self.taken.saturating_add(requests);

@@ -212,9 +212,9 @@ impl StallWatch {
     }
 
     #[inline]
-    pub(super) fn note_reply(&mut self, node: usize, during_ns: Range<u64>) {
+    pub(super) fn note_replies(&mut self, node: usize, during_ns: Range<u64>, count: u64) {
         if let Some(latencies) = self.waits.of_node(node) {
-            latencies.saturating_record(during_ns.end.saturating_sub(during_ns.start));
+            latencies.saturating_record_n(during_ns.end.saturating_sub(during_ns.start), count);
         }
         self.note_wait(Place::Node(node), during_ns);
     }

@@ -146,7 +146,7 @@ fn what_is_found(key: u64, answer: &mut Answer<'_>) -> StoredValue {
         (Reply::Error, _) => StoredValue::Unread,
         (_, ChecksumResult::Intact) => StoredValue::Version(version),
         _ => answer
-            .number
+            .number()
             .map_or(StoredValue::Other, StoredValue::Number),
     }
 }

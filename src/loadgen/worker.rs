@@ -5,6 +5,7 @@
 
 use std::cell::RefCell;
 use std::future::poll_fn;
+use std::ops::Range;
 use std::rc::Rc;
 use std::sync::mpsc::{Receiver, Sender};
 use std::time::Duration;
@@ -14,6 +15,7 @@ use tokio::sync::Notify;
 use tokio::time::{MissedTickBehavior, interval, sleep, sleep_until};
 
 use super::backoff::backoff;
+use super::cluster::Binding;
 use super::connect::open_unguarded;
 use super::connection::Connection;
 use super::counters::Measured;
@@ -67,8 +69,8 @@ pub(super) enum Message {
 pub(super) struct WorkerResult {
     pub(super) measured: Measured,
     pub(super) known: KeyHistory,
-    /// Number of requests that the worker has taken from its schedule, without follow-up requests such as a write after
-    /// a miss.
+    /// Number of requests that the worker has drawn, without follow-up requests such as a write after a miss. Clients that are bound to
+    /// masters may have sent fewer.
     pub(super) taken: u64,
     /// Number of scheduled requests in an open loop, or of sent requests in a closed loop. Includes follow-up requests,
     /// such as a write after a miss.
@@ -170,13 +172,11 @@ pub(super) fn work(
 
 /// Opens the connections of a worker.
 async fn connect(job: &Job<'_>, line: &Line<'_>) -> Result<Vec<Connection>, LoadError> {
-    let wanted = worker_share(
-        u64::from(job.traffic.load.clients).max(1),
-        line.worker,
-        job.traffic.worker_count(),
-    );
+    let clients = u64::from(job.traffic.load.clients).max(1);
+    let share = |worker| worker_share(clients, worker, job.traffic.worker_count()) as usize;
+    let first = (0..line.worker).map(share).sum();
     tokio::select! {
-        connections = connect_all(job, wanted as usize) => connections,
+        connections = connect_all(job, first..first + share(line.worker)) => connections,
         () = pulled(line.interrupt) => Err(LoadError::Cancelled),
     }
 }
@@ -188,17 +188,27 @@ async fn pulled(interrupt: &StopFlag) {
     }
 }
 
+/// Opens the connections of the clients with these numbers.
 pub(super) async fn connect_all(
     job: &Job<'_>,
-    wanted: usize,
+    clients: Range<usize>,
 ) -> Result<Vec<Connection>, LoadError> {
-    let mut connections = Vec::with_capacity(wanted);
-    while connections.len() < wanted {
-        let several = CONNECTING_MAX.min(wanted - connections.len());
-        let tasks: Vec<_> = (0..several)
-            .map(|_| {
-                let (access, pipeline) = (job.way(), job.traffic.load.pipeline as usize);
-                tokio::task::spawn_local(async move { Connection::open(&access, pipeline).await })
+    let load = job.traffic.load;
+    let bindings = Binding::of_worker(
+        job.access.cluster.as_deref(),
+        load.options.cluster_pipeline,
+        clients,
+    );
+    let mut connections = Vec::with_capacity(bindings.len());
+    for several in bindings.chunks(CONNECTING_MAX) {
+        let tasks: Vec<_> = several
+            .iter()
+            .cloned()
+            .map(|binding| {
+                let (access, pipeline) = (job.way(), load.pipeline as usize);
+                tokio::task::spawn_local(async move {
+                    Connection::open(&access, pipeline, binding).await
+                })
             })
             .collect();
         for task in tasks {
@@ -228,6 +238,7 @@ fn begin(
         let shared = Rc::clone(shared);
         let redial = Redial {
             access: access.clone(),
+            binding: shared.state.borrow().binding(index),
             pipeline: job.traffic.load.pipeline as usize,
             seed: derive(
                 job.traffic.seed,
@@ -270,6 +281,7 @@ async fn beat(shared: Rc<Shared>) {
 /// Settings for connecting to the server again after a connection was lost.
 struct Redial {
     access: Access,
+    binding: Option<Binding>,
     pipeline: usize,
     /// Seed for the random delays between the attempts to reconnect.
     seed: u64,
@@ -288,7 +300,7 @@ async fn serve_connection(shared: &Shared, index: usize, redial: &Redial) {
                     () = shared.reachable.notified(), if attempt > 0 => {}
                 }
             }
-            match Connection::open(&redial.access, redial.pipeline).await {
+            match Connection::open(&redial.access, redial.pipeline, redial.binding.clone()).await {
                 Ok(connection) => {
                     let is_heard = !redial.access.login_commands.is_empty();
                     shared.with(|state| state.restore(index, connection, closed, is_heard));
@@ -319,7 +331,8 @@ async fn replace_outdated(
         let count = shared.state.borrow().connections();
         for index in 0..count {
             // Without a new connection, the old one serves until it is lost.
-            if let Ok(successor) = Connection::open(&access, pipeline).await {
+            let binding = shared.state.borrow().binding(index);
+            if let Ok(successor) = Connection::open(&access, pipeline, binding).await {
                 shared.with(|state| state.replace(index, successor));
             }
         }

@@ -5,12 +5,12 @@ use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
 use super::backoff::LONGEST;
-use super::cluster::Client;
+use super::cluster::{Binding, Client, KeySlots};
 use super::coalescing;
 use super::connection::Connection;
 use super::counters::WorkerCounters;
 use super::cpu_time::ThreadUsage;
-use super::engine::{Engine, LogInFlight, Sequences, put_all_back};
+use super::engine::{Engine, LogInFlight, Queues, Sequences, put_all_back};
 use super::error::LoadError;
 use super::follower::WorkerFollower;
 use super::job::{Job, Limits};
@@ -122,6 +122,9 @@ impl State {
             wanted: None,
             batch: Vec::new(),
             drawn: Vec::new(),
+            slots: None,
+            destinations: Vec::new(),
+            queues: None,
             follow_ups: 0,
             in_flight: 0,
             full_since_ns: None,
@@ -174,8 +177,15 @@ impl State {
                 .map(|operation| operation.blocks())
                 .collect();
         }
+        let queues = self
+            .binding(0)
+            .map(|binding| Queues::new(&binding.shards, traffic.load, self.connections.len()));
         let engine = &mut self.engine;
         if traffic.load.recorded.is_none() && traffic.load.fan_out.is_none() {
+            if is_cluster && let Some(map) = &job.access.cluster {
+                engine.slots = Some(Box::new(KeySlots::new(map, operations, traffic.keys.count)));
+                engine.queues = queues.map(Box::new);
+            }
             engine.source.encoder.use_options(operations, options, data);
             engine.sequences = Sequences::new(operations, options, is_cluster, &mut engine.rules);
             engine.wanted = engine.sequences.as_ref().map(|_| Vec::new());
@@ -205,6 +215,9 @@ impl State {
     pub(super) fn advance(&mut self) -> PhaseProgress {
         let now_ns = self.note_turn();
         let engine = &mut self.engine;
+        if let Some(slots) = &mut engine.slots {
+            slots.report();
+        }
         let (taken, owed) = (engine.schedule.taken(), engine.schedule.owed(now_ns));
         PhaseProgress {
             elapsed_ns: now_ns.saturating_sub(self.began_ns),
@@ -228,6 +241,23 @@ impl State {
         self.connections.len()
     }
 
+    pub(super) fn binding(&self, index: usize) -> Option<Binding> {
+        self.connections.get(index)?.as_ref()?.binding.clone()
+    }
+
+    /// Lets the connections go on that have had no requests for their masters.
+    #[cold]
+    fn wake_idle(&mut self) {
+        if self.engine.schedule.is_open_loop() {
+            self.send_due(self.now());
+            return;
+        }
+        let connections = self.connections.iter().flatten();
+        connections
+            .filter(|connection| connection.pending.is_empty())
+            .for_each(Connection::wake);
+    }
+
     /// Whether the phase has failed, or all requests have been sent and answered.
     pub(super) fn is_over(&mut self) -> bool {
         self.fault.is_some() || self.engine.is_done()
@@ -243,6 +273,14 @@ impl State {
     pub(super) fn poll(&mut self, index: usize, cx: &mut Context<'_>) -> Poll<Closed> {
         if let Err(fault) = self.serve(index, cx) {
             self.fail_pending(index, fault);
+        }
+        while self
+            .engine
+            .queues
+            .as_mut()
+            .is_some_and(|queues| std::mem::take(&mut queues.has_news))
+        {
+            self.wake_idle();
         }
         if let Some(Some(connection)) = self.connections.get_mut(index)
             && connection.is_idle()
@@ -551,7 +589,10 @@ impl State {
         }
         let (mut in_flight, blocked) = self.abandon_pending(now_ns);
         let engine = &mut self.engine;
-        let taken = engine.schedule.taken() + engine.log.passed_in_batches;
+        let taken = match &engine.queues {
+            Some(queues) => queues.drawn,
+            None => engine.schedule.taken() + engine.log.passed_in_batches,
+        };
         let mut tally = std::mem::replace(
             &mut engine.tally,
             WorkerCounters::new(&[], false, now_ns).map_err(|_| LoadError::Panicked)?,

@@ -13,7 +13,7 @@ const DRAWS_PER_KEY_MAX: u64 = 4;
 /// Returns the keys that `phases` may have written. Each comes with the number of requests of each of its workers. The result is
 /// `None` if the requests cannot be generated again, or if that would take longer than deleting all keys.
 pub fn written_keys(phases: &[(PhaseTraffic<'_>, &[u64])]) -> Option<KeyNumbers> {
-    let mut written = KeyNumbers::default();
+    let mut written = Vec::new();
     for (traffic, taken) in phases {
         let load = traffic.load;
         let writes = |operation: &Operation| operation.follow.is_some() || !operation.only_reads();
@@ -27,13 +27,16 @@ pub fn written_keys(phases: &[(PhaseTraffic<'_>, &[u64])]) -> Option<KeyNumbers>
             return None;
         }
         let mut requests = RegeneratedRequests::of(traffic, taken);
-        while let Some((key, _)) = requests.next() {
-            if writes.get(requests.operation()) == Some(&true) {
-                written.insert(key);
+        written.push(std::iter::from_fn(move || {
+            loop {
+                let (key, _) = requests.next()?;
+                if writes.get(requests.operation()) == Some(&true) {
+                    return Some(key);
+                }
             }
-        }
+        }));
     }
-    Some(written)
+    Some(KeyNumbers::of(&mut written.into_iter().flatten()))
 }
 
 /// Whether the requests of a phase can be generated again, in less time than it takes to delete all keys.

@@ -114,6 +114,7 @@ pub(super) fn acknowledged_keys<'a>(
         let record = repetition.phases.get(traffic.phase as usize);
         record.is_some_and(|record| record.errors.is_empty() && record.in_flight == 0)
             && operations.iter().all(writes_or_only_reads)
+            && !traffic.load.has_bound_clients()
             && is_regenerated(traffic, taken)
     };
     let certain: Vec<_> = phases.filter(is_certain).collect();

@@ -34,7 +34,7 @@ use statistics::room;
 
 use super::key_names;
 use super::slot_load::SlotLoad;
-use super::threads::threads;
+use super::threads::threads_for;
 use super::{Event, Run, RunEnd, RunError, stalls, tell_failure, warnings};
 use cachebench_loadgen::AckedWritesExt as _;
 use cachebench_loadgen::acked_writes::AckedWrites;
@@ -265,6 +265,10 @@ impl Run<'_> {
             applied_writes: counts_applied_writes(self.plan).then(|| AppliedWrites::new(count)),
         };
         let map = server.access().cluster.clone();
+        let masters = map
+            .as_deref()
+            .map_or(1, cachebench_loadgen::MapExt::master_count);
+        let threads = threads_for(self.plan, masters as u64);
         let parts = self.parts.as_ref();
         RepetitionState {
             variant,
@@ -283,7 +287,7 @@ impl Run<'_> {
             has_uncounted: false,
             evicted_by_reads: 0,
             had_keys: false,
-            workers: parts.map_or_else(|| threads(self.plan), |parts| parts.workers()),
+            workers: parts.map_or(threads, |parts| parts.workers()),
             own_workers: parts.map(|parts| parts.own_workers()),
             spare_cores: Vec::new(),
             start: None,

@@ -2,7 +2,7 @@
 
 use std::thread::available_parallelism;
 
-use cachebench_model::plan::{Load, Plan, Target, Threads};
+use cachebench_model::plan::{ClusterPipeline, Load, Plan, Target, Threads};
 
 /// Returns the number of threads on which the clients of `plan` run.
 #[must_use]
@@ -12,6 +12,18 @@ pub fn threads(plan: &Plan) -> u64 {
         Threads::Fixed(count) => u64::from(count),
         Threads::Auto => suitable(&plan.target, cores),
     }
+}
+
+/// Like [`threads`], once the `masters` are known. A thread needs a client for each, or its clients cannot keep to one master.
+pub(super) fn threads_for(plan: &Plan, masters: u64) -> u64 {
+    if plan.threads != Threads::Auto {
+        return threads(plan);
+    }
+    let bound = plan
+        .loads()
+        .filter(|load| load.options.cluster_pipeline == ClusterPipeline::OneMaster);
+    let most = bound.map(|load| u64::from(load.clients) / masters.max(1));
+    most.fold(threads(plan), u64::min).max(1)
 }
 
 /// Whether only one request at a time is under way to a server with a virtual clock. The server and the load generator then never work

@@ -320,22 +320,24 @@ fn left_keys(
     plan: &Plan,
     cache: &mut SimulatedCache,
 ) -> (Option<SurvivalRecord>, Option<Box<FateRecord>>) {
-    let Some((fates, now_us)) = cache.take_fates() else {
+    let Some((mut fates, now_us)) = cache.take_fates() else {
         return (None, None);
     };
     let groups = &plan.survival.groups;
     let survival = cache.survival();
-    let has_lapsed = |key| fates.has_lapsed(key, now_us);
-    let record = survival.as_ref().map(|(accesses, present)| {
-        score_with_expiry(accesses.keys(), present, groups, &has_lapsed)
-    });
+    let has_lapsed = fates.take_lapses(now_us);
     let ending = Ending {
         ended_us: now_us,
         looked_up_us: now_us,
         present: survival.as_ref().map_or(&[], |(_, present)| present),
         ..Ending::default()
     };
-    (record, Some(Box::new(fates.finish(groups, &ending))))
+    // The fates are freed first, because both need much memory for millions of keys.
+    let fates = Box::new(fates.finish(groups, &ending));
+    let record = survival.map(|(accesses, present)| {
+        score_with_expiry(accesses.keys(), &present, groups, &has_lapsed)
+    });
+    (record, Some(fates))
 }
 
 fn phase_record(name: &str, before: Counts, after: Counts) -> PhaseRecord {

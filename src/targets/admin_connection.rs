@@ -15,7 +15,7 @@ use cachebench_loadgen::Access;
 use cachebench_loadgen::AccessExt as _;
 use cachebench_loadgen::MapExt as _;
 use cachebench_loadgen::PeerExt as _;
-use cachebench_loadgen::blocking::{Connection, info_fields};
+use cachebench_loadgen::blocking::{Connection, ScannedKeys, Wanted, info_fields};
 use cachebench_loadgen::cluster::Map;
 use cachebench_loadgen::resp::value::{FromReply, Value};
 use cachebench_loadgen::server_address::{LoginCommand, Peer};
@@ -157,7 +157,7 @@ impl Control {
         let mut request = Vec::new();
         append_command(words, &mut request);
         for _ in 0..ATTEMPTS {
-            match self.exchange(&request, 1, name) {
+            match self.exchange(&request, 1, Wanted::All, name) {
                 Err(TargetError::Gone { source, .. }) if is_closed(&source) => {}
                 replies => return Ok(replies?.pop().unwrap_or(Value::Nil)),
             }
@@ -185,12 +185,12 @@ impl Control {
             append_command(command, &mut requests);
         }
         for _ in 1..ATTEMPTS {
-            match self.replies(&requests, commands.len(), name) {
+            match self.replies(&requests, commands.len(), Wanted::All, name) {
                 Err(TargetError::Gone { source, .. }) if is_closed(&source) => {}
                 replies => return replies,
             }
         }
-        self.replies(&requests, commands.len(), name)
+        self.replies(&requests, commands.len(), Wanted::All, name)
     }
 
     /// Sends encoded commands and returns their replies, or the first error among them.
@@ -198,15 +198,16 @@ impl Control {
         &mut self,
         requests: &[u8],
         count: usize,
+        wanted: Wanted,
         name: &str,
     ) -> Result<Vec<Value>, TargetError> {
-        let mut replies = self.replies(requests, count, name)?;
+        let mut replies = self.replies(requests, count, wanted, name)?;
         // The host name may stand for a new master by now, or the token of this connection may have expired.
         let is_outdated =
             |error: &str| error.starts_with("READONLY") || error.starts_with("NOAUTH");
         if replies.iter().filter_map(error_text).any(is_outdated) {
             self.connection = None;
-            replies = self.replies(requests, count, name)?;
+            replies = self.replies(requests, count, wanted, name)?;
         }
         match replies.iter().find_map(error_text) {
             Some(error) => Err(rejected(name, error)),
@@ -219,6 +220,7 @@ impl Control {
         &mut self,
         requests: &[u8],
         count: usize,
+        wanted: Wanted,
         name: &str,
     ) -> Result<Vec<Value>, TargetError> {
         if let Some(master) = self.followed.as_ref().and_then(|map| map.master()) {
@@ -234,7 +236,7 @@ impl Control {
             Some(connection) => connection,
             None => self.connect()?,
         };
-        let replies = connection.exchange(&self.runtime, self.reply_limit, requests, count);
+        let replies = connection.exchange(&self.runtime, self.reply_limit, requests, count, wanted);
         let replies = replies.map_err(|source| TargetError::Gone {
             command: name.to_owned(),
             source,
@@ -246,23 +248,22 @@ impl Control {
         Ok(replies)
     }
 
-    /// Deletes `keys` with one DEL command each, because in a cluster they may be in different slots. If `is_cluster`
+    /// Deletes `keys` except `kept` with one DEL command each, because in a cluster they may be in different slots. If `is_cluster`
     /// is set, ASKING is sent before each command if the server has it, because a slot may be migrating to this node.
     ///
     /// # Errors
     ///
     /// When the server replies with an error or does not reply.
-    pub(super) fn remove(&mut self, keys: &[Vec<u8>], is_cluster: bool) -> Result<(), TargetError> {
-        let is_cluster = is_cluster && !keys.is_empty() && self.ask::<()>(&["ASKING"]).is_ok();
-        let mut requests = Vec::new();
-        for key in keys {
-            if is_cluster {
-                append_command(&[b"ASKING"], &mut requests);
-            }
-            append_command(&[b"DEL", key], &mut requests);
-        }
-        let count = keys.len() * (1 + usize::from(is_cluster));
-        self.exchange(&requests, count, "DEL").map(drop)
+    pub(super) fn remove(
+        &mut self,
+        keys: ScannedKeys,
+        kept: &[u8],
+        is_cluster: bool,
+    ) -> Result<(), TargetError> {
+        let asks = is_cluster && !keys.is_empty() && self.ask::<()>(&["ASKING"]).is_ok();
+        let (requests, count) = keys.into_deletions(kept, asks);
+        self.exchange(&requests, count, Wanted::Errors, "DEL")
+            .map(drop)
     }
 
     /// Returns the sections of INFO that are sampled during a run. Some servers accept only one section per command,

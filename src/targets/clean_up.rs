@@ -23,6 +23,8 @@ const RETRY: Duration = Duration::from_millis(100);
 const CLUSTER_REPLY: Duration = Duration::from_secs(1);
 /// A server with up to this number of keys is searched for those of earlier runs, however little the run writes.
 const FEW_KEYS: u64 = 10_000;
+/// Finding a key with SCAN and deleting it costs about as much as this many DELs by name.
+const SCAN_COST: u64 = 3;
 
 impl RunningTarget {
     /// Deletes the keys that earlier runs of `plan` have left on an external server.
@@ -241,7 +243,9 @@ impl RunningTarget {
             // A killed run may have had a larger key space.
             Way::KeySpace if lease::keys(&self.access, &clearing.lease) == Keys::Unknown => true,
             Way::KeySpace if self.written.is_some() => false,
-            Way::KeySpace => (self.stored_keys()?).is_some_and(|keys| keys < self.keys.count),
+            Way::KeySpace => {
+                (self.stored_keys()?).is_some_and(|keys| keys < self.keys.count / SCAN_COST)
+            }
         };
         if should_scan && self.try_scan(clearing, interrupt)? {
             return Ok(());

@@ -9,6 +9,7 @@ use super::key_list::KeyList;
 use super::lease;
 use cachebench_loadgen::AccessExt as _;
 use cachebench_loadgen::AccessWireExt as _;
+use cachebench_loadgen::blocking::ScannedKeys;
 use cachebench_loadgen::server_address::Peer;
 use cachebench_loadgen::{Access, LoadError, StopFlag};
 use cachebench_model::plan::clean_up::CleanUp;
@@ -126,9 +127,9 @@ fn remove_from(
         }
         let pattern = &clearing.pattern;
         let scan = ["SCAN", &cursor, "MATCH", pattern, "COUNT", KEYS_A_STEP];
-        let (next, mut keys): (String, Vec<Vec<u8>>) = master.ask(&scan)?;
-        keys.retain(|key| key != clearing.lease.as_bytes());
-        master.remove(&keys, is_cluster)?;
+        let mut keys: ScannedKeys = master.ask(&scan)?;
+        let next = std::mem::take(&mut keys.cursor);
+        master.remove(keys, clearing.lease.as_bytes(), is_cluster)?;
         if next == "0" {
             return Ok(());
         }

@@ -64,20 +64,19 @@ impl RunningTarget {
     pub(super) fn leave_shards(&mut self) -> Vec<String> {
         let Shards { mut servers, rings } = std::mem::take(&mut self.shards);
         if let Some(written) = self.written.take() {
-            let mut by_server: Vec<_> = servers.iter().map(|_| KeyNumbers::default()).collect();
+            let mut by_server = vec![Vec::new(); servers.len()];
             let (names, mut name) = (KeyNames::new(&self.keys), Vec::new());
             for key in written.iter() {
                 name.clear();
                 names.append(key, &mut name);
                 for ring in &rings {
                     let keys = by_server.get_mut(usize::from(ring.server(&name)));
-                    keys.into_iter().for_each(|keys| keys.insert(key));
+                    keys.into_iter().for_each(|keys| keys.push(key));
                 }
             }
-            servers
-                .iter_mut()
-                .zip(by_server)
-                .for_each(|(server, keys)| server.note_written(keys));
+            for (server, keys) in servers.iter_mut().zip(by_server) {
+                server.note_written(KeyNumbers::of(&mut keys.into_iter()));
+            }
         }
         servers.iter_mut().flat_map(Self::leave).collect()
     }

@@ -7,11 +7,11 @@ use super::directives::{NO_EVICTION, POLICY};
 use super::ttl::writes_without;
 use super::warnings;
 use cachebench_model::plan::{
-    Action, Application, Capacity, ClusterAction, Contents, Database, Directive, Event,
-    ExistingKeys, Expectation, FanOut, FollowUpCondition, KeyClass, KeyDistribution, KeyType, Load,
-    Members, NewEachWrite, Operation, Origin, Phase, PhaseEnd, PhaseOptions, Plan, PopularityShare,
-    Rate, RateStep, ReadFrom, RecordedTrace, Scaling, SizeDistribution, Space, SpaceTraffic, Speed,
-    Subscription, Target, Template, Threads, Ttl, Values,
+    Action, Application, Capacity, ClusterAction, ClusterPipeline, Contents, Database, Directive,
+    Event, ExistingKeys, Expectation, FanOut, FollowUpCondition, KeyClass, KeyDistribution,
+    KeyType, Load, Members, NewEachWrite, Operation, Origin, Phase, PhaseEnd, PhaseOptions, Plan,
+    PopularityShare, Rate, RateStep, ReadFrom, RecordedTrace, Scaling, SizeDistribution, Space,
+    SpaceTraffic, Speed, Subscription, Target, Template, Threads, Ttl, Values,
 };
 use cachebench_support::words::{self, bytes, counted, or_list, time};
 
@@ -494,6 +494,11 @@ fn load(load: &Load, spaces: &[Space], options: &PhaseOptions) -> String {
             counted(requests, "request")
         );
     }
+    text.push_str(match options.cluster_pipeline {
+        ClusterPipeline::Split => "",
+        ClusterPipeline::OneMaster => ", each client on one master",
+        ClusterPipeline::EachMaster => ", a pipeline for each master",
+    });
     text.push_str(match load.read_from {
         ReadFrom::Masters => "",
         ReadFrom::Replicas => ", reads from replicas",

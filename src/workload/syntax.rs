@@ -23,9 +23,10 @@ use super::target_url::{MASTERS, Program, REPLICAS};
 use cachebench_model::limits;
 use cachebench_model::plan::clean_up::CleanUp;
 use cachebench_model::plan::{
-    self, Balance, CachePlace, ClockKind, Effect, Hashing, KeyChoice, KeyHash, KeyRequest, KeyType,
-    LostReplies, NewEachWrite, OnWrite, Protocol, Rate, ReadFrom, Resend, Speed, Split,
-    Subscription, SurvivalCsv, Template, Threads, TimeNotation, TraceOperation, Ttl, Verification,
+    self, Balance, CachePlace, ClockKind, ClusterPipeline, Effect, Hashing, KeyChoice, KeyHash,
+    KeyRequest, KeyType, LostReplies, NewEachWrite, OnWrite, Protocol, Rate, ReadFrom, Resend,
+    Speed, Split, Subscription, SurvivalCsv, Template, Threads, TimeNotation, TraceOperation, Ttl,
+    Verification,
 };
 use cachebench_support::words;
 
@@ -481,6 +482,9 @@ settings! {
         /// The number of requests after which a client closes its connection and opens a new one. By default it keeps its
         /// connection.
         reconnect_every: Count, in 1..=limits::REQUESTS;
+        /// How clients use the masters of a cluster, or sharded servers: a client's pipeline is `split` among all of them, each client
+        /// sends whole pipelines to `one_master` as in redis-benchmark, or it has a whole pipeline for `each_master` as in memtier_benchmark.
+        cluster_pipeline: ClusterPipeline = "split";
     }
 
     /// Sends the requests of a recorded trace again.
@@ -1060,6 +1064,7 @@ plain_words! {
     Subscription: "subscribe", "value of `subscribe`";
     SurvivalCsv: "survival_csv", "value of `csv`";
     LostReplies: "lost_replies", "value of `lost_replies`";
+    ClusterPipeline: "cluster_pipeline", "value of `cluster_pipeline`";
     Resend: "resend", "value of `resend`";
     TimeNotation: "time_unit", "time unit";
     Verification: "verify", "value of `verify`";

@@ -15,6 +15,7 @@ mod common;
 mod ab;
 mod accounts;
 mod application;
+mod bound_clients;
 mod capacity;
 mod capture;
 mod certificates;

@@ -1,6 +1,7 @@
 //! A client's connection to a cluster. It sends each request to the node of its key and returns the replies in order,
 //! except for requests that were [set aside](set_aside).
 
+mod batches;
 mod failing_nodes;
 mod set_aside;
 
@@ -9,7 +10,6 @@ pub(crate) use failing_nodes::Client;
 use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
 use std::io;
-use std::ops::Range;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
@@ -25,17 +25,18 @@ use super::node_connection::{
 };
 use super::redirect::{REDIRECTIONS_MAX, Redirection};
 use super::route::Route;
-use super::router::Router;
+use super::router::{Destination, Router};
 use super::slot_map::Map;
 use super::split_by_server::{KeysByServer, ValueOrder};
 use super::split_by_slot::{Joined, Merge, Parts};
-use super::successes::Need;
+use super::successes::{Need, SuccessBatch};
 use super::topology;
 use super::unread_replies::UnreadReplies;
 use crate::MapExt as _;
 use crate::error::LoadError;
 use crate::resp::value::Value;
 use crate::server_address::{Access, Peer};
+use batches::TimedReplies;
 use cachebench_model::plan::{ReadFrom, SLOTS};
 use failing_nodes::Watch;
 use set_aside::Aside;
@@ -110,8 +111,13 @@ pub struct ClusterConnection {
     scratch: Box<[u8]>,
     /// For each reply that was returned, the index of the node that sent it; `None` unless the client has asked for that.
     answered_by: Option<VecDeque<usize>>,
-    /// The node and the wait of each reply that the load has not asked about yet.
-    timed_replies: Vec<(usize, Range<Instant>)>,
+    /// The waits of the replies that the load has not asked about yet.
+    timed_replies: Vec<TimedReplies>,
+    successes: SuccessBatch,
+    /// If the client is bound to some masters, a slot of each. It connects to other nodes only when it needs them.
+    bound_slots: Vec<u16>,
+    /// Whether the last read has returned replies to a load. It then reads again at once, when the nodes cannot have anything new.
+    has_just_polled: bool,
 }
 
 impl fmt::Debug for ClusterConnection {
@@ -123,12 +129,16 @@ impl fmt::Debug for ClusterConnection {
 }
 
 impl ClusterConnection {
-    /// Connects to every master that can be reached.
+    /// Connects to every master that can be reached, or only to those of `bound_slots` if there are any.
     ///
     /// # Errors
     ///
     /// The first error, if none can be reached.
-    pub(crate) async fn open(map: &Arc<Map>, access: &Access) -> Result<Self, LoadError> {
+    pub(crate) async fn open(
+        map: &Arc<Map>,
+        access: &Access,
+        bound_slots: Vec<u16>,
+    ) -> Result<Self, LoadError> {
         let mut cluster = Self {
             map: Arc::clone(map),
             access: access_to_nodes(access),
@@ -152,15 +162,22 @@ impl ClusterConnection {
             scratch: vec![0; READ_BYTES].into(),
             answered_by: None,
             timed_replies: Vec::new(),
+            successes: SuccessBatch::default(),
+            bound_slots,
+            has_just_polled: false,
         };
-        for (node, peer) in map.peers().into_iter().enumerate() {
-            let mut connection = NodeConnection::default();
-            if cluster.needs(node) {
-                connection.connect(|| cluster.access_to(peer));
-            }
-            cluster.connections.push(connection);
+        if cluster
+            .bound_slots
+            .iter()
+            .any(|slot| map.is_failing(map.owner(*slot)))
+        {
+            cluster.bound_slots.clear();
         }
-        let failure = cluster.wait_for_connections().await;
+        cluster.connect_to_needed();
+        let mut failure = cluster.wait_for_connections().await;
+        if failure.is_some() && cluster.unbind() {
+            failure = failure.or(cluster.wait_for_connections().await);
+        }
         match failure {
             Some(fault) if !cluster.is_up() && !map.outage().may_end() => {
                 // The next attempt then knows the new nodes.
@@ -178,8 +195,42 @@ impl ClusterConnection {
         }
     }
 
+    fn connect_to_needed(&mut self) {
+        let peers = self.map.peers();
+        let count = peers.len().max(self.connections.len());
+        self.connections.resize_with(count, NodeConnection::default);
+        for (node, peer) in peers.into_iter().enumerate() {
+            if self.needs(node) {
+                let access = self.access_to(peer);
+                self.connections[node].connect(|| access);
+            }
+        }
+    }
+
+    /// Connects a bound client to all nodes, because only the others can tell who replaces its master. Returns whether it was bound.
+    #[cold]
+    fn unbind(&mut self) -> bool {
+        if std::mem::take(&mut self.bound_slots).is_empty() {
+            return false;
+        }
+        self.connect_to_needed();
+        self.has_unpolled_data = true;
+        true
+    }
+
     /// Whether the node with this index may get requests. An earlier master that a failover has replaced gets none.
     fn needs(&self, node: usize) -> bool {
+        let serves = |slot: &u16| {
+            let master = self.map.owner(*slot);
+            node == master
+                || self
+                    .readers
+                    .get(master)
+                    .is_some_and(|readers| readers.contains(&node))
+        };
+        if !self.bound_slots.is_empty() {
+            return self.bound_slots.iter().any(serves);
+        }
         self.router != Router::OneMaster
             || node == self.map.owner(0)
             || self.readers.iter().flatten().any(|one| *one == node)
@@ -264,16 +315,22 @@ impl ClusterConnection {
             }
             rest = behind;
         }
+        self.flush_nodes(waker);
+        Ok(bytes.len())
+    }
+
+    fn flush_nodes(&mut self, waker: &Waker) {
         let mut cx = Context::from_waker(waker);
         let mut is_wanted = false;
-        for connection in &mut self.connections {
+        for (node, connection) in self.connections.iter_mut().enumerate() {
+            self.map
+                .count_requests(node, std::mem::take(&mut connection.uncounted));
             // An error while sending is ignored here. It appears again when replies are read from the same node.
             is_wanted |= connection.flush(&mut cx).is_err() || connection.has_waiting_requests();
         }
         if is_wanted || self.watch_replies(&mut cx) {
             waker.wake_by_ref();
         }
-        Ok(bytes.len())
     }
 
     /// Sends the request that follows the routes at the start of `bytes`, and returns the remaining bytes.
@@ -296,13 +353,7 @@ impl ClusterConnection {
         let start = self.requests.len();
         self.requests.extend_from_slice(request);
         let wanted = wanted.filter(|_| slot.is_none());
-        let first = First {
-            length,
-            slot,
-            in_parts: None,
-            reads: false,
-        };
-        let node = wanted.unwrap_or_else(|| self.node_for(&first));
+        let node = wanted.unwrap_or_else(|| self.node_for(Destination { slot, reads: false }));
         let forwarded = ForwardedRequest {
             is_bound: wanted.is_some(),
             commands,
@@ -334,11 +385,6 @@ impl ClusterConnection {
         self.answered_by.as_mut()?.pop_front()
     }
 
-    #[inline]
-    pub(crate) fn take_timed_replies(&mut self) -> impl Iterator<Item = (usize, Range<Instant>)> {
-        self.timed_replies.drain(..)
-    }
-
     /// Returns the nodes that owe a reply, each with the time at which its oldest request was sent.
     pub(crate) fn oldest_sends(&self) -> impl Iterator<Item = (usize, Instant)> {
         let connections = self.connections.iter().enumerate();
@@ -360,12 +406,18 @@ impl ClusterConnection {
     /// Sends the encoded request that starts at `start` in `self.requests`. `request` contains its hash slot and its
     /// command. `part` is set if the request is a part of a split request.
     fn send_request(&mut self, start: usize, request: &First, part: Option<(Merge, bool)>) {
-        let node = self.node_for(request);
-        self.forward(ForwardedRequest {
-            part,
-            may_use_replica: request.reads && self.access.read_from != ReadFrom::Masters,
-            ..self.forwarded(start, node, request.slot)
-        });
+        let request = self.addressed(start, request.destination());
+        self.forward(ForwardedRequest { part, ..request });
+    }
+
+    /// Chooses the node for a single command that starts at `start` in `self.requests`.
+    #[inline]
+    fn addressed(&mut self, start: usize, destination: Destination) -> ForwardedRequest {
+        let node = self.node_for(destination);
+        ForwardedRequest {
+            may_use_replica: destination.reads && self.access.read_from != ReadFrom::Masters,
+            ..self.forwarded(start, node, destination.slot)
+        }
     }
 
     /// Describes a single command that starts at `start` in `self.requests`.
@@ -387,7 +439,8 @@ impl ClusterConnection {
     #[inline]
     fn forward(&mut self, request: ForwardedRequest) {
         if let Some(need) = request.need() {
-            self.map.count_wanted(need);
+            self.map.successes().want(need);
+            self.map.count_wanted(need.slot, 1);
         }
         let id = self.first + self.pending.len() as Id;
         self.pending.push_back(request);
@@ -450,7 +503,8 @@ impl ClusterConnection {
 
     /// Returns the index of the node to which `request` is sent: the master of its hash slot or, for a read command,
     /// possibly a replica.
-    fn node_for(&mut self, request: &First) -> usize {
+    #[inline]
+    fn node_for(&mut self, request: Destination) -> usize {
         let Some(slot) = request.slot else {
             return self.any_node(usize::MAX);
         };
@@ -495,7 +549,6 @@ impl ClusterConnection {
         self.has_unpolled_data = true;
         if connection.is_ready() {
             connection.send(id, (bytes, request.commands), before, self.watch.now);
-            (0..request.commands).for_each(|_| self.map.count_request(node));
             return;
         }
         connection.hold(id, before, self.watch.now);
@@ -509,9 +562,12 @@ impl ClusterConnection {
     /// nothing more can be done without waiting.
     fn make_progress(&mut self, cx: &mut Context<'_>) -> io::Result<()> {
         loop {
-            self.has_unpolled_data = false;
-            self.poll_nodes(cx)?;
+            let has_just_polled = std::mem::take(&mut self.has_just_polled);
+            if std::mem::take(&mut self.has_unpolled_data) || !has_just_polled {
+                self.poll_nodes(cx)?;
+            }
             self.deliver()?;
+            self.map.successes().end_batch(&mut self.successes);
             if self.has_failed_over(cx) {
                 self.leave_old_master();
             } else if self.watch_replies(cx) {
@@ -528,6 +584,8 @@ impl ClusterConnection {
     fn poll_nodes(&mut self, cx: &mut Context<'_>) -> io::Result<()> {
         let mut node = 0;
         while let Some(connection) = self.connections.get_mut(node) {
+            self.map
+                .count_requests(node, std::mem::take(&mut connection.uncounted));
             match connection.poll(cx, &mut self.scratch) {
                 Event::Quiet => node += 1,
                 event => self.handle(node, &event)?,
@@ -552,6 +610,9 @@ impl ClusterConnection {
         while let Some(front) = self.pending.front() {
             let (node, part) = (front.node, front.part);
             let was_sent_on = front.redirections > 0;
+            if self.deliver_run(node) {
+                continue;
+            }
             if let Some(reply) = self.early_replies.remove(&self.first) {
                 return_reply(&reply, part, &mut self.joined, self.unread.buffer());
                 self.remove_oldest(is_error(&reply));
@@ -597,9 +658,6 @@ impl ClusterConnection {
         else {
             return Ok(false);
         };
-        if id != TOPOLOGY && self.watch.client.is_some() {
-            self.timed_replies.push((node, during));
-        }
         let error = error_at.and_then(|at| reply.get(at..));
         let is_cluster_down = error.is_some_and(|error| error.starts_with(b"-CLUSTERDOWN"));
         if id != TOPOLOGY && !is_cluster_down {
@@ -625,6 +683,9 @@ impl ClusterConnection {
             let reply = reply.to_vec();
             self.keep_reply(id, reply);
         }
+        if id != TOPOLOGY {
+            self.time_replies(node, during, 1);
+        }
         if is_cluster_down {
             // A master that is cut off from the others says so for as long as that lasts, and never redirects.
             self.suspect(node);
@@ -643,7 +704,9 @@ impl ClusterConnection {
     #[inline]
     fn count_reply(&mut self, answered: &ForwardedRequest, is_error: bool) {
         if let Some(need) = answered.need() {
-            self.map.count_reply(need, !is_error);
+            self.map
+                .successes()
+                .count_in(&mut self.successes, need, !is_error);
         }
         if let Some(nodes) = &mut self.answered_by
             && answered.part.is_none_or(|(_, is_last)| is_last)
@@ -761,7 +824,9 @@ impl AsyncRead for ClusterConnection {
     ) -> Poll<io::Result<()>> {
         let cluster = self.get_mut();
         cluster.make_progress(cx)?;
-        cluster.unread.poll_read(buffer)
+        let read = cluster.unread.poll_read(buffer);
+        cluster.has_just_polled = read.is_ready() && cluster.watch.client.is_some();
+        read
     }
 }
 

@@ -1,6 +1,6 @@
 //! Finds the key of an encoded request, which determines the cluster node that must get it.
 
-use super::router::Router;
+use super::router::{Destination, Router};
 use cachebench_model::command_table::{Command, FirstKey, Flag, Merge};
 
 /// The first request in a buffer of encoded requests, with its hash slot.
@@ -10,10 +10,21 @@ pub(super) struct First {
     pub(super) length: usize,
     /// Hash slot of the request's first key; `None` if it has no key.
     pub(super) slot: Option<u16>,
+    /// The index of that key among the words of the request.
+    pub(super) key_word: Option<usize>,
     /// For a request with keys in several slots: the number of arguments per key, and how to combine the replies.
     pub(super) in_parts: Option<(usize, Merge)>,
     /// Whether the request only reads data, so that a replica can serve it.
     pub(super) reads: bool,
+}
+
+impl First {
+    pub(super) fn destination(&self) -> Destination {
+        Destination {
+            slot: self.slot,
+            reads: self.reads,
+        }
+    }
 }
 
 /// Returns the first request in `bytes`, or `None` if it is incomplete.
@@ -26,6 +37,7 @@ pub(super) fn first_by(bytes: &[u8], router: &Router) -> Option<First> {
     let (words, mut at) = header(bytes, 0, b'*')?;
     let (mut command, mut first_key): (Option<&Command>, _) = (None, FirstKey::None);
     let (mut key, mut plan, mut is_spread) = (None, None, false);
+    let mut key_word = None;
     for index in 0..words {
         let (length, begin) = header(bytes, at, b'$')?;
         let word = bytes.get(begin..begin.checked_add(length)?)?;
@@ -38,7 +50,10 @@ pub(super) fn first_by(bytes: &[u8], router: &Router) -> Option<First> {
                 command.and_then(|one| Some((1 + usize::from(one.has(Flag::Pairs)), one.split?)));
         } else if key.is_none() {
             match first_key {
-                FirstKey::At(place) if place == index => key = Some(router.slot(word)),
+                FirstKey::At(place) if place == index => {
+                    key = Some(router.slot(word));
+                    key_word = Some(index);
+                }
                 FirstKey::After(mark, from)
                     if index >= from && word.eq_ignore_ascii_case(mark.as_bytes()) =>
                 {
@@ -57,6 +72,7 @@ pub(super) fn first_by(bytes: &[u8], router: &Router) -> Option<First> {
     (at <= bytes.len()).then_some(First {
         length: at,
         slot: key,
+        key_word,
         in_parts: plan.filter(|_| is_spread),
         reads: key.is_some() && command.is_some_and(|command| command.has(Flag::Readonly)),
     })

@@ -11,9 +11,11 @@
 //!
 //! Servers that the client shards, and a master with replicas, use the same connection. Only their [`Router`] differs.
 
+mod binding;
 mod client_library;
 mod cluster_connection;
 mod key_of_request;
+mod key_slots;
 mod master_outage;
 mod node_connection;
 mod redirect;
@@ -27,12 +29,15 @@ mod successes;
 pub mod topology;
 pub(super) mod unread_replies;
 
+pub(crate) use binding::{Binding, Shards};
 pub use client_library::{Library, LibraryConnection};
 pub(crate) use cluster_connection::Client;
 pub use cluster_connection::ClusterConnection;
+pub(crate) use key_slots::KeySlots;
 pub use redirect::{REDIRECTIONS_MAX, Redirection};
 pub use ring::Ring;
 pub(super) use route::Route;
+pub(crate) use router::Destination;
 pub use router::Router;
 pub use slot_map::{Map, RedirectCounts};
 pub use successes::Interruption;

@@ -89,8 +89,17 @@ pub(super) struct Taken<'a> {
     pub(super) during: Range<Instant>,
 }
 
+/// The replies to consecutive requests, which were sent together and have arrived together. None is an error.
+pub(super) struct Run<'a> {
+    pub(super) bytes: &'a [u8],
+    pub(super) replies: usize,
+    pub(super) during: Range<Instant>,
+}
+
 /// A client's connection to one node of a cluster.
 pub(super) struct NodeConnection {
+    /// The commands that were sent, and that the slot map has not counted yet.
+    pub(super) uncounted: u64,
     state: State,
     output: Vec<u8>,
     input: Vec<u8>,
@@ -124,6 +133,7 @@ pub(super) struct NodeConnection {
 impl Default for NodeConnection {
     fn default() -> Self {
         Self {
+            uncounted: 0,
             state: State::Idle,
             output: Vec::new(),
             input: Vec::new(),
@@ -243,7 +253,7 @@ impl NodeConnection {
         !std::mem::replace(&mut self.is_silent, true)
     }
 
-    fn note_time(&mut self, since: Instant) {
+    pub(super) fn note_time(&mut self, since: Instant) {
         let time = self.heard_at.saturating_duration_since(since);
         self.quickest = Some(self.quickest.map_or(time, |quickest| quickest.min(time)));
     }
@@ -268,6 +278,7 @@ impl NodeConnection {
         self.output.extend_from_slice(request);
         (1..commands).for_each(|_| self.expected.push_back((JOINED, now)));
         self.expected.push_back((id, now));
+        self.uncounted += u64::from(commands);
     }
 
     /// Sends CLUSTER SLOTS to the node, which must be ready.
@@ -369,6 +380,9 @@ impl NodeConnection {
         let State::Up(stream) = &mut self.state else {
             return Ok(());
         };
+        if self.output.is_empty() && matches!(**stream, Stream::Tcp(_)) {
+            return Ok(());
+        }
         while !self.output.is_empty() {
             match Pin::new(&mut **stream).poll_write(cx, &self.output) {
                 Poll::Ready(sent) => drop(self.output.drain(..sent?)),
@@ -423,7 +437,6 @@ impl NodeConnection {
                 }
             };
             let (id, sent_at) = self.expected.pop_front().ok_or(Malformed)?;
-            self.note_time(sent_at);
             self.awaits_topology &= id != TOPOLOGY;
             if reply == Reply::Error {
                 self.error_at.get_or_insert(self.joined_bytes);
@@ -448,12 +461,56 @@ impl NodeConnection {
         }
     }
 
+    /// Takes the replies to the requests from number `first` on, as far as they are next and need no closer look. `is_whole` tells for
+    /// each whether it is no part of a split request.
+    #[inline]
+    pub(super) fn take_run(
+        &mut self,
+        first: Id,
+        mut is_whole: impl Iterator<Item = bool>,
+    ) -> Option<Run<'_>> {
+        if self.seen != self.begin || self.seen == self.input.len() {
+            return None;
+        }
+        self.tidy();
+        let scanned_bytes = self.scanned_bytes();
+        while self.arrivals.front()?.0 <= scanned_bytes {
+            self.arrivals.pop_front();
+        }
+        let (end, arrived_at) = *self.arrivals.front()?;
+        let (_, sent_at) = *self.expected.front()?;
+        let mut rest = self
+            .input
+            .get(self.seen..self.seen + (end - scanned_bytes) as usize)?;
+        let mut replies = 0;
+        while self.expected.front() == Some(&(first + replies as Id, sent_at))
+            && is_whole.next() == Some(true)
+            && let Some((used, _)) = self.scanner.next_if_whole(rest)
+        {
+            rest = rest.get(used..).unwrap_or_default();
+            self.expected.pop_front();
+            self.seen += used;
+            replies += 1;
+        }
+        let begin = std::mem::replace(&mut self.begin, self.seen);
+        let bytes = self.input.get(begin..self.seen)?;
+        (replies > 0).then_some(Run {
+            bytes,
+            replies,
+            during: sent_at..arrived_at,
+        })
+    }
+
+    #[inline]
+    fn scanned_bytes(&self) -> u64 {
+        self.received_bytes
+            .saturating_sub((self.input.len() - self.seen) as u64)
+    }
+
     /// Returns when the last scanned byte has arrived.
     #[inline]
     fn arrival(&mut self) -> Instant {
-        let scanned_bytes = self
-            .received_bytes
-            .saturating_sub((self.input.len() - self.seen) as u64);
+        let scanned_bytes = self.scanned_bytes();
         while let Some(&(end, at)) = self.arrivals.front() {
             if end >= scanned_bytes {
                 return at;
@@ -473,6 +530,7 @@ impl NodeConnection {
     }
 
     /// Removes replies from the buffer that have already been returned.
+    #[inline]
     fn tidy(&mut self) {
         if self.begin == self.input.len() {
             self.input.clear();

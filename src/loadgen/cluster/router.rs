@@ -6,6 +6,15 @@ use std::sync::Arc;
 use super::ring::Ring;
 use cachebench_traffic::slot;
 
+/// What decides which node gets a request.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Destination {
+    /// The slot of the request's first key; `None` if it has no key.
+    pub(crate) slot: Option<u16>,
+    /// Whether the request only reads data, so that a replica can serve it.
+    pub(crate) reads: bool,
+}
+
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Router {
     HashSlots,

@@ -253,18 +253,24 @@ impl Map {
     }
 
     #[inline]
-    pub(super) fn count_request(&self, node: usize) {
-        if let Some(node) = self.nodes.get(node).and_then(OnceLock::get) {
-            node.requests.fetch_add(1, Relaxed);
+    pub(super) fn count_requests(&self, node: usize, requests: u64) {
+        if requests > 0
+            && let Some(node) = self.nodes.get(node).and_then(OnceLock::get)
+        {
+            node.requests.fetch_add(requests, Relaxed);
         }
     }
 
     #[inline]
-    pub(super) fn count_wanted(&self, need: Need) {
-        self.successes.want(need);
-        if let Some(requests) = self.wanted.get(usize::from(need.slot)) {
-            requests.fetch_add(1, Relaxed);
+    pub(super) fn count_wanted(&self, slot: u16, requests: u64) {
+        if let Some(wanted) = self.wanted.get(usize::from(slot)) {
+            wanted.fetch_add(requests, Relaxed);
         }
+    }
+
+    #[inline]
+    pub(super) fn successes(&self) -> &Successes {
+        &self.successes
     }
 
     /// Returns the number of requests for keys in each slot. Redirected requests count once.
@@ -292,12 +298,6 @@ impl Map {
     /// Starts to count the successful requests for the keys of each master.
     pub fn begin_counting_successes(&self) {
         self.successes.begin(&self.owners());
-    }
-
-    /// Counts a successful or failed request, if successes are counted.
-    #[inline]
-    pub(super) fn count_reply(&self, need: Need, is_success: bool) {
-        self.successes.count(need, is_success);
     }
 
     /// Returns the number of successful requests for the keys of each master, in the order of the node indices. Requests count for the
@@ -361,6 +361,11 @@ pub impl Map {
             sentinels: Some(address),
             ..self
         }
+    }
+
+    /// Returns the number of nodes that have slots.
+    fn master_count(&self) -> usize {
+        (0..NODES_MAX).filter(|node| self.has_slots(*node)).count()
     }
 
     fn sentinels(&self) -> Option<&str> {
@@ -481,7 +486,7 @@ mod tests {
         assert_eq!(map.peers().len(), 3, "only who reads from them needs them");
         assert_eq!(map.replicas(), [vec![], vec![3, 4]]);
         let before = map.redirect_counts();
-        map.count_request(1);
+        map.count_requests(1, 1);
         map.count_moved();
         let counts = map.redirect_counts().since(&before);
         assert_eq!((counts.moved, counts.asked), (1, 0));

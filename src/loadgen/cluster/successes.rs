@@ -36,6 +36,18 @@ pub(super) struct Need {
     pub(super) may_use_replica: bool,
 }
 
+/// The successes among the replies that a connection has just received.
+#[derive(Debug, Default)]
+pub(super) struct SuccessBatch(Vec<SameNeed>);
+
+#[derive(Debug)]
+struct SameNeed {
+    need: Need,
+    master: Option<usize>,
+    /// The number of successes besides the first.
+    further: u64,
+}
+
 /// The successful requests for the keys of one master.
 #[derive(Debug, Default)]
 struct Master {
@@ -117,6 +129,43 @@ impl Successes {
             (true, _) => self.count_now(need, Instant::now()),
             (false, Some((_, master))) => master.has_failures.store(true, Relaxed),
             (false, None) => {}
+        }
+    }
+
+    /// Like [`Self::count`], but a success waits in `batch`, so that the clock and the shared counters are used once for many.
+    #[inline]
+    pub(super) fn count_in(&self, batch: &mut SuccessBatch, need: Need, is_success: bool) {
+        if !self.is_active.load(Relaxed) {
+            return;
+        }
+        if !is_success {
+            return self.count(need, false);
+        }
+        let master = self.master(need).map(|(index, _)| index);
+        let is_same = |one: &&mut SameNeed| {
+            one.master == master && one.need.may_use_replica == need.may_use_replica
+        };
+        match batch.0.iter_mut().find(is_same) {
+            Some(same) => same.further += 1,
+            None => batch.0.push(SameNeed {
+                need,
+                master,
+                further: 0,
+            }),
+        }
+    }
+
+    #[inline]
+    pub(super) fn end_batch(&self, batch: &mut SuccessBatch) {
+        if batch.0.is_empty() {
+            return;
+        }
+        let now = Instant::now();
+        for same in batch.0.drain(..) {
+            if let Some((_, master)) = self.master(same.need) {
+                master.count.fetch_add(same.further, Relaxed);
+            }
+            self.count_now(same.need, now);
         }
     }
 

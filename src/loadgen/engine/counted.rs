@@ -1,21 +1,27 @@
 //! A shorter way through the engine for loads whose replies only need to be counted, as those of most benchmarks do.
 
-use super::Engine;
+use super::{Engine, take_further};
 use crate::connection::Connection;
 use crate::lookups::is_absent;
 use crate::resp::scan::Reply;
-use cachebench_traffic::phase::encode::EncoderExt as _;
+use cachebench_traffic::phase::encode::{EncoderExt as _, RequestKeys};
+use cachebench_traffic::phase::reply_rules::Rule;
 
 impl Engine {
-    /// Whether each request is one command for one key, and nothing depends on its reply but the counts.
+    /// Whether each request is one command, and nothing depends on its reply but the counts.
     pub(super) fn only_counts(&mut self) -> bool {
         let known = &self.known;
         let remembers = known.accesses.is_some()
             || known.acked_writes.is_some()
             || known.applied_writes.is_some();
-        let mut rules = self.rules.iter();
-        rules.all(|rule| rule.is_plain && !rule.inserts && !rule.weighs && rule.follow.is_none())
+        // The reply to a read of several keys must be taken apart.
+        let is_counted = |rule: &Rule| {
+            let reads = rule.effect.may_miss() || rule.lookups.is_some();
+            (rule.is_plain || !reads) && !rule.inserts && !rule.weighs && rule.follow.is_none()
+        };
+        self.rules.iter().all(is_counted)
             && !(remembers || self.reads_contents || self.sequences.is_some())
+            && self.follower.is_none()
             && self.time.is_none()
             && self.source.classes.is_none()
             && self.schedule.replay().is_none()
@@ -52,7 +58,7 @@ impl Engine {
         bytes
     }
 
-    /// Appends up to `limit` scheduled requests to `out`.
+    /// Appends up to `limit` scheduled requests to `out`. If their nodes in a cluster are known, they are sent at once instead.
     #[inline]
     pub(super) fn send_counted(
         &mut self,
@@ -61,20 +67,42 @@ impl Engine {
         now_ns: u64,
         out: &mut Vec<u8>,
     ) {
-        self.take_batch(limit, now_ns);
-        match &mut self.source.cycle {
-            Some(cycle) => cycle.draw_all(
-                self.batch
-                    .iter_mut()
-                    .map(|sent| (&mut sent.operation, &mut sent.key)),
-            ),
-            None => self.draw_batch(),
+        self.next_batch(connection, limit, now_ns);
+        if self.batch.is_empty() {
+            return;
         }
-        let source = &mut self.source;
-        let requests = self.batch.iter().map(|sent| (sent.operation, sent.key));
-        source
-            .encoder
-            .append_each(requests, &mut source.numbers, out);
+        let has_destinations = self
+            .slots
+            .as_ref()
+            .is_some_and(|slots| slots.are_complete());
+        if has_destinations && connection.binding.is_none() {
+            self.find_destinations();
+        }
+        let mut drawn = self.drawn.as_slice();
+        let mut requests = self.batch.iter().map(|sent| {
+            let others = take_further(&self.rules, sent, &mut drawn);
+            (
+                sent.operation,
+                RequestKeys {
+                    first: sent.key,
+                    others,
+                    version: 0,
+                },
+            )
+        });
+        let (encoder, numbers) = (&self.source.encoder, &mut self.source.numbers);
+        match &mut self.slots {
+            Some(slots) if has_destinations => {
+                slots.count(&self.destinations);
+                connection.send_to(&self.destinations, |out| {
+                    if let Some((operation, keys)) = requests.next() {
+                        encoder.append(operation, keys, numbers, out);
+                    }
+                });
+            }
+            _ => encoder.append_each(requests, numbers, out),
+        }
+        self.drawn.clear();
         connection.pending.extend(&self.batch);
         self.in_flight += self.batch.len() as u64;
     }

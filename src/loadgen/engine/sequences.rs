@@ -166,11 +166,18 @@ impl Sequences {
         let mut followers = operations
             .iter()
             .filter_map(|one| operations.get(one.follow?.operation));
+        let has_followers = operations.iter().any(|one| one.follow.is_some());
         let is_needed = options.reconnect_every.is_some()
             || !options.commands.is_empty()
-            || operations.iter().any(|one| one.draws() > 0)
+            || operations
+                .iter()
+                .any(|one| one.draws() > 0 && (has_followers || one.keys() > 1))
             || is_cluster && !followers.all(sequence_rules::has_keys);
         is_needed.then(|| {
+            // Each command of a sequence draws its own numbers when it is sent.
+            rules
+                .iter_mut()
+                .for_each(|rule| rule.further_keys = rule.keys.saturating_sub(1));
             Box::new(Self {
                 links: sequence_rules::links(operations, options, rules),
                 reconnect_every: options.reconnect_every.unwrap_or(u64::MAX),
@@ -281,16 +288,22 @@ impl Turn<'_> {
             if !has_room || self.open.is_watching {
                 return;
             }
-            let Some(due_ns) = self.engine.take(self.now_ns) else {
+            self.engine.next_batch(self.connection, 1, self.now_ns);
+            let Some(Sent {
+                operation,
+                key,
+                due_ns,
+                ..
+            }) = self.engine.batch.pop()
+            else {
                 return;
             };
             self.open.sent += 1;
-            let source = &mut self.engine.source;
-            let (operation, key) = match &mut source.classes {
-                Some(classes) => classes.draw(&mut source.stream),
-                None => source.request(&self.engine.rules),
-            };
-            let keys = self.keys(operation, &[key]);
+            let mut known = std::mem::take(&mut self.engine.drawn);
+            known.insert(0, key);
+            let keys = self.keys(operation, &known);
+            known.clear();
+            self.engine.drawn = known;
             self.engine.tell_time(due_ns, self.out);
             self.send(Next {
                 operation,

@@ -107,6 +107,7 @@ impl Phase {
             space_ttls: Vec::new(),
             chosen_by_key: Vec::new(),
             reconnect_every: None,
+            cluster_pipeline: super::ClusterPipeline::Split,
             commands: Vec::new(),
             checks: Vec::new(),
         };

@@ -83,7 +83,9 @@ pub use operation::parts;
 pub use operation::{
     Argument, ArgumentPart, CountingKey, Effect, FollowUp, FollowUpCondition, KeyChoice, Operation,
 };
-pub use phase_options::{CommandOptions, Handling, PhaseOptions, TransactionCommand, chain};
+pub use phase_options::{
+    ClusterPipeline, CommandOptions, Handling, PhaseOptions, TransactionCommand, chain,
+};
 pub use scaling::Scaling;
 pub use settings::{Plan, RateSource};
 pub use spawn_command::SpawnCommand;

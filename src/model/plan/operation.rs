@@ -427,6 +427,14 @@ pub impl Operation {
             .count()
     }
 
+    /// How many keys are drawn for a request besides its first: those of `{draw}`, or else those that it names.
+    fn further_keys(&self) -> usize {
+        match self.draws() {
+            0 => self.keys().saturating_sub(1) as usize,
+            draws => draws,
+        }
+    }
+
     /// Whether the command contains the name or the number of the request's key.
     fn uses_its_key(&self) -> bool {
         let is_key =

@@ -25,6 +25,24 @@ pub struct PhaseOptions {
     /// The conditions that [`Handling::check`] refers to. Files keep them beside the handling.
     #[serde(skip)]
     pub checks: Vec<ReplyCheck>,
+    /// Files keep it in a field of its own, because the form of the other options is released.
+    #[serde(skip)]
+    pub cluster_pipeline: ClusterPipeline,
+}
+
+/// How the clients divide their requests among the masters of a cluster, or among sharded servers.
+#[derive(
+    Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema,
+)]
+#[serde(rename = "cluster_pipeline", rename_all = "snake_case")]
+pub enum ClusterPipeline {
+    /// Each client connects to all masters, and its pipeline is split among them, as in client libraries.
+    #[default]
+    Split,
+    /// Each client connects to one master and sends it whole pipelines, as in redis-benchmark.
+    OneMaster,
+    /// Each client has a whole pipeline for each master, as in memtier_benchmark.
+    EachMaster,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -133,6 +151,11 @@ impl Load {
     /// Whether a request can have several commands, or a cursor.
     pub fn has_sequences(&self) -> bool {
         !self.options.commands.is_empty()
+    }
+
+    /// Whether keys are drawn ahead and wait for a client of their master, so that some are never sent.
+    pub fn has_bound_clients(&self) -> bool {
+        self.options.cluster_pipeline != ClusterPipeline::Split
     }
 
     /// Whether the load sends EXEC itself, and not as a part of a trace.

@@ -114,8 +114,13 @@ fn analyse(
             .load()
             .filter(|load| load.fan_out.is_none() && !is_stopped());
         let Some(load) = load else { continue };
-        // A search counts the requests of one trial, and the keys of a sequence depend on more than its first command.
-        if plan.search(&phase.name).is_some() || load.has_sequences() || has_other_keys(load) {
+        // A search counts the requests of one trial, the keys of a sequence depend on more than its first command, and bound clients
+        // do not send all keys that were drawn.
+        if plan.search(&phase.name).is_some()
+            || load.has_sequences()
+            || load.has_bound_clients()
+            || has_other_keys(load)
+        {
             if !load.operations.iter().all(Operation::only_reads) {
                 analysis.optimum.lose_track(UNKNOWN_KEYS);
             }

@@ -20,8 +20,8 @@ use crate::ExpectationExt as _;
 use cachebench_model::plan::clean_up::CleanUp;
 use cachebench_model::plan::following::Following;
 use cachebench_model::plan::{
-    Action, Deployment, Event, Phase, Plan, RateSource, Servers, SpawnCommand, SurvivalCsv,
-    TraceColumns, TraceFormat, ValueOptions,
+    Action, ClusterPipeline, Deployment, Event, Phase, Plan, RateSource, Servers, SpawnCommand,
+    SurvivalCsv, TraceColumns, TraceFormat, ValueOptions,
 };
 use notes::{json_note, note, word_note};
 
@@ -37,6 +37,9 @@ struct Later {
     /// The indices of the phases with `warm_up: auto`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     automatic_warm_ups: Vec<usize>,
+    /// The `cluster_pipeline` of each phase, unless all have the default.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    cluster_pipelines: Vec<ClusterPipeline>,
     /// The phases with large collections, scripts from files, or replies that are counted by value.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     handled_phases: Vec<handled::HandledPhase>,
@@ -60,7 +63,16 @@ struct Later {
 impl Later {
     fn of(plan: &Plan) -> Self {
         let all = || plan.phases.iter().enumerate();
+        let mut cluster_pipelines = Vec::new();
+        if plan.loads().any(|load| load.has_bound_clients()) {
+            cluster_pipelines.extend(
+                plan.phases
+                    .iter()
+                    .map(|phase| phase.options().cluster_pipeline),
+            );
+        }
         Self {
+            cluster_pipelines,
             handled_phases: all().filter_map(handled::HandledPhase::if_needed).collect(),
             stop_if: plan.stop_if.clone(),
             automatic_warm_ups: all()
@@ -242,6 +254,7 @@ fn single(stored: frozen::Plan) -> Plan {
     } = stored;
     let Later {
         automatic_warm_ups,
+        cluster_pipelines,
         traces,
         learning_phases,
         stop_if,
@@ -283,6 +296,11 @@ fn single(stored: frozen::Plan) -> Plan {
     }
     notes::read(&notes, &mut plan);
     handled::restore(handled_phases, &mut plan.phases);
+    for (phase, pipeline) in plan.phases.iter_mut().zip(cluster_pipelines) {
+        if let Some(load) = phase.load_mut() {
+            load.options.cluster_pipeline = pipeline;
+        }
+    }
     plan.imply_groups();
     notes::read_answer(&notes, &mut plan);
     plan.expect = expect.iter().map(|one| one.in_plan(&plan)).collect();

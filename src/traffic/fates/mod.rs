@@ -520,9 +520,19 @@ impl KeyFates {
 
     /// Whether the last TTL of a key of the workload has ended, so that no policy would have kept it.
     pub fn has_lapsed(&self, key: u64, now_us: u64) -> bool {
-        let deadline_ms = self.deadlines_ms.get(key as usize);
-        deadline_ms.is_some_and(|at_ms| (1..=now_us / 1000).contains(&u64::from(*at_ms)))
+        has_lapsed(&self.deadlines_ms, key, now_us)
     }
+
+    /// Like [`Self::has_lapsed`], for use after [`Self::finish`].
+    pub fn take_lapses(&mut self, now_us: u64) -> impl Fn(u64) -> bool + use<> {
+        let deadlines_ms = std::mem::take(&mut self.deadlines_ms);
+        move |key| has_lapsed(&deadlines_ms, key, now_us)
+    }
+}
+
+fn has_lapsed(deadlines_ms: &[u32], key: u64, now_us: u64) -> bool {
+    let deadline_ms = deadlines_ms.get(key as usize);
+    deadline_ms.is_some_and(|at_ms| (1..=now_us / 1000).contains(&u64::from(*at_ms)))
 }
 
 /// The [`KeyFates`] that several threads report to, until they are taken.

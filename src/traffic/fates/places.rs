@@ -114,7 +114,7 @@ mod tests {
         assert_eq!(followed.len(), 140);
         assert_eq!(
             followed,
-            Vec::from_iter(places.spans.iter().flat_map(Span::followed))
+            Vec::from_iter(places.spans.iter().cloned().flat_map(Span::followed))
         );
         assert_eq!(places.slot(10_040), Some(140));
     }

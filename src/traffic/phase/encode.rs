@@ -1,25 +1,23 @@
 //! Encodes requests in the Redis protocol. The parts that are the same in every request are encoded once at the start
 //! of a phase.
 
-use std::ops::Range;
+mod stencil;
+
 use std::sync::Arc;
 
 use super::batches::{self, Batch};
-use crate::number_text::{append_decimal, decimal_digits, write_at_end, write_over_zeros};
+use crate::number_text::{append_decimal, decimal_digits, write_over_zeros};
 use crate::phase::own_data::OwnData;
 use crate::rng::below;
 use crate::{KeyNames, NumberedText, Stream, TtlDistribution, ValueGenerator};
 use cachebench_model::ArgumentPartExt as _;
+use cachebench_model::OperationExt as _;
 use cachebench_model::OperationLookupExt as _;
 use cachebench_model::plan::{
     Argument, ArgumentPart, FanOut, KeySpace, NewEachWrite, Operation, PhaseOptions, Ttl,
     text_bytes,
 };
-
-/// Number of decimal digits of the largest 64-bit number.
-const DIGITS_MAX: usize = 20;
-/// Up to this size in bytes, it is faster to copy room for a value with the rest of a request, and to fill it afterwards.
-const SHORT_VALUE_MAX: usize = 256;
+use stencil::{Layout, Stencils};
 
 /// Encodes the requests of one phase.
 #[derive(Debug, Clone)]
@@ -48,30 +46,9 @@ pub struct RequestKeys<'a> {
 /// The template for the requests of one operation.
 #[derive(Debug, Clone)]
 struct Request {
-    /// The start of the request including its first key, encoded in advance. `None` if another variable part, such as a
-    /// value, comes before the key, or if there are several formats of key names.
-    front: Option<RequestPrefix>,
-    /// The other parts of the request, which follow `front`.
     pieces: Vec<Piece>,
-}
-
-/// The start of a request, encoded in advance: the bytes before the key, the key, and the bytes up to the next variable
-/// part.
-#[derive(Debug, Clone)]
-struct RequestPrefix {
-    least_digits: usize,
-    /// The encoded start of the request for each possible number of digits in the key, beginning with the smallest.
-    by_digits: Vec<Ready>,
-}
-
-/// Encoded bytes with a place into which the number of the key is written.
-#[derive(Debug, Clone)]
-struct Ready {
-    bytes: Box<[u8]>,
-    /// Position of the key's digits in `bytes`, which are zeros at first.
-    digits: Range<usize>,
-    /// Position of the value in `bytes`; empty if they contain none.
-    value: Range<usize>,
+    /// A faster way to encode the first of the `pieces`.
+    front: Stencils,
 }
 
 /// A part of a request. Variable parts consist of the length and the bytes of an argument. The `$` before them and the
@@ -114,9 +91,8 @@ impl Encoder {
     pub fn new(keys: KeyNames, values: ValueGenerator, ttl: Ttl, operations: &[Operation]) -> Self {
         let lifetimes = TtlDistribution::new(ttl);
         let request = |operation: &Operation| {
-            Build::new(keys.only(), lifetimes)
-                .request(operation)
-                .with_short_value(&values)
+            let pieces = Build::new(lifetimes).pieces(operation);
+            Request::new(pieces, operation, keys.only(), values.fixed_length())
         };
         let requests = operations.iter().map(request).collect();
         Self {
@@ -152,7 +128,7 @@ impl Encoder {
             self.requests.iter_mut().zip(operations).zip(0..=u16::MAX)
         {
             if !self.of_spaces.is_empty() && operation.expires() {
-                (request.front, request.pieces) = (None, vec![Piece::OfSpace(index)]);
+                *request = Request::new(vec![Piece::OfSpace(index)], operation, None, None);
             }
         }
     }
@@ -191,11 +167,9 @@ impl Encoder {
         let Some(request) = self.requests.get(usize::from(operation)) else {
             return;
         };
-        if let Some(front) = &request.front {
-            front.append(keys.first, &self.values, out);
-        }
-        if !request.pieces.is_empty() {
-            self.append_pieces(&request.pieces, keys, stream, out);
+        let appended = request.front.append(keys, &self.values, out);
+        if let Some(rest @ [_, ..]) = request.pieces.get(appended..) {
+            self.append_pieces(rest, keys, stream, out);
         }
     }
 
@@ -395,21 +369,34 @@ impl Encoder {
 
 #[easy_ext::ext(EncoderExt)]
 pub impl Encoder {
-    /// Appends `requests`, each of which is an operation with a single key.
+    /// Appends `requests`, each of which is an operation with its keys.
     #[inline(never)]
-    fn append_each(
+    fn append_each<'a>(
         &self,
-        requests: impl Iterator<Item = (u16, u64)>,
+        requests: impl Iterator<Item = (u16, RequestKeys<'a>)>,
         stream: &mut Stream,
         out: &mut Vec<u8>,
     ) {
-        for (operation, first) in requests {
-            let keys = RequestKeys {
-                first,
-                others: &[],
-                version: 0,
-            };
+        for (operation, keys) in requests {
             self.append(operation, keys, stream, out);
+        }
+    }
+
+    /// Appends the argument with these `parts` of a request for `key`, without its length.
+    fn append_argument(
+        &self,
+        parts: &[ArgumentPart],
+        key: u64,
+        stream: &mut Stream,
+        out: &mut Vec<u8>,
+    ) {
+        let keys = RequestKeys {
+            first: key,
+            others: &[],
+            version: 0,
+        };
+        for part in parts {
+            self.append_part(part, keys, stream, out);
         }
     }
 
@@ -423,17 +410,23 @@ pub impl Encoder {
         let request = |(index, operation): (usize, &Operation)| {
             let handling = options.command(index).handling;
             if let Some((batch, elements)) = Batch::of(operation).zip(handling.elements) {
-                return Request {
-                    front: None,
-                    pieces: vec![Piece::Batch(batch, elements)],
-                };
+                return Request::new(vec![Piece::Batch(batch, elements)], operation, None, None);
             }
             let by_sha = handling.by_sha.then(|| super::scripts::by_sha(operation));
             let operation = by_sha.as_ref().unwrap_or(operation);
-            let keys = self.keys.only().filter(|_| data.names.is_none());
-            let mut build = Build::new(keys, self.lifetimes);
+            let names = if data.names.is_none() {
+                self.keys.only()
+            } else {
+                None
+            };
+            let value_length = if data.is_empty() {
+                self.values.fixed_length()
+            } else {
+                None
+            };
+            let mut build = Build::new(self.lifetimes);
             (build.cursor, build.has_own_data) = (options.command(index).cursor, !data.is_empty());
-            build.request(operation).with_short_value(&self.values)
+            Request::new(build.pieces(operation), operation, names, value_length)
         };
         self.requests = operations.iter().enumerate().map(request).collect();
         self.data = Arc::clone(data);
@@ -457,84 +450,30 @@ pub impl Encoder {
     }
 }
 
-impl RequestPrefix {
-    /// Encodes the bytes `before` the key, the key, and the bytes `after` it.
-    fn new(before: &[u8], keys: &NumberedText, after: &[u8]) -> Self {
-        let least_digits = keys.least_digits();
-        let ready = |digits| Ready::new(before, keys.with_zeros(digits), after);
-        Self {
-            least_digits,
-            by_digits: (least_digits..=DIGITS_MAX.max(least_digits))
-                .map(ready)
-                .collect(),
-        }
-    }
-
-    #[inline(always)]
-    fn append(&self, key: u64, values: &ValueGenerator, out: &mut Vec<u8>) {
-        let more_digits = decimal_digits(key).saturating_sub(self.least_digits);
-        let Some(ready) = self.by_digits.get(more_digits) else {
-            return;
-        };
-        let start = out.len();
-        out.extend_from_slice(&ready.bytes);
-        let written = out.get_mut(start..).unwrap_or_default();
-        if let Some(until_digits) = written.get_mut(..ready.digits.end) {
-            write_at_end(key, ready.digits.len(), until_digits);
-        }
-        if let Some(value @ [_, ..]) = written.get_mut(ready.value.clone()) {
-            values.write(key, value);
-        }
-    }
-}
-
 impl Request {
-    /// Moves a short value with a fixed size, which directly follows the start of the request, into that start.
-    fn with_short_value(mut self, values: &ValueGenerator) -> Self {
-        let (Some(front), [Piece::Value, Piece::Bytes(after), ..]) =
-            (&mut self.front, self.pieces.as_slice())
-        else {
-            return self;
+    fn new(
+        pieces: Vec<Piece>,
+        operation: &Operation,
+        names: Option<&NumberedText>,
+        value_length: Option<usize>,
+    ) -> Self {
+        let layout = Layout {
+            names,
+            value_length,
+            further: operation.further_keys(),
         };
-        let Some(length) = values
-            .fixed_length()
-            .filter(|length| *length <= SHORT_VALUE_MAX)
-        else {
-            return self;
-        };
-        for ready in &mut front.by_digits {
-            let mut bytes = [&ready.bytes[..], format!("{length}\r\n").as_bytes()].concat();
-            ready.value = bytes.len()..bytes.len() + length;
-            bytes.resize(ready.value.end, 0);
-            bytes.extend_from_slice(after);
-            ready.bytes = bytes.into();
-        }
-        self.pieces.drain(..2);
-        self
-    }
-}
-
-impl Ready {
-    fn new(before: &[u8], (key, digits): (Vec<u8>, Range<usize>), after: &[u8]) -> Self {
-        let head = [before, format!("${}\r\n", key.len()).as_bytes()].concat();
         Self {
-            digits: head.len() + digits.start..head.len() + digits.end,
-            bytes: [head.as_slice(), &key, after].concat().into(),
-            value: 0..0,
+            front: Stencils::new(&pieces, layout),
+            pieces,
         }
     }
 }
 
 /// Builds the template for the requests of one operation. Constant bytes are collected until a variable part, such as a
 /// key, follows.
-struct Build<'a> {
-    /// The format of key names, if all keys have the same one. Then the start of the request can be encoded in advance.
-    keys: Option<&'a NumberedText>,
+struct Build {
     lifetimes: TtlDistribution,
     bytes: Vec<u8>,
-    /// The bytes before the key, and the format of the key's name. `None` until a key has been added as the first
-    /// variable part.
-    before: Option<(Vec<u8>, &'a NumberedText)>,
     /// The index of the word that is a cursor.
     cursor: Option<usize>,
     has_own_data: bool,
@@ -543,13 +482,11 @@ struct Build<'a> {
     pieces: Vec<Piece>,
 }
 
-impl<'a> Build<'a> {
-    fn new(keys: Option<&'a NumberedText>, lifetimes: TtlDistribution) -> Self {
+impl Build {
+    fn new(lifetimes: TtlDistribution) -> Self {
         Self {
-            keys,
             lifetimes,
             bytes: Vec::new(),
-            before: None,
             cursor: None,
             has_own_data: false,
             draws: 0,
@@ -557,7 +494,7 @@ impl<'a> Build<'a> {
         }
     }
 
-    fn request(mut self, operation: &Operation) -> Request {
+    fn pieces(mut self, operation: &Operation) -> Vec<Piece> {
         let keys = operation.keys() as usize;
         let count: usize = operation
             .words
@@ -572,26 +509,7 @@ impl<'a> Build<'a> {
             }
         }
         self.flush();
-        let front = self.before.take().map(|(before, keys)| {
-            let after = self.take_first_bytes();
-            RequestPrefix::new(&before, keys, &after)
-        });
-        Request {
-            front,
-            pieces: self.pieces,
-        }
-    }
-
-    /// Removes the constant bytes at the start of the template and returns them.
-    fn take_first_bytes(&mut self) -> Box<[u8]> {
-        match self.pieces.first_mut() {
-            Some(Piece::Bytes(bytes)) => {
-                let bytes = std::mem::take(bytes);
-                self.pieces.remove(0);
-                bytes
-            }
-            _ => Box::default(),
-        }
+        self.pieces
     }
 
     fn word(&mut self, word: &Argument) {
@@ -619,7 +537,7 @@ impl<'a> Build<'a> {
             .collect();
         match (texts, parts.as_slice()) {
             (Some(text), _) => self.text(&text_bytes::bytes(&text)),
-            (None, [ArgumentPart::Key]) => self.key(),
+            (None, [ArgumentPart::Key]) => self.changing(Piece::Key),
             (None, [ArgumentPart::Value]) => self.value(),
             (None, _) => {
                 let part = |part| match part {
@@ -643,17 +561,6 @@ impl<'a> Build<'a> {
         } else {
             Piece::Value
         });
-    }
-
-    /// Adds a key to the template. If the key is the first variable part, it is encoded together with the bytes before
-    /// it.
-    fn key(&mut self) {
-        match self.keys {
-            Some(keys) if self.before.is_none() && self.pieces.is_empty() => {
-                self.before = Some((std::mem::replace(&mut self.bytes, b"\r\n".to_vec()), keys));
-            }
-            _ => self.changing(Piece::Key),
-        }
     }
 
     /// Converts a TTL that is the same for all requests to constant text.
@@ -782,6 +689,63 @@ mod tests {
         match &plan.phases[0].action {
             Action::Load(load) => load.operations[0].clone(),
             Action::Pause(_) => panic!("a load was asked for"),
+        }
+    }
+
+    #[test]
+    fn stencils_give_the_bytes_of_the_pieces_that_they_cover() {
+        let commands = [
+            ("MSET {pairs:3}", 2),
+            ("MGET {keys:3}", 2),
+            ("SET {key} {draw:012} EX 600", 1),
+            (
+                "MSET k:{{{i}}}:{i:012} {value} k:{{{i}}}:{draw:08} v{value}",
+                1,
+            ),
+            ("HSET h element:{i:03} {value} {key} {draw}", 1),
+        ];
+        let numbers = [
+            0,
+            7,
+            1234,
+            99_999_999,
+            100_000_000,
+            1_000_000_000_000,
+            u64::MAX,
+        ];
+        for (command, further) in commands {
+            let yaml = "keys: { count: 9, name: 'key:{i:012}' }\nvalues: { fixed: 3b }\nphases: [ save: {} ]";
+            let plan = workload::parse(yaml).unwrap();
+            let values = ValueGenerator::new(&plan.values, 1);
+            let encoder = Encoder::new(
+                KeyNames::new(&plan.keys),
+                values,
+                Ttl::None,
+                &[operation(command)],
+            );
+            for (first, other) in numbers
+                .into_iter()
+                .flat_map(|first| numbers.map(|other| (first, other)))
+            {
+                let others = &[other, 5][..further];
+                let keys = RequestKeys {
+                    first,
+                    others,
+                    version: 0,
+                };
+                let mut expected = Vec::new();
+                encoder.append_pieces(
+                    &encoder.requests[0].pieces,
+                    keys,
+                    &mut Stream::new(1, 0, 0, 0),
+                    &mut expected,
+                );
+                assert_eq!(
+                    request(&encoder, first, others),
+                    expected,
+                    "{command} {first} {other}"
+                );
+            }
         }
     }
 

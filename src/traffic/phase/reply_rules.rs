@@ -1,5 +1,6 @@
 //! Defines how to interpret the replies to an operation, and which request follows a reply.
 
+use cachebench_model::OperationExt as _;
 use cachebench_model::OperationLookupExt as _;
 use cachebench_model::command_table::Lookup;
 use cachebench_model::plan::{CountingKey, Effect, FollowUpCondition, KeyChoice, Operation};
@@ -16,6 +17,8 @@ pub struct Rule {
     pub reads_value: bool,
     /// Number of keys in each request of the operation.
     pub keys: u32,
+    /// Number of keys that are drawn together with the first key of a request, also for `{draw}`.
+    pub further_keys: u32,
     /// Whether replies can be processed on the simple path: each request has one key, and the load has neither several
     /// key spaces nor pub/sub channels.
     pub is_plain: bool,
@@ -75,6 +78,7 @@ impl Rule {
             space: operation.space.and_then(|space| u16::try_from(space).ok()),
             reads_value: operation.reads_value(),
             keys: operation.keys(),
+            further_keys: operation.further_keys() as u32,
             is_plain: operation.keys() == 1
                 && is_plain
                 && lookups.is_none()

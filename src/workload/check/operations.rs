@@ -37,6 +37,7 @@ pub(super) fn operations(
         list: Vec::new(),
         options: PhaseOptions {
             reconnect_every: phase.reconnect_every.get().map(|(count, _)| count.0),
+            cluster_pipeline: phase.cluster_pipeline.value(),
             commands: Vec::new(),
             space_ttls: Vec::new(),
             chosen_by_key: Vec::new(),

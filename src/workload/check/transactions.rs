@@ -76,6 +76,8 @@ pub(super) fn check_clients(plan: &Plan, workload: &Workload, cx: &Context<'_>) 
         let options = phase.options();
         let what = if options.reconnect_every.is_some() {
             "`reconnect_every`"
+        } else if phase.load().is_some_and(|load| load.has_bound_clients()) {
+            "`cluster_pipeline`"
         } else if options
             .commands
             .iter()

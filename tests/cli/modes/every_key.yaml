@@ -44,7 +44,7 @@ parts:
     all_of:
       - *connections
       - { one_of: [{ keys?: *distribution }, { keys: 0..20, order?: uniform }] }
-      - { lost_replies??: none, read_from??: masters, reconnect_every??: 50 }
+      - { lost_replies??: none, read_from??: masters, reconnect_every??: 50, cluster_pipeline??: each_master }
   - &operations
     get?: { share: 5, on_miss?: set }
     set?: 1

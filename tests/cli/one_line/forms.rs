@@ -28,6 +28,17 @@ fn a_cluster_has_the_columns_of_the_original() {
 }
 
 #[test]
+fn the_printed_workload_of_a_cluster_has_the_pipelines_of_the_original() {
+    let place = Place::with("");
+    place
+        .must_end(0, "bench --cluster -t set --print-workload")
+        .must_be(0, &["cluster_pipeline: one_master"]);
+    place
+        .must_end(0, "memtier --cluster-mode --print-workload")
+        .must_be(0, &["cluster_pipeline: each_master"]);
+}
+
+#[test]
 fn the_json_file_has_the_bytes_of_each_command_and_the_seconds() {
     let place = Place::with("");
     let line = "memtier embedded -t 1 -c 1 -n 22 --key-pattern S:S --key-maximum 9 --json-out-file a.json --quiet";

@@ -184,6 +184,10 @@ fn measured(
             "reconnect_every",
             (arguments.keep_alive == 0).then_some(pipeline),
         )
+        .maybe(
+            "cluster_pipeline",
+            arguments.cluster.then_some("one_master"),
+        )
         .maybe("read_from", read_from);
     let rate = arguments.rps.filter(|rate| *rate > 0);
     let load = load.maybe(

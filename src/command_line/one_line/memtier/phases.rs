@@ -285,6 +285,10 @@ fn pace(round: &Round, clients: u64, seconds: Option<u64>, arguments: &Arguments
         .with("clients", clients)
         .maybe("pipeline", (pipeline > 1).then_some(pipeline))
         .maybe(
+            "cluster_pipeline",
+            arguments.cluster_mode.then_some("each_master"),
+        )
+        .maybe(
             "reconnect_every",
             load.reconnect_interval
                 .map(|count| round.requests_in(count)),

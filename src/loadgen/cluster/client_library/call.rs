@@ -85,7 +85,8 @@ impl<'a> Call<'a> {
     async fn run(mut self) -> Vec<u8> {
         let settings = &self.library.settings;
         if let Some(need) = self.need() {
-            self.library.counters.count_wanted(need);
+            self.library.counters.successes().want(need);
+            self.library.counters.count_wanted(need.slot, 1);
         }
         loop {
             let (error, delay) = match self.attempt().await {
@@ -102,7 +103,7 @@ impl<'a> Call<'a> {
                 }
                 Err(failure) => {
                     if let Some(need) = self.need() {
-                        self.library.counters.count_reply(need, false);
+                        self.library.counters.successes().count(need, false);
                     }
                     self.library.plan_refresh(self.node);
                     let delay = self.library.backoff(self.failures);
@@ -154,7 +155,7 @@ impl<'a> Call<'a> {
             .peer(node)
             .and_then(|peer| library.counters.index_of(peer))
         {
-            library.counters.count_request(counted);
+            library.counters.count_requests(counted, 1);
         }
         let reply = match is_asking {
             true => {
@@ -189,7 +190,8 @@ impl<'a> Call<'a> {
         if let Some(need) = self.need().filter(|_| !is_redirection(reply)) {
             self.library
                 .counters
-                .count_reply(need, !reply.starts_with(b"-"));
+                .successes()
+                .count(need, !reply.starts_with(b"-"));
         }
     }
 

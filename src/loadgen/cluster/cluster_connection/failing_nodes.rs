@@ -232,6 +232,7 @@ impl ClusterConnection {
     #[cold]
     pub(super) fn suspect(&mut self, node: usize) {
         self.map.set_failing(node, true);
+        self.unbind();
         self.ask_others(node);
     }
 
@@ -314,6 +315,7 @@ impl ClusterConnection {
         }
         if is_silent && silence >= FAILING {
             self.map.set_failing(node, true);
+            self.unbind();
         }
         if self.router != Router::HashSlots {
             return;

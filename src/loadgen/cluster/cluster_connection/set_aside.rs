@@ -112,6 +112,7 @@ impl ClusterConnection {
             return_reply(&reply, request.part, &mut group.joined, &mut replies);
             self.count_reply(&request, is_error(&reply));
         }
+        self.map.successes().end_batch(&mut self.successes);
         Some((first, replies))
     }
 

@@ -698,6 +698,11 @@ pub(super) const RECONNECT: Setting = row(
         Yes,
     ],
 );
+pub(super) const CLUSTER_PIPELINE: Setting = row(
+    "`cluster_pipeline`",
+    At::Phases,
+    [Yes, NO_SPEED, NO_SPEED, Yes, Yes, OWN_CLIENTS, Yes],
+);
 pub(super) const LISTS: Setting = row(
     "a list in `send`",
     At::Phases,

@@ -1,0 +1,97 @@
+//! The short way for ordinary requests: their slots are known when they are drawn, and their replies are returned in runs. Whatever is
+//! unusual, such as a node that is not ready or a reply that is an error, takes the way of all other requests.
+
+use std::ops::Range;
+use std::task::Waker;
+use std::time::Instant;
+
+use super::ClusterConnection;
+use crate::cluster::node_connection::{Before, Id};
+use crate::cluster::router::Destination;
+
+/// A new entry of [`TimedReplies`] is compared with this many earlier ones. The replies of several nodes alternate.
+const RECENT_ENTRIES: usize = 8;
+
+/// Replies of one node that have the same wait.
+#[derive(Debug)]
+pub(crate) struct TimedReplies {
+    pub(crate) node: usize,
+    pub(crate) during: Range<Instant>,
+    pub(crate) count: u64,
+}
+
+impl ClusterConnection {
+    /// Sends a single command to each of `destinations`. `encode` appends the next one. The caller counts the requests by slot.
+    #[inline]
+    pub(crate) fn send_batch(
+        &mut self,
+        destinations: &[Destination],
+        mut encode: impl FnMut(&mut Vec<u8>),
+        waker: &Waker,
+    ) {
+        self.update_readers();
+        self.watch.now = Instant::now();
+        for destination in destinations {
+            let start = self.requests.len();
+            encode(&mut self.requests);
+            let request = self.addressed(start, *destination);
+            let id = self.first + self.pending.len() as Id;
+            self.pending.push_back(request);
+            if let Some(need) = request.need() {
+                self.map.successes().want(need);
+            }
+            match self.connections.get_mut(request.node) {
+                Some(connection) if connection.is_ready() => {
+                    let bytes = self.requests.get(start..).unwrap_or_default();
+                    connection.send(id, (bytes, 1), Before::Nothing, self.watch.now);
+                }
+                _ => self.dispatch(id, request.node, Before::Nothing),
+            }
+        }
+        self.flush_nodes(waker);
+    }
+
+    /// Returns the replies to the oldest requests, as far as `node` has sent them in one run. Returns false if there is none.
+    #[inline]
+    pub(super) fn deliver_run(&mut self, node: usize) -> bool {
+        let is_whole = self.pending.iter().map(|request| request.part.is_none());
+        let connection = self.connections.get_mut(node);
+        let Some(run) = connection.and_then(|connection| connection.take_run(self.first, is_whole))
+        else {
+            return false;
+        };
+        self.unread.buffer().extend_from_slice(run.bytes);
+        let (replies, during) = (run.replies, run.during);
+        self.time_replies(node, during, replies as u64);
+        self.map.set_failing(node, false);
+        self.watch.passed_over = 0;
+        for _ in 0..replies {
+            self.remove_oldest(false);
+        }
+        true
+    }
+
+    #[inline]
+    pub(super) fn time_replies(&mut self, node: usize, during: Range<Instant>, count: u64) {
+        let mut recent = self.timed_replies.iter_mut().rev().take(RECENT_ENTRIES);
+        if let Some(same) = recent.find(|one| one.node == node && one.during == during) {
+            same.count += count;
+            return;
+        }
+        if let Some(connection) = self.connections.get_mut(node) {
+            connection.note_time(during.start);
+        }
+        if self.watch.client.is_some() {
+            self.timed_replies.push(TimedReplies {
+                node,
+                during,
+                count,
+            });
+        }
+    }
+
+    #[inline]
+    pub(crate) fn take_timed_replies(&mut self) -> impl Iterator<Item = TimedReplies> {
+        self.timed_replies.drain(..)
+    }
+}
