@@ -8,7 +8,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::time::timeout;
 
 use super::allowance::{Allowance, GuardedConnection, Payer};
-use super::cluster::{Binding, ClusterConnection, LibraryConnection};
+use super::cluster::{ClusterConnection, LibraryConnection};
 use super::error::LoadError;
 use super::memcached::{self, Refusal};
 use super::renewed_password::{self, Renewals};
@@ -83,19 +83,13 @@ pub async fn open_unguarded(access: &Access) -> Result<Stream, LoadError> {
     opened
 }
 
-/// Like [`open_connection`]. With a `binding`, only the connections to its masters are opened at first.
-pub(super) async fn open_bound(
-    access: &Access,
-    binding: Option<&Binding>,
-) -> Result<Stream, LoadError> {
-    let (Some(map), Some(binding)) = (&access.cluster, binding) else {
-        return open_connection(access).await;
+/// Like [`open_connection`]. If there are `slots`, only the connections to their masters are opened at first.
+pub(super) async fn open_bound(access: &Access, slots: Vec<u16>) -> Result<Stream, LoadError> {
+    let map = match &access.cluster {
+        Some(map) if !slots.is_empty() => map,
+        _ => return open_connection(access).await,
     };
-    let opened = timeout(
-        access.timeout,
-        ClusterConnection::open(map, access, binding.slots()),
-    )
-    .await;
+    let opened = timeout(access.timeout, ClusterConnection::open(map, access, slots)).await;
     let cluster = opened.unwrap_or_else(|_| Err(timeout_error(access)))?;
     Ok(Stream::Cluster(Box::new(cluster)))
 }

@@ -8,7 +8,8 @@ use std::time::Instant;
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-use super::cluster::{Binding, Client, ClusterConnection, Destination};
+use super::binding::Binding;
+use super::cluster::{Client, ClusterConnection, Destination};
 use super::connect::open_bound;
 use super::engine::{AsideRequest, OpenRequests, Purpose};
 use super::error::LoadError;
@@ -84,7 +85,11 @@ impl Connection {
         binding: Option<Binding>,
     ) -> Result<Self, LoadError> {
         Ok(Self {
-            stream: open_bound(access, binding.as_ref()).await?,
+            stream: open_bound(
+                access,
+                binding.as_ref().map(Binding::slots).unwrap_or_default(),
+            )
+            .await?,
             binding,
             scanner: Scanner::default(),
             verifier: Verifier::default(),

@@ -5,6 +5,7 @@
 
 mod by_master;
 mod counted;
+mod key_slots;
 mod log;
 mod reply_value;
 mod sequence_rules;
@@ -12,12 +13,13 @@ mod sequences;
 mod set_aside;
 
 pub(super) use by_master::Queues;
+pub(super) use key_slots::KeySlots;
 pub(super) use log::{LogInFlight, Purpose};
 pub(super) use sequences::{OpenRequests, Sequences};
 pub(super) use set_aside::{AsideRequest, put_all_back};
 
 use super::acked_writes;
-use super::cluster::{Destination, KeySlots};
+use super::cluster::Destination;
 use super::connection::{Connection, Sent};
 use super::counters::WorkerCounters;
 use super::error::LoadError;

@@ -7,6 +7,7 @@ pub mod acked_writes;
 pub mod allowance;
 pub mod applied_writes;
 mod backoff;
+mod binding;
 pub mod blocking;
 mod bulk;
 pub mod by_due_time;

@@ -15,7 +15,7 @@ use tokio::sync::Notify;
 use tokio::time::{MissedTickBehavior, interval, sleep, sleep_until};
 
 use super::backoff::backoff;
-use super::cluster::Binding;
+use super::binding::Binding;
 use super::connect::open_unguarded;
 use super::connection::Connection;
 use super::counters::Measured;

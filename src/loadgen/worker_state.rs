@@ -5,12 +5,13 @@ use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
 use super::backoff::LONGEST;
-use super::cluster::{Binding, Client, KeySlots};
+use super::binding::Binding;
+use super::cluster::Client;
 use super::coalescing;
 use super::connection::Connection;
 use super::counters::WorkerCounters;
 use super::cpu_time::ThreadUsage;
-use super::engine::{Engine, LogInFlight, Queues, Sequences, put_all_back};
+use super::engine::{Engine, KeySlots, LogInFlight, Queues, Sequences, put_all_back};
 use super::error::LoadError;
 use super::follower::WorkerFollower;
 use super::job::{Job, Limits};
@@ -93,46 +94,11 @@ impl State {
         job: &Job<'_>,
         source: Source,
         connections: Vec<Connection>,
-        mut known: KeyHistory,
+        known: KeyHistory,
         began_ns: u64,
         number: u64,
     ) -> Result<Self, LoadError> {
-        known.begin_phase(job.traffic.phase);
-        let schedule = job.schedule(began_ns, number);
-        // The values that a replayed trace writes have no checksum.
-        let verifies = job.traffic.values.are_verified() && job.traffic.load.recorded.is_none();
-        let tally = counters(job, schedule.is_open_loop(), began_ns, verifies)?;
-        let engine = Engine {
-            reads_contents: verifies || job.traffic.load.fan_out.is_some(),
-            publisher: Publisher::new(job, number),
-            source,
-            schedule,
-            time: job.time_teller(),
-            tally,
-            recorder: known.journal().map(|_| Recorder::new(job)),
-            follower: WorkerFollower::of(job.follower.as_ref(), &job.traffic.load.operations),
-            known,
-            pipeline: job.traffic.load.pipeline.max(1) as usize,
-            verifies,
-            number: 0,
-            rules: job.traffic.rules(),
-            is_counted: None,
-            log: LogInFlight::default(),
-            sequences: None,
-            wanted: None,
-            batch: Vec::new(),
-            drawn: Vec::new(),
-            slots: None,
-            destinations: Vec::new(),
-            queues: None,
-            follow_ups: 0,
-            in_flight: 0,
-            full_since_ns: None,
-            has_room: false,
-            ended: false,
-            closing: false,
-            batches: 0,
-        };
+        let engine = engine(job, source, known, began_ns, number)?;
         Ok(Self {
             client: client(job, connections.len(), engine.schedule.is_open_loop()),
             open: connections.len(),
@@ -640,6 +606,51 @@ impl State {
             interrupted: self.interrupted,
         })
     }
+}
+
+fn engine(
+    job: &Job<'_>,
+    source: Source,
+    mut known: KeyHistory,
+    began_ns: u64,
+    number: u64,
+) -> Result<Engine, LoadError> {
+    known.begin_phase(job.traffic.phase);
+    let schedule = job.schedule(began_ns, number);
+    // The values that a replayed trace writes have no checksum.
+    let verifies = job.traffic.values.are_verified() && job.traffic.load.recorded.is_none();
+    let tally = counters(job, schedule.is_open_loop(), began_ns, verifies)?;
+    Ok(Engine {
+        reads_contents: verifies || job.traffic.load.fan_out.is_some(),
+        publisher: Publisher::new(job, number),
+        source,
+        schedule,
+        time: job.time_teller(),
+        tally,
+        recorder: known.journal().map(|_| Recorder::new(job)),
+        follower: WorkerFollower::of(job.follower.as_ref(), &job.traffic.load.operations),
+        known,
+        pipeline: job.traffic.load.pipeline.max(1) as usize,
+        verifies,
+        number: 0,
+        rules: job.traffic.rules(),
+        is_counted: None,
+        log: LogInFlight::default(),
+        sequences: None,
+        wanted: None,
+        batch: Vec::new(),
+        drawn: Vec::new(),
+        slots: None,
+        destinations: Vec::new(),
+        queues: None,
+        follow_ups: 0,
+        in_flight: 0,
+        full_since_ns: None,
+        has_room: false,
+        ended: false,
+        closing: false,
+        batches: 0,
+    })
 }
 
 fn client(job: &Job<'_>, connections: usize, is_open_loop: bool) -> Client {

@@ -99,14 +99,15 @@ pub fn write_over_zeros(mut number: u64, mut place: &mut [u8]) {
     }
 }
 
-/// Like [`write_over_zeros`] for the last `digits` bytes of `text`. Most numbers need only one write to memory.
+/// Like [`write_over_zeros`] for the last `digits` bytes of `text`. Most numbers need only one write to memory, which replaces the last
+/// eight bytes. `last_bytes` must have these, because reading bytes that were just copied would stall the processor.
 #[inline(always)]
-pub(crate) fn write_at_end(number: u64, digits: usize, text: &mut [u8]) {
+pub(crate) fn write_at_end(number: u64, digits: usize, last_bytes: [u8; 8], text: &mut [u8]) {
     match text.last_chunk_mut() {
         Some(last) if number < 100_000_000 => {
             // Leading zeros add no bits, so the bytes before the number stay as they are.
             let values = u64::from_le_bytes(eight_digits(number)) & 0x0f0f_0f0f_0f0f_0f0f;
-            *last = (u64::from_le_bytes(*last) | values).to_le_bytes();
+            *last = (u64::from_le_bytes(last_bytes) | values).to_le_bytes();
         }
         _ => {
             let start = text.len().saturating_sub(digits);

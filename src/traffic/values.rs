@@ -40,6 +40,24 @@ pub enum ValueGenerator {
     Spaces(Box<[(u64, ValueGenerator)]>),
 }
 
+/// Copies `from` to `to`, which has the same length. For a few bytes, calling `memcpy` would take longer than the copy.
+#[inline(always)]
+fn copy_short(from: &[u8], to: &mut [u8]) {
+    #[inline(always)]
+    fn both_ends<const N: usize>(from: &[u8], to: &mut [u8]) {
+        let last = from.len() - N;
+        to[..N].copy_from_slice(&from[..N]);
+        to[last..last + N].copy_from_slice(&from[last..last + N]);
+    }
+    match from.len() {
+        2..4 => both_ends::<2>(from, to),
+        4..8 => both_ends::<4>(from, to),
+        8..16 => both_ends::<8>(from, to),
+        16..=32 => both_ends::<16>(from, to),
+        _ => to.copy_from_slice(from),
+    }
+}
+
 impl ValueGenerator {
     /// Creates a generator for the values of a workload with the run's `seed`.
     pub fn new(values: &Values, seed: u64) -> Self {
@@ -161,7 +179,7 @@ impl ValueGenerator {
         };
         let at = mix(key) as usize % FILLER_LENGTH;
         match filler.get(at..at + place.len()) {
-            Some(value) => place.copy_from_slice(value),
+            Some(value) => copy_short(value, place),
             None => {
                 let bytes = filler.iter().skip(at).chain(filler.iter().cycle());
                 place
@@ -254,6 +272,16 @@ mod tests {
         let mut buffer = Vec::new();
         values.append(key, 0, &mut buffer);
         buffer
+    }
+
+    #[test]
+    fn short_copies_of_every_length_are_whole() {
+        for length in 0..40 {
+            let from = Vec::from_iter(1..=length);
+            let mut to = vec![0; from.len()];
+            copy_short(&from, &mut to);
+            assert_eq!(to, from);
+        }
     }
 
     #[test]

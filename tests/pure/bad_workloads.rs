@@ -40,7 +40,7 @@ fn a_misspelt_key_of_a_phase() {
 phases:
   - save: { keys: all, clinets: 5 }"#,
         r#"
-w.yaml:3:24: unknown key `clinets`; known: name, warm_up, keys, order, operations, cycle, count, for, clients, pipeline, rate, ttl, on_miss, read_from, lost_replies, reconnect_every; did you mean `clients`?
+w.yaml:3:24: unknown key `clinets`; known: name, warm_up, keys, order, operations, cycle, count, for, clients, pipeline, rate, ttl, on_miss, read_from, lost_replies, reconnect_every, cluster_pipeline; did you mean `clients`?
   |
 3 |   - save: { keys: all, clinets: 5 }
   |                        ^^^^^^^

@@ -21,7 +21,8 @@ use super::key_of_request;
 use super::key_of_request::First;
 use super::master_outage::NextFailover;
 use super::node_connection::{
-    Before, Event, Id, LOST, NodeConnection, TOPOLOGY, Taken, access_to_nodes, slots_of_seed,
+    Before, Event, Id, LOST, NodeConnection, TOPOLOGY, Taken, TimedReplies, access_to_nodes,
+    slots_of_seed,
 };
 use super::redirect::{REDIRECTIONS_MAX, Redirection};
 use super::route::Route;
@@ -36,7 +37,6 @@ use crate::MapExt as _;
 use crate::error::LoadError;
 use crate::resp::value::Value;
 use crate::server_address::{Access, Peer};
-use batches::TimedReplies;
 use cachebench_model::plan::{ReadFrom, SLOTS};
 use failing_nodes::Watch;
 use set_aside::Aside;
@@ -114,6 +114,8 @@ pub struct ClusterConnection {
     /// The waits of the replies that the load has not asked about yet.
     timed_replies: Vec<TimedReplies>,
     successes: SuccessBatch,
+    /// Room for the nodes of the requests in a batch.
+    batch_nodes: Vec<usize>,
     /// If the client is bound to some masters, a slot of each. It connects to other nodes only when it needs them.
     bound_slots: Vec<u16>,
     /// Whether the last read has returned replies to a load. It then reads again at once, when the nodes cannot have anything new.
@@ -163,6 +165,7 @@ impl ClusterConnection {
             answered_by: None,
             timed_replies: Vec::new(),
             successes: SuccessBatch::default(),
+            batch_nodes: Vec::new(),
             bound_slots,
             has_just_polled: false,
         };
@@ -406,14 +409,14 @@ impl ClusterConnection {
     /// Sends the encoded request that starts at `start` in `self.requests`. `request` contains its hash slot and its
     /// command. `part` is set if the request is a part of a split request.
     fn send_request(&mut self, start: usize, request: &First, part: Option<(Merge, bool)>) {
-        let request = self.addressed(start, request.destination());
+        let node = self.node_for(request.destination());
+        let request = self.addressed(start, node, request.destination());
         self.forward(ForwardedRequest { part, ..request });
     }
 
-    /// Chooses the node for a single command that starts at `start` in `self.requests`.
-    #[inline]
-    fn addressed(&mut self, start: usize, destination: Destination) -> ForwardedRequest {
-        let node = self.node_for(destination);
+    /// Like [`Self::forwarded`], for a command that a replica may be allowed to answer.
+    #[inline(always)]
+    fn addressed(&self, start: usize, node: usize, destination: Destination) -> ForwardedRequest {
         ForwardedRequest {
             may_use_replica: destination.reads && self.access.read_from != ReadFrom::Masters,
             ..self.forwarded(start, node, destination.slot)
@@ -503,7 +506,7 @@ impl ClusterConnection {
 
     /// Returns the index of the node to which `request` is sent: the master of its hash slot or, for a read command,
     /// possibly a replica.
-    #[inline]
+    #[inline(always)]
     fn node_for(&mut self, request: Destination) -> usize {
         let Some(slot) = request.slot else {
             return self.any_node(usize::MAX);
@@ -613,7 +616,9 @@ impl ClusterConnection {
             if self.deliver_run(node) {
                 continue;
             }
-            if let Some(reply) = self.early_replies.remove(&self.first) {
+            if !self.early_replies.is_empty()
+                && let Some(reply) = self.early_replies.remove(&self.first)
+            {
                 return_reply(&reply, part, &mut self.joined, self.unread.buffer());
                 self.remove_oldest(is_error(&reply));
                 continue;
@@ -718,8 +723,17 @@ impl ClusterConnection {
     /// Removes the oldest pending request and its bytes.
     #[inline]
     fn pop_oldest(&mut self) -> Option<ForwardedRequest> {
-        let oldest = self.pending.pop_front()?;
-        self.first += 1;
+        let oldest = *self.pending.front()?;
+        self.forget_oldest(1);
+        Some(oldest)
+    }
+
+    #[inline]
+    fn forget_oldest(&mut self, requests: usize) {
+        for _ in 0..requests {
+            self.pending.pop_front();
+        }
+        self.first += requests as Id;
         let start = self.pending.front().map_or(u64::MAX, |front| front.start);
         if start == u64::MAX {
             self.cleared += self.requests.len() as u64;
@@ -729,7 +743,6 @@ impl ClusterConnection {
             self.requests.drain(..answered.min(self.requests.len()));
             self.cleared = start;
         }
-        Some(oldest)
     }
 
     /// Sends a request to the node named in a redirection. If that is impossible, the client gets the redirection as

@@ -5,17 +5,17 @@ use cachebench_model::command_table::{Command, FirstKey, Flag, Merge};
 
 /// The first request in a buffer of encoded requests, with its hash slot.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct First {
+pub(crate) struct First {
     /// Length of the encoded request in bytes.
     pub(super) length: usize,
     /// Hash slot of the request's first key; `None` if it has no key.
-    pub(super) slot: Option<u16>,
+    pub(crate) slot: Option<u16>,
     /// The index of that key among the words of the request.
-    pub(super) key_word: Option<usize>,
+    pub(crate) key_word: Option<usize>,
     /// For a request with keys in several slots: the number of arguments per key, and how to combine the replies.
     pub(super) in_parts: Option<(usize, Merge)>,
     /// Whether the request only reads data, so that a replica can serve it.
-    pub(super) reads: bool,
+    pub(crate) reads: bool,
 }
 
 impl First {
@@ -28,7 +28,7 @@ impl First {
 }
 
 /// Returns the first request in `bytes`, or `None` if it is incomplete.
-pub(super) fn first(bytes: &[u8]) -> Option<First> {
+pub(crate) fn first(bytes: &[u8]) -> Option<First> {
     first_by(bytes, &Router::HashSlots)
 }
 

@@ -11,11 +11,9 @@
 //!
 //! Servers that the client shards, and a master with replicas, use the same connection. Only their [`Router`] differs.
 
-mod binding;
 mod client_library;
 mod cluster_connection;
-mod key_of_request;
-mod key_slots;
+pub(crate) mod key_of_request;
 mod master_outage;
 mod node_connection;
 mod redirect;
@@ -29,11 +27,9 @@ mod successes;
 pub mod topology;
 pub(super) mod unread_replies;
 
-pub(crate) use binding::{Binding, Shards};
 pub use client_library::{Library, LibraryConnection};
 pub(crate) use cluster_connection::Client;
 pub use cluster_connection::ClusterConnection;
-pub(crate) use key_slots::KeySlots;
 pub use redirect::{REDIRECTIONS_MAX, Redirection};
 pub use ring::Ring;
 pub(super) use route::Route;

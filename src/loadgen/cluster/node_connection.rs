@@ -96,6 +96,14 @@ pub(super) struct Run<'a> {
     pub(super) during: Range<Instant>,
 }
 
+/// Replies of one node that have the same wait.
+#[derive(Debug)]
+pub(crate) struct TimedReplies {
+    pub(crate) node: usize,
+    pub(crate) during: Range<Instant>,
+    pub(crate) count: u64,
+}
+
 /// A client's connection to one node of a cluster.
 pub(super) struct NodeConnection {
     /// The commands that were sent, and that the slot map has not counted yet.
@@ -259,7 +267,7 @@ impl NodeConnection {
     }
 
     /// Sends a request to the node, which must be ready.
-    #[inline]
+    #[inline(always)]
     pub(super) fn send(
         &mut self,
         id: Id,

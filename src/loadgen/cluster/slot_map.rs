@@ -145,7 +145,7 @@ impl Map {
 
     /// Returns how often the replica list has changed.
     #[inline]
-    pub(super) fn changes(&self) -> u64 {
+    pub(crate) fn changes(&self) -> u64 {
         self.changes.load(Relaxed)
     }
 
@@ -262,7 +262,7 @@ impl Map {
     }
 
     #[inline]
-    pub(super) fn count_wanted(&self, slot: u16, requests: u64) {
+    pub(crate) fn count_wanted(&self, slot: u16, requests: u64) {
         if let Some(wanted) = self.wanted.get(usize::from(slot)) {
             wanted.fetch_add(requests, Relaxed);
         }

@@ -99,6 +99,11 @@ impl Successes {
         self.is_active.store(true, Relaxed);
     }
 
+    #[inline]
+    pub(super) fn is_active(&self) -> bool {
+        self.is_active.load(Relaxed)
+    }
+
     /// Records that a request is sent for the first time.
     #[inline]
     pub(super) fn want(&self, need: Need) {

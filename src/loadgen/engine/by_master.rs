@@ -7,7 +7,8 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use super::Engine;
-use crate::cluster::{Binding, Destination, Shards};
+use crate::binding::{Binding, Shards};
+use crate::cluster::Destination;
 use crate::connection::Sent;
 use cachebench_model::plan::{ClusterPipeline, KeyChoice, KeyDistribution, Load};
 
@@ -70,6 +71,15 @@ impl Queues {
             .unwrap_or(0)
     }
 
+    /// How many more requests may be drawn while `unsent` are left in the phase. Unless some may be skipped, all that are drawn are sent.
+    fn left_to_draw(&self, unsent: u64) -> u64 {
+        if self.may_skip && unsent > 0 {
+            u64::MAX
+        } else {
+            unsent.saturating_sub(self.queued)
+        }
+    }
+
     fn may_draw(&self, round: usize) -> bool {
         let has_room = || {
             self.queues
@@ -109,7 +119,7 @@ impl Engine {
         let mut shard = queues.longest(binding);
         for round in 0.. {
             let missing = limit.saturating_sub(queues.queues[shard].requests.len());
-            let left = self.schedule.left().saturating_sub(queues.queued);
+            let left = queues.left_to_draw(self.schedule.left());
             if missing == 0 || left == 0 || !queues.may_draw(round) {
                 break;
             }
@@ -166,5 +176,44 @@ impl Engine {
                 |sent: &Sent| slots.destination(sent.operation, sent.key, &mut self.source);
             self.destinations.extend(self.batch.iter().map(destination));
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cluster::Map;
+    use crate::server_address::Peer;
+
+    /// Returns how many requests may still be drawn of 100, after 40 were drawn for one master.
+    fn left_after_drawing(settings: &str) -> u64 {
+        let yaml = format!("keys: 9\nphases: [ read: {{ count: 100, {settings} }} ]");
+        let plan = cachebench_workload::parse(&yaml).unwrap();
+        let node = |port| Peer::announced("127.0.0.1", port);
+        let map = Map::new(&[(0..=9, node(1)), (10..=16_383, node(2))]).unwrap();
+        let mut queues = Queues::new(&Arc::new(Shards::of(&map)), plan.loads().next().unwrap(), 2);
+        let destination = Destination {
+            slot: Some(10),
+            reads: true,
+        };
+        (0..40).for_each(|_| queues.push(&Sent::default(), &[], destination, 0));
+        assert_eq!(queues.left_to_draw(0), 0);
+        queues.left_to_draw(100)
+    }
+
+    #[test]
+    fn only_random_keys_are_drawn_beyond_the_count_of_the_phase() {
+        assert_eq!(
+            left_after_drawing("cluster_pipeline: one_master, keys: uniform"),
+            u64::MAX
+        );
+        assert_eq!(
+            left_after_drawing("cluster_pipeline: one_master, keys: zipfian"),
+            60
+        );
+        assert_eq!(
+            left_after_drawing("cluster_pipeline: each_master, keys: uniform"),
+            60
+        );
     }
 }

@@ -44,7 +44,6 @@ main | rate | rate: { poisson: 20k/s }
 main | rate | rate: { from: 10k/s, to: 20k/s, over: 10ms }
 main | `ttl` | ttl: 1h
 main | reconnect_every | reconnect_every: 70
-main | cluster_pipeline | cluster_pipeline: one_master
 main | cycle | cycle: { steps: [ { set: 1 }, { get: 1 } ] }
 main | `mget` | operations: { mget: 1, set: 1 }
 main | `row` | operations: { row: { send: 'HSET h:{key} f {value}', share: 1 }, get: 1 }

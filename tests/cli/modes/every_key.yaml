@@ -58,6 +58,7 @@ parts:
         - { share: 1, send: "HSCAN h:{key} {cursor}", restart_after?: 5 }
         - { share: 1, send: "GET r:{number:0..50}", effect?: read }
         - { share: 1, send: "SET {key} {value}", key?: new, keyspace?: a }
+        - { share: 1, send: "GET {key}", keyspace: a }
         - { share: 1, send: [MULTI, "INCR n:{key}", EXEC] }
   - &phase
     one_of:

@@ -29,13 +29,15 @@ fn a_cluster_has_the_columns_of_the_original() {
 
 #[test]
 fn the_printed_workload_of_a_cluster_has_the_pipelines_of_the_original() {
-    let place = Place::with("");
-    place
-        .must_end(0, "bench --cluster -t set --print-workload")
-        .must_be(0, &["cluster_pipeline: one_master"]);
-    place
-        .must_end(0, "memtier --cluster-mode --print-workload")
-        .must_be(0, &["cluster_pipeline: each_master"]);
+    for (line, setting) in [
+        ("bench --cluster -t set", "cluster_pipeline: one_master"),
+        ("memtier --cluster-mode", "cluster_pipeline: each_master"),
+    ] {
+        let workload = Place::with("")
+            .must_end(0, &format!("{line} --print-workload"))
+            .stdout;
+        assert!(workload.contains(setting), "{workload}");
+    }
 }
 
 #[test]

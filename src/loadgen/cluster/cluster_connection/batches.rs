@@ -6,19 +6,11 @@ use std::task::Waker;
 use std::time::Instant;
 
 use super::ClusterConnection;
-use crate::cluster::node_connection::{Before, Id};
+use crate::cluster::node_connection::{Before, Id, TimedReplies};
 use crate::cluster::router::Destination;
 
 /// A new entry of [`TimedReplies`] is compared with this many earlier ones. The replies of several nodes alternate.
 const RECENT_ENTRIES: usize = 8;
-
-/// Replies of one node that have the same wait.
-#[derive(Debug)]
-pub(crate) struct TimedReplies {
-    pub(crate) node: usize,
-    pub(crate) during: Range<Instant>,
-    pub(crate) count: u64,
-}
 
 impl ClusterConnection {
     /// Sends a single command to each of `destinations`. `encode` appends the next one. The caller counts the requests by slot.
@@ -31,10 +23,17 @@ impl ClusterConnection {
     ) {
         self.update_readers();
         self.watch.now = Instant::now();
-        for destination in destinations {
+        // In a loop of their own, the cache misses in the slot map overlap.
+        let mut nodes = std::mem::take(&mut self.batch_nodes);
+        nodes.extend(
+            destinations
+                .iter()
+                .map(|destination| self.node_for(*destination)),
+        );
+        for (destination, node) in destinations.iter().zip(nodes.drain(..)) {
             let start = self.requests.len();
             encode(&mut self.requests);
-            let request = self.addressed(start, *destination);
+            let request = self.addressed(start, node, *destination);
             let id = self.first + self.pending.len() as Id;
             self.pending.push_back(request);
             if let Some(need) = request.need() {
@@ -48,6 +47,7 @@ impl ClusterConnection {
                 _ => self.dispatch(id, request.node, Before::Nothing),
             }
         }
+        self.batch_nodes = nodes;
         self.flush_nodes(waker);
     }
 
@@ -65,8 +65,10 @@ impl ClusterConnection {
         self.time_replies(node, during, replies as u64);
         self.map.set_failing(node, false);
         self.watch.passed_over = 0;
-        for _ in 0..replies {
-            self.remove_oldest(false);
+        if self.answered_by.is_some() || self.map.successes().is_active() {
+            (0..replies).for_each(|_| self.remove_oldest(false));
+        } else {
+            self.forget_oldest(replies);
         }
         true
     }

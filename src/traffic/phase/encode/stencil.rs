@@ -101,9 +101,16 @@ impl Stencils {
         let start = out.len();
         out.extend_from_slice(&stencil.bytes);
         let written = out.get_mut(start..).unwrap_or_default();
-        for (index, digits) in &stencil.numbers {
+        // Writing a number can undo what is just before it, so the last one comes first, and the values follow.
+        for (index, digits) in stencil.numbers.iter().rev() {
             if let Some(until_digits) = written.get_mut(..digits.end) {
-                write_at_end(key(*index), digits.len(), until_digits);
+                let last_bytes = stencil.bytes.get(..digits.end).and_then(<[u8]>::last_chunk);
+                write_at_end(
+                    key(*index),
+                    digits.len(),
+                    last_bytes.copied().unwrap_or_default(),
+                    until_digits,
+                );
             }
         }
         for (index, place) in &stencil.values {

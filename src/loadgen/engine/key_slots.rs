@@ -2,10 +2,8 @@
 
 use std::sync::Arc;
 
-use super::key_of_request;
-use super::router::{Destination, Router};
-use super::slot_map::Map;
 use crate::MapExt as _;
+use crate::cluster::{Destination, Map, Router, key_of_request};
 use cachebench_model::command_table::Command;
 use cachebench_model::plan::{Argument, ArgumentPart, Operation, SLOTS, text_bytes};
 use cachebench_traffic::EncoderExt as _;

@@ -2,21 +2,22 @@
 
 use std::sync::Arc;
 
-use super::slot_map::Map;
+use super::cluster::Map;
 use cachebench_model::plan::ClusterPipeline;
 
 /// The slots of each master at the start of a phase. After a failover, the same slots have another master.
 #[derive(Debug)]
 pub(crate) struct Shards {
-    /// For each slot, the index of its shard.
-    of_slot: Vec<u16>,
+    /// The first slot of each range of slots, and the index of its shard. Most clusters have so few that they stay in the processor's
+    /// cache, unlike a table of all slots.
+    ranges: Vec<(u16, u16)>,
     first_slots: Vec<u16>,
 }
 
 impl Shards {
     pub(crate) fn of(map: &Map) -> Self {
         let (mut masters, mut first_slots) = (Vec::new(), Vec::new());
-        let shard = |(slot, master): (u16, u16)| {
+        let mut shard = |slot: u16, master: u16| {
             let known = masters.iter().rposition(|one| *one == master);
             known.unwrap_or_else(|| {
                 masters.push(master);
@@ -24,9 +25,13 @@ impl Shards {
                 masters.len() - 1
             }) as u16
         };
-        let of_slot = (0..).zip(map.owners()).map(shard).collect();
+        let mut ranges: Vec<_> = (0..)
+            .zip(map.owners())
+            .map(|(slot, master)| (slot, shard(slot, master)))
+            .collect();
+        ranges.dedup_by_key(|(_, shard)| *shard);
         Self {
-            of_slot,
+            ranges,
             first_slots,
         }
     }
@@ -37,9 +42,10 @@ impl Shards {
 
     #[inline]
     pub(crate) fn of_slot(&self, slot: u16) -> usize {
-        self.of_slot
-            .get(usize::from(slot))
-            .map_or(0, |shard| usize::from(*shard))
+        let after = self.ranges.partition_point(|(first, _)| *first <= slot);
+        self.ranges
+            .get(after.wrapping_sub(1))
+            .map_or(0, |(_, shard)| usize::from(*shard))
     }
 }
 
@@ -104,6 +110,12 @@ mod tests {
             (30..=16_383, node(3)),
         ];
         let bindings = Binding::of_worker(Map::new(&ranges).as_ref(), pipeline, clients);
+        if let Some(Some(Binding { shards, .. })) = bindings.first() {
+            assert_eq!(
+                [0, 9, 10, 29, 30, 16_383].map(|slot| shards.of_slot(slot)),
+                [0, 0, 1, 0, 2, 2]
+            );
+        }
         bindings
             .iter()
             .map(|one| one.as_ref().map(Binding::slots).unwrap_or_default())
