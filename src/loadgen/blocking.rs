@@ -1,6 +1,5 @@
 //! A connection that waits for whole replies, for administration and for deleting many keys.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -140,12 +139,4 @@ impl ScannedKeys {
         }
         (requests, commands)
     }
-}
-
-/// Splits a reply to INFO, which has lines of the form `name:value`.
-pub fn info_fields(text: &str) -> BTreeMap<String, String> {
-    let fields = text.lines().filter_map(|line| line.split_once(':'));
-    fields
-        .map(|(name, value)| (name.to_owned(), value.trim().to_owned()))
-        .collect()
 }

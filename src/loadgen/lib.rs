@@ -22,6 +22,7 @@ pub mod durability;
 mod engine;
 mod error;
 pub mod follower;
+pub mod info_fields;
 mod interleaved;
 mod job;
 pub mod journal;

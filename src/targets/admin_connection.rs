@@ -15,8 +15,9 @@ use cachebench_loadgen::Access;
 use cachebench_loadgen::AccessExt as _;
 use cachebench_loadgen::MapExt as _;
 use cachebench_loadgen::PeerExt as _;
-use cachebench_loadgen::blocking::{Connection, ScannedKeys, Wanted, info_fields};
+use cachebench_loadgen::blocking::{Connection, ScannedKeys, Wanted};
 use cachebench_loadgen::cluster::Map;
+use cachebench_loadgen::info_fields::InfoFields;
 use cachebench_loadgen::resp::value::{FromReply, Value};
 use cachebench_loadgen::server_address::{LoginCommand, Peer};
 use cachebench_traffic::phase::encode::append_command;
@@ -396,13 +397,13 @@ impl std::fmt::Debug for Control {
 
 /// The fields of an INFO reply.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Info(BTreeMap<String, String>);
+pub struct Info(InfoFields);
 
 impl Info {
     /// Parses an INFO reply, which has lines of the form `name:value`. Figures that hosted services fake are left out.
     #[must_use]
     pub fn parse(text: &str) -> Self {
-        let mut fields = info_fields(text);
+        let mut fields = InfoFields::parse(text);
         hidden_figures::correct(&mut fields);
         Self(fields)
     }
@@ -410,13 +411,13 @@ impl Info {
     /// Returns the value of the INFO field `name`, or an empty string if the field is missing.
     #[must_use]
     pub fn text(&self, name: &str) -> &str {
-        self.0.get(name).map_or("", String::as_str)
+        self.0.get(name).unwrap_or_default()
     }
 
     /// Whether the INFO reply contains the field `name`.
     #[must_use]
     pub fn has_field(&self, name: &str) -> bool {
-        self.0.contains_key(name)
+        self.0.get(name).is_some()
     }
 
     /// Whether there are no fields, because the server does not know INFO or does not allow it for this user.
@@ -429,7 +430,12 @@ impl Info {
     /// databases without keys.
     #[must_use]
     pub fn reports_keys(&self) -> bool {
-        self.has_field("used_memory") || self.0.keys().any(|name| is_database(name))
+        self.has_field("used_memory")
+            || self
+                .0
+                .matching("db", "")
+                .iter()
+                .any(|(name, _)| is_database(name))
     }
 
     /// Whether the INFO reply contains `used_memory` and `evicted_keys`, which every sample needs.
@@ -468,19 +474,23 @@ impl Info {
 
     /// Subtracts one from the key count of `database`, so that a lease key of cachebench does not count.
     pub(super) fn leave_out_key(&mut self, database: u32) {
-        let told = self.0.get_mut(&format!("db{database}"));
-        let Some(told) = told else { return };
-        let (count, rest) = told.split_once(',').unwrap_or((told.as_str(), ""));
+        let name = format!("db{database}");
+        let Some(told) = self.0.get(&name) else {
+            return;
+        };
+        let (count, rest) = told.split_once(',').unwrap_or((told, ""));
         let count = count.strip_prefix("keys=").map(str::parse::<u64>);
         if let Some(Ok(count)) = count {
-            *told = format!("keys={},{rest}", count.saturating_sub(1));
+            let less = format!("keys={},{rest}", count.saturating_sub(1));
+            self.0.set(&name, &less);
         }
     }
 
     fn keys_where(&self, counts: impl Fn(&str) -> bool) -> u64 {
         let databases = self
             .0
-            .range("db".to_owned().."dc".to_owned())
+            .matching("db", "")
+            .into_iter()
             .filter(|(name, _)| is_database(name) && counts(name));
         let keys = databases.filter_map(|(_, value)| {
             value
@@ -512,19 +522,19 @@ impl Info {
 pub impl Info {
     /// Returns the values of the fields whose names end with `suffix`.
     fn values_ending(&self, suffix: &str) -> impl Iterator<Item = &str> {
-        let fields = self
-            .0
-            .iter()
-            .filter(move |(name, _)| name.ends_with(suffix));
-        fields.map(|(_, value)| value.as_str())
+        self.0
+            .matching("", suffix)
+            .into_iter()
+            .map(|(_, value)| value)
     }
 
     /// Returns the number of keys with a TTL in all databases together.
     fn keys_with_ttl(&self) -> u64 {
         let databases = self
             .0
-            .keys()
-            .filter_map(|name| name.strip_prefix("db")?.parse().ok());
+            .matching("db", "")
+            .into_iter()
+            .filter_map(|(name, _)| name.strip_prefix("db")?.parse().ok());
         databases
             .map(|number| self.of_database(number, "expires"))
             .sum()

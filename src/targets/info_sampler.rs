@@ -1,6 +1,6 @@
 //! Samples a server's INFO during the load, on a connection and a thread of its own.
 //!
-//! The first samples are 10 ms apart. Whenever there are [`SAMPLES_MAX`] samples, every second one is dropped and the
+//! The first samples of a single server are 10 ms apart. Whenever there are [`SAMPLES_MAX`] samples, every second one is dropped and the
 //! interval doubles. This limits memory, and the disturbance by samples in a long phase. If the length of the run is
 //! known, sampling starts with the interval that it would end with.
 //!
@@ -170,12 +170,13 @@ impl Watch {
             }
         }
         let used_bytes = Arc::<AtomicU64>::default();
+        let interval = first_interval(settings.length_min).max(least_interval(nodes.len()));
         let mut watcher = Watcher {
             used_bytes: Arc::clone(&used_bytes),
             nodes,
             settings,
             samples: Vec::new(),
-            interval: first_interval(settings.length_min),
+            interval,
         };
         // On a busy machine, the thread may not run before a short load has ended.
         watcher.ask(Due::BOTH);
@@ -220,6 +221,11 @@ pub impl Watch {
         drop(self.stop);
         self.thread.join().unwrap_or_default()
     }
+}
+
+/// The first interval for this number of nodes. A sample asks all of them, so they are asked less often than a single server.
+fn least_interval(nodes: usize) -> Duration {
+    (FIRST_INTERVAL * nodes.next_power_of_two() as u32).min(POLL_INTERVAL)
 }
 
 /// Returns the interval between samples that a run of this length would end with.
@@ -532,6 +538,14 @@ mod tests {
             samples += 1;
         }
         interval
+    }
+
+    #[test]
+    fn several_nodes_are_sampled_less_often() {
+        assert_eq!(
+            [1, 3, 100].map(|nodes| least_interval(nodes).as_millis()),
+            [10, 40, 160]
+        );
     }
 
     #[test]

@@ -267,7 +267,7 @@ impl NodeConnection {
     }
 
     /// Sends a request to the node, which must be ready.
-    #[inline(always)]
+    #[inline]
     pub(super) fn send(
         &mut self,
         id: Id,
@@ -287,6 +287,14 @@ impl NodeConnection {
         (1..commands).for_each(|_| self.expected.push_back((JOINED, now)));
         self.expected.push_back((id, now));
         self.uncounted += u64::from(commands);
+    }
+
+    /// Like [`Self::send`], for consecutive requests of one command each.
+    #[inline]
+    pub(super) fn send_run(&mut self, ids: Range<Id>, requests: &[u8], now: Instant) {
+        self.output.extend_from_slice(requests);
+        self.uncounted += ids.end - ids.start;
+        self.expected.extend(ids.map(|id| (id, now)));
     }
 
     /// Sends CLUSTER SLOTS to the node, which must be ready.

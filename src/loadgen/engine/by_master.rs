@@ -14,6 +14,8 @@ use cachebench_model::plan::{ClusterPipeline, KeyChoice, KeyDistribution, Load};
 
 /// A queue is full with this many requests besides those that fill the pipelines of all connections. Chance alone rarely gets it there.
 const QUEUED_MAX: usize = 8192;
+/// The same where requests may be skipped. That costs less than a queue that does not fit into the processor's cache.
+const QUEUED_MAX_WITH_SKIPS: usize = 256;
 /// Drawing fewer requests at a time would cost more for each.
 const DRAWN_MIN: usize = 32;
 /// A connection stops drawing after this many rounds, each of which should be enough. Its master may have none of the keys.
@@ -53,11 +55,17 @@ impl Queues {
                 .operations
                 .iter()
                 .all(|operation| operation.key != KeyChoice::New);
+        let may_skip = is_random && load.options.cluster_pipeline == ClusterPipeline::OneMaster;
+        let spare = if may_skip {
+            QUEUED_MAX_WITH_SKIPS
+        } else {
+            QUEUED_MAX
+        };
         Self {
             shards: Arc::clone(shards),
             queues: (0..shards.count()).map(|_| Queue::default()).collect(),
-            length_max: QUEUED_MAX + connections * load.pipeline as usize,
-            may_skip: is_random && load.options.cluster_pipeline == ClusterPipeline::OneMaster,
+            length_max: spare + connections * load.pipeline as usize,
+            may_skip,
             queued: 0,
             drawn: 0,
             has_news: false,

@@ -30,23 +30,30 @@ impl ClusterConnection {
                 .iter()
                 .map(|destination| self.node_for(*destination)),
         );
-        for (destination, node) in destinations.iter().zip(nodes.drain(..)) {
-            let start = self.requests.len();
-            encode(&mut self.requests);
-            let request = self.addressed(start, node, *destination);
-            let id = self.first + self.pending.len() as Id;
-            self.pending.push_back(request);
-            if let Some(need) = request.need() {
-                self.map.successes().want(need);
-            }
-            match self.connections.get_mut(request.node) {
-                Some(connection) if connection.is_ready() => {
-                    let bytes = self.requests.get(start..).unwrap_or_default();
-                    connection.send(id, (bytes, 1), Before::Nothing, self.watch.now);
+        let mut destinations = destinations.iter();
+        for run in nodes.chunk_by(|one, other| one == other) {
+            let node = run[0];
+            let first = self.first + self.pending.len() as Id;
+            let first_byte = self.requests.len();
+            for destination in destinations.by_ref().take(run.len()) {
+                let start = self.requests.len();
+                encode(&mut self.requests);
+                let request = self.addressed(start, node, *destination);
+                if let Some(need) = request.need() {
+                    self.map.successes().want(need);
                 }
-                _ => self.dispatch(id, request.node, Before::Nothing),
+                self.pending.push_back(request);
+            }
+            let ids = first..first + run.len() as Id;
+            match self.connections.get_mut(node) {
+                Some(connection) if connection.is_ready() => {
+                    let bytes = self.requests.get(first_byte..).unwrap_or_default();
+                    connection.send_run(ids, bytes, self.watch.now);
+                }
+                _ => ids.for_each(|id| self.dispatch(id, node, Before::Nothing)),
             }
         }
+        nodes.clear();
         self.batch_nodes = nodes;
         self.flush_nodes(waker);
     }
