@@ -16,18 +16,7 @@ impl KeyNumbers {
             if unsorted.is_empty() {
                 return Self(blocks);
             }
-            unsorted.sort_unstable();
-            let block = |keys: &[u64]| {
-                (
-                    keys[0] / 64,
-                    keys.iter().fold(0, |bits, key| bits | 1 << (key % 64)),
-                )
-            };
-            blocks.extend(
-                unsorted
-                    .chunk_by(|one, other| one / 64 == other / 64)
-                    .map(block),
-            );
+            append_blocks(&mut unsorted, &mut blocks);
             unsorted.clear();
             // The stable sort merges the two sorted runs in one pass.
             blocks.sort_by_key(|(block, _)| *block);
@@ -54,13 +43,41 @@ impl KeyNumbers {
 
     /// The keys in ascending order. Without the box, the iterator would be compiled in its caller's crate, without optimization.
     pub fn iter(&self) -> Box<dyn Iterator<Item = u64> + '_> {
-        Box::new(self.0.iter().copied().flat_map(|(block, mut bits)| {
-            std::iter::from_fn(move || {
-                let lowest = (bits != 0).then(|| bits.trailing_zeros())?;
-                bits &= bits - 1;
-                Some(block * 64 + u64::from(lowest))
-            })
+        let mut blocks = self.0.iter();
+        let (mut block, mut bits) = (0, 0_u64);
+        Box::new(std::iter::from_fn(move || {
+            if bits == 0 {
+                (block, bits) = *blocks.next()?;
+            }
+            let lowest = bits.trailing_zeros();
+            bits &= bits - 1;
+            Some(block * 64 + u64::from(lowest))
         }))
+    }
+}
+
+/// Appends the blocks of `keys` in ascending order.
+fn append_blocks(keys: &mut [u64], blocks: &mut Vec<(u64, u64)>) {
+    let last_block = keys.iter().fold(0, |last, key| last.max(key / 64));
+    // Setting bits is faster than sorting, but only if the bits of all possible keys take no more memory than the keys.
+    if last_block < keys.len() as u64 {
+        let mut all = vec![0_u64; last_block as usize + 1];
+        for key in keys {
+            all[(*key / 64) as usize] |= 1 << (*key % 64);
+        }
+        blocks.extend((0..).zip(all).filter(|(_, bits)| *bits != 0));
+    } else {
+        keys.sort_unstable();
+        let block = |keys: &[u64]| {
+            (
+                keys[0] / 64,
+                keys.iter().fold(0, |bits, key| bits | 1 << (key % 64)),
+            )
+        };
+        blocks.extend(
+            keys.chunk_by(|one, other| one / 64 == other / 64)
+                .map(block),
+        );
     }
 }
 
@@ -79,5 +96,7 @@ mod tests {
         let listed: Vec<_> = keys.iter().collect();
         assert_eq!(listed, [0, 63, 64, 5_000_000_000, u64::MAX]);
         assert_eq!(keys.len(), 5);
+        let dense = KeyNumbers::of(&mut [200, 3, 3, 64, 3].into_iter());
+        assert_eq!(Vec::from_iter(dense.iter()), [3, 64, 200]);
     }
 }
