@@ -291,11 +291,13 @@ impl SimulatedCache {
     }
 
     /// Returns the recorded accesses to each key, and whether the cache contains the key.
-    pub(super) fn survival(&self) -> Option<(&AccessTimes, Vec<Option<bool>>)> {
-        let accesses = self.cache.accesses.as_ref()?;
+    /// The cache is of no further use, because this frees the sizes of its keys to make room for the results.
+    pub(super) fn take_survival(&mut self) -> Option<(AccessTimes, Vec<Option<bool>>)> {
+        let accesses = self.cache.accesses.take()?;
+        self.cache.bytes = Vec::new();
         let keys = 0..accesses.keys().len() as u32;
-        let present = keys.map(|key| Some(self.has(key)));
-        Some((accesses, present.collect()))
+        let present = keys.map(|key| Some(self.has(key))).collect();
+        Some((accesses, present))
     }
 
     /// Returns the fates of the keys, and the time in microseconds.

@@ -324,7 +324,7 @@ fn left_keys(
         return (None, None);
     };
     let groups = &plan.survival.groups;
-    let survival = cache.survival();
+    let survival = cache.take_survival();
     let has_lapsed = fates.take_lapses(now_us);
     let ending = Ending {
         ended_us: now_us,
