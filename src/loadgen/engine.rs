@@ -12,7 +12,6 @@ mod sequence_rules;
 mod sequences;
 mod set_aside;
 
-pub(super) use by_master::Queues;
 pub(super) use key_slots::KeySlots;
 pub(super) use log::{LogInFlight, Purpose};
 pub(super) use sequences::{OpenRequests, Sequences};
@@ -27,6 +26,7 @@ use super::follower::{Asked, Heard, WorkerFollower};
 use super::journal::{Outcome, Recorder};
 use super::key_history::KeyHistory;
 use super::lookups::{Answer, Found, integer};
+use super::master_queues::Queues;
 use super::pubsub::publisher::Publisher;
 use super::resp::scan::{Reply, Step};
 use super::schedule::Schedule;

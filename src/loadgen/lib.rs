@@ -32,6 +32,7 @@ pub mod key_statistics;
 pub mod latency_buckets;
 pub mod lengths;
 mod lookups;
+mod master_queues;
 pub mod memcached;
 pub mod moved_keys;
 pub mod name_lookup;
