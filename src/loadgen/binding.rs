@@ -16,9 +16,10 @@ pub(crate) struct Shards {
 
 impl Shards {
     pub(crate) fn of(map: &Map) -> Self {
-        let (mut masters, mut first_slots) = (Vec::new(), Vec::new());
+        let mut masters = Vec::new();
+        let mut first_slots = Vec::new();
         let mut shard = |slot: u16, master: u16| {
-            let known = masters.iter().rposition(|one| *one == master);
+            let known = masters.iter().rposition(|known| *known == master);
             known.unwrap_or_else(|| {
                 masters.push(master);
                 first_slots.push(slot);

@@ -11,7 +11,7 @@ use cachebench_model::plan::{ClusterPipeline, KeyChoice, KeyDistribution, Load};
 pub(crate) const QUEUED_MAX: usize = 8192;
 /// The same where requests may be skipped. That costs less than a queue that does not fit into the processor's cache.
 const QUEUED_MAX_WITH_SKIPS: usize = 256;
-/// A connection stops drawing after this many rounds, each of which should be enough. Its master may have none of the keys.
+/// Once a queue is full, a connection draws at most this many batches to find keys of its own master, which may have none.
 const ROUNDS_WITH_SKIPS: usize = 4;
 
 #[derive(Debug, Default)]

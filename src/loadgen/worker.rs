@@ -205,7 +205,8 @@ pub(super) async fn connect_all(
             .iter()
             .cloned()
             .map(|binding| {
-                let (access, pipeline) = (job.way(), load.pipeline as usize);
+                let access = job.way();
+                let pipeline = load.pipeline as usize;
                 tokio::task::spawn_local(async move {
                     Connection::open(&access, pipeline, binding).await
                 })

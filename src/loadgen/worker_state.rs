@@ -212,7 +212,7 @@ impl State {
         self.connections.get(index)?.as_ref()?.binding.clone()
     }
 
-    /// Lets the connections go on that have had no requests for their masters.
+    /// Wakes the connections that went idle because no request for their master was queued.
     #[cold]
     fn wake_idle(&mut self) {
         if self.engine.schedule.is_open_loop() {

@@ -478,7 +478,7 @@ impl NodeConnection {
     }
 
     /// Takes the replies to the requests from number `first` on, as far as they are next and need no closer look. `is_whole` tells for
-    /// each whether it is no part of a split request.
+    /// each request whether it is a complete command, and not one part of a multi-key command that was split by hash slot.
     #[inline]
     pub(super) fn take_run(
         &mut self,

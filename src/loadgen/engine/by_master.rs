@@ -66,7 +66,6 @@ impl Engine {
         queues.drawn += count as u64;
     }
 
-    /// Finds the destination of each request in the batch.
     #[inline]
     pub(super) fn find_destinations(&mut self) {
         self.destinations.clear();

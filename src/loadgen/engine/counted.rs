@@ -90,7 +90,8 @@ impl Engine {
                 },
             )
         });
-        let (encoder, numbers) = (&self.source.encoder, &mut self.source.numbers);
+        let encoder = &self.source.encoder;
+        let numbers = &mut self.source.numbers;
         match &mut self.slots {
             Some(slots) if has_destinations => {
                 slots.count(&self.destinations);

@@ -13,7 +13,7 @@ use cachebench_traffic::phase::phase_traffic::Source;
 /// The slots of the keys with lower numbers are remembered. A larger table would not stay in the processor's cache.
 const REMEMBERED_KEYS: u64 = 1 << 20;
 
-/// What the template of an operation tells about the slots of its requests.
+/// What an operation's command template shows about its keys, which decide the hash slot.
 #[derive(Debug, Clone, PartialEq, Eq)]
 struct Keys {
     /// The first key, if it follows from the number of the request's key.
@@ -80,7 +80,7 @@ fn sample(part: &ArgumentPart) -> Vec<u8> {
 pub(crate) struct KeySlots {
     map: Arc<Map>,
     router: Router,
-    /// The changes of the map when `router` was copied.
+    /// The map's change counter when `router` was copied. A higher one means that `router` may be outdated.
     changes: u64,
     operations: Vec<Keys>,
     /// For each operation, the first one with the same key. They share a table.

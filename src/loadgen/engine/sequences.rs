@@ -166,12 +166,14 @@ impl Sequences {
         let mut followers = operations
             .iter()
             .filter_map(|one| operations.get(one.follow?.operation));
-        let has_followers = operations.iter().any(|one| one.follow.is_some());
+        let has_followers = operations
+            .iter()
+            .any(|operation| operation.follow.is_some());
         let is_needed = options.reconnect_every.is_some()
             || !options.commands.is_empty()
             || operations
                 .iter()
-                .any(|one| one.draws() > 0 && (has_followers || one.keys() > 1))
+                .any(|operation| operation.draws() > 0 && (has_followers || operation.keys() > 1))
             || is_cluster && !followers.all(sequence_rules::has_keys);
         is_needed.then(|| {
             // Each command of a sequence draws its own numbers when it is sent.

@@ -1,5 +1,5 @@
-//! The short way for ordinary requests: their slots are known when they are drawn, and their replies are returned in runs. Whatever is
-//! unusual, such as a node that is not ready or a reply that is an error, takes the way of all other requests.
+//! The fast path for ordinary requests: their slots are known when they are drawn, and their replies are returned in runs. Whatever is
+//! unusual, such as a node that is not ready or a reply that is an error, takes the general path.
 
 use std::ops::Range;
 use std::task::Waker;

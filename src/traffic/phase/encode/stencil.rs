@@ -101,7 +101,8 @@ impl Stencils {
         let start = out.len();
         out.extend_from_slice(&stencil.bytes);
         let written = out.get_mut(start..).unwrap_or_default();
-        // Writing a number can undo what is just before it, so the last one comes first, and the values follow.
+        // Each number is stored as eight bytes, which can overwrite an earlier number or value. So the numbers are written from last to
+        // first, and the values afterwards.
         for (index, digits) in stencil.numbers.iter().rev() {
             if let Some(until_digits) = written.get_mut(..digits.end) {
                 let last_bytes = stencil.bytes.get(..digits.end).and_then(<[u8]>::last_chunk);
