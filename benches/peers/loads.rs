@@ -104,7 +104,7 @@ impl Servers {
             Server::start_behind(
                 &on_core("0"),
                 Kind::Valkey,
-                &Vec::from_iter(line.split(' ')),
+                &line.split(' ').collect::<Vec<_>>(),
             )
         };
         quietly(
@@ -123,11 +123,10 @@ impl Servers {
             ))
         });
         let masters: Vec<Server> = masters.collect::<Option<_>>()?;
-        let addresses = Vec::from_iter(
-            masters
-                .iter()
-                .map(|master| format!("127.0.0.1:{}", master.port)),
-        );
+        let addresses: Vec<String> = masters
+            .iter()
+            .map(|master| format!("127.0.0.1:{}", master.port))
+            .collect();
         quietly(
             &redis_cli,
             &format!("--cluster create {} --cluster-yes", addresses.join(" ")),

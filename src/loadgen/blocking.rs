@@ -66,7 +66,8 @@ impl Connection {
     ) -> io::Result<Vec<Value>> {
         self.stream.write_all(requests).await?;
         self.stream.flush().await?;
-        let (mut replies, mut used) = (Vec::new(), 0);
+        let mut replies = Vec::new();
+        let mut used = 0;
         for _ in 0..count {
             replies.extend(self.next_reply(&mut used, wanted).await?);
         }
@@ -77,7 +78,8 @@ impl Connection {
     /// Reads the reply at `start` in `received`, and moves `start` behind it.
     async fn next_reply(&mut self, start: &mut usize, wanted: Wanted) -> io::Result<Option<Value>> {
         let invalid = |error| io::Error::new(io::ErrorKind::InvalidData, error);
-        let (mut scanner, mut scanned) = (Scanner::default(), 0);
+        let mut scanner = Scanner::default();
+        let mut scanned = 0;
         loop {
             let rest = self.received.get(*start + scanned..).unwrap_or_default();
             match scanner.next(rest).map_err(invalid)? {

@@ -10,7 +10,8 @@ pub struct KeyNumbers(Vec<(u64, u64)>);
 impl KeyNumbers {
     /// The keys may repeat, in any order. Sorting them in bulk avoids a cache miss for each.
     pub fn of(keys: &mut dyn Iterator<Item = u64>) -> Self {
-        let (mut blocks, mut unsorted) = (Vec::new(), Vec::new());
+        let mut blocks = Vec::new();
+        let mut unsorted = Vec::new();
         loop {
             unsorted.extend(keys.take(UNSORTED_MIN.max(blocks.len())));
             if unsorted.is_empty() {

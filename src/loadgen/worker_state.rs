@@ -149,11 +149,12 @@ impl State {
             .map(|binding| Queues::new(&binding.shards, traffic.load, self.connections.len()));
         let engine = &mut self.engine;
         if traffic.load.recorded.is_none() && traffic.load.fan_out.is_none() {
+            engine.source.encoder.use_options(operations, options, data);
             if is_cluster && let Some(map) = &job.access.cluster {
-                engine.slots = Some(Box::new(KeySlots::new(map, operations, traffic.keys.count)));
+                let slots = KeySlots::new(map, operations, traffic.keys.count, &mut engine.source);
+                engine.slots = Some(Box::new(slots));
                 engine.queues = queues.map(Box::new);
             }
-            engine.source.encoder.use_options(operations, options, data);
             engine.sequences = Sequences::new(operations, options, is_cluster, &mut engine.rules);
             engine.wanted = engine.sequences.as_ref().map(|_| Vec::new());
         }

@@ -14,6 +14,7 @@ use cachebench_support::words::counted;
 use cachebench_targets::Info;
 use cachebench_targets::calibrate_maxmemory::Calibration;
 use cachebench_targets::memory_overhead::MemoryOverhead;
+use cachebench_verdicts::lru_clock::Turnover;
 
 pub(super) fn of_plan(text: String) -> Warning {
     if Plan::NO_EVENTS.iter().any(|start| text.starts_with(start)) {
@@ -69,8 +70,6 @@ const LATE: f64 = 0.1;
 /// If other programs use the load generator's core for more than this share of the time, they are the reason for late
 /// requests.
 pub(super) const CROWDED: f64 = 0.005;
-/// An LRU policy needs at least this many ticks of its clock to distinguish keys by their idle time.
-const TICKS_MIN: f64 = 2.0;
 /// Largest share of requests that may be queued or unanswered, and largest relative deviation from a wanted number of
 /// keys, without a warning.
 pub(super) const OFF: f64 = 0.01;
@@ -396,10 +395,7 @@ impl LruClockCheck<'_> {
     /// Returns all warnings about the server's clock.
     pub(super) fn warnings(&self) -> Vec<Warning> {
         let policy = self.directive("maxmemory-policy").unwrap_or("noeviction");
-        let lru = policy
-            .ends_with("-lru")
-            .then(|| self.few_ticks(policy))
-            .flatten();
+        let lru = self.few_ticks(policy);
         let lfu = policy
             .ends_with("-lfu")
             .then(|| self.minute_crossed(policy))
@@ -415,26 +411,19 @@ impl LruClockCheck<'_> {
             .directive("lru-clock-resolution")
             .and_then(|text| text.parse().ok())
             .unwrap_or(1e3);
-        // `exchanged` is the part of the repetition in which all keys are replaced once. Keys that are not accessed
-        // stay in the cache for about that long.
-        let exchanged = self.keys as f64 / self.evicted.max(1) as f64;
-        let stay_s = self.span.as_secs_f64() * exchanged.min(1.0);
-        let ticks = stay_s * 1e3 / resolution_ms.max(1.0);
+        let turnover = Turnover {
+            span_s: self.span.as_secs_f64(),
+            keys: self.keys,
+            evicted: self.evicted,
+        };
+        let finding = turnover.coarse_clock(policy, resolution_ms)?;
         let cure = if self.is_virtual {
             "Lower the rate of the virtual clock, as in `target: { embedded: { nominal_rate: 100/s } }`, so that more time passes \
              per request"
         } else {
             "Write `settle: 1200ms` to wait between the phases, make the phases longer, or give the server more memory"
         };
-        (self.evicted > 0 && ticks < TICKS_MIN).then(|| {
-            format!(
-                "eviction was almost random. \
-                 {policy} compares the times of the last accesses with a resolution of {}, but keys without accesses were \
-                 evicted after about {}. Most keys therefore had the same idle time. {cure}",
-                format::seconds(resolution_ms / 1e3),
-                format::seconds(stay_s)
-            )
-        })
+        Some(format!("{finding}. {cure}"))
     }
 
     fn minute_crossed(&self, policy: &str) -> Option<String> {

@@ -23,6 +23,7 @@ use cachebench_model::server_memory::TableOf;
 use cachebench_traces::execution::Keys;
 use cachebench_traffic::fates::{KeyFates, When};
 use cachebench_traffic::survival::last_access::AccessTimes;
+use cachebench_verdicts::lru_clock::Turnover;
 
 /// A simulated cache with its eviction policy.
 pub(super) struct SimulatedCache {
@@ -298,6 +299,16 @@ impl SimulatedCache {
         let keys = 0..accesses.keys().len() as u32;
         let present = keys.map(|key| Some(self.has(key))).collect();
         Some((accesses, present))
+    }
+
+    /// How quickly the cache has replaced its keys so far.
+    pub(super) fn turnover(&self) -> Turnover {
+        let counts = self.counts();
+        Turnover {
+            span_s: self.cache.now_us() as f64 / 1e6,
+            keys: counts.keys,
+            evicted: counts.evicted,
+        }
     }
 
     /// Returns the fates of the keys, and the time in microseconds.

@@ -173,6 +173,9 @@ pub fn with_progress(
     recording.warn(processed.sizes.warning());
     recording.warn(processed.warnings);
     recording.warn(unmodelled::warnings(plan, settings, &phases, &caches));
+    recording
+        .warnings
+        .extend(unmodelled::coarse_lru_clocks(plan, settings, &caches));
     for (phase, coverage) in &processed.coverage {
         recording
             .warnings

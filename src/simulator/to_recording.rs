@@ -404,6 +404,7 @@ pub(super) fn directives(setting: CacheSetting) -> Vec<Directive> {
 mod tests {
     use super::Traces;
     use crate::{simulate, variants};
+    use cachebench_model::recording::warning::Kind;
     use cachebench_model::server_memory::ServerMemory;
     use cachebench_workload as workload;
 
@@ -448,6 +449,24 @@ phases: [ read: { name: mix, on_miss: set, count: 40k } ]
         let some = recording(ServerMemory::Embedded, 0.5);
         assert_eq!(some.server.configuration["server"], "embedded");
         assert_eq!(some.server.configuration["sample"], "50%");
+    }
+
+    #[test]
+    fn keys_that_stay_for_less_than_two_ticks_of_the_lru_clock_cause_a_warning() {
+        let is_told = |policy: &str, rate: &str| {
+            let yaml = format!(
+                "keys: 10k\ncapacity: {{ keys: 1000 }}\npolicy: {policy}\n\
+                 phases: [ read: {{ keys: uniform, on_miss: set, count: 20k, rate: {rate} }} ]"
+            );
+            let mut plan = workload::parse(&yaml).unwrap();
+            let traces = Traces::default();
+            let settings = variants::choose(&mut plan, &traces, None, &[], &[], 1.0).unwrap();
+            let recording = simulate(&plan, &traces, &settings, 1.0, Vec::new()).unwrap();
+            recording.has_warning(Kind::CoarseLruClock)
+        };
+        assert!(is_told("allkeys-lru", "10k/s"));
+        assert!(!is_told("allkeys-lru", "100/s"));
+        assert!(!is_told("allkeys-lru-exact", "10k/s"));
     }
 
     #[test]

@@ -9,6 +9,7 @@ use super::{CacheSetting, CacheSize, Counts, room_for_keys};
 use cachebench_model::OperationExt as _;
 use cachebench_model::ServerMemoryExt as _;
 use cachebench_model::plan::{Load, Phase, Plan};
+use cachebench_model::recording::warning::{Kind, Warning};
 use cachebench_support::words;
 
 /// The loss of a smaller share of the keys changes a hit ratio by less than the error of a simulation.
@@ -42,6 +43,31 @@ pub(super) fn warnings(
         all.extend(evicting.max().map(|bytes| of_replies(phase, bytes)));
     }
     all
+}
+
+/// A simulation starts at a full second of the LRU clock, and a server at any moment. That matters if keys stay for about a second.
+pub(super) fn coarse_lru_clocks(
+    plan: &Plan,
+    settings: &[CacheSetting],
+    caches: &[Simulated],
+) -> Vec<Warning> {
+    let warning = |cache: &Simulated| {
+        let Simulated::One(index, cache) = cache else {
+            return None;
+        };
+        let setting = settings.get(*index)?;
+        let resolution_ms = setting.parameters.lru_clock_resolution_ms as f64;
+        let finding = cache
+            .turnover()
+            .coarse_clock(setting.policy.name(), resolution_ms)?;
+        let text = format!(
+            "{finding}, and the result of a server depends on the moment within a second at which the load starts. Check that the \
+             rate of requests is that of your application"
+        );
+        let variant = plan.variants.get(*index)?;
+        Some(Warning::new(Kind::CoarseLruClock, text).at(&variant.label, None))
+    };
+    caches.iter().filter_map(warning).collect()
 }
 
 fn of_replies(phase: &Phase, bytes: u64) -> String {

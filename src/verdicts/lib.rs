@@ -2,6 +2,7 @@
 
 pub mod assumed_rate;
 pub mod gate;
+pub mod lru_clock;
 
 pub use gate::ab::judgement::{FindingExt, JudgementExt};
 pub use gate::ab::metric::{AbMetricExt, RulesExt};

@@ -71,10 +71,7 @@ impl Engine {
         if self.batch.is_empty() {
             return;
         }
-        let has_destinations = self
-            .slots
-            .as_ref()
-            .is_some_and(|slots| slots.are_complete());
+        let has_destinations = self.slots.as_ref().is_some_and(|slots| slots.are_complete);
         if has_destinations && connection.binding.is_none() {
             self.find_destinations();
         }

@@ -7,11 +7,13 @@ use crate::cluster::{Destination, Map, Router, key_of_request};
 use cachebench_model::command_table::Command;
 use cachebench_model::plan::{Argument, ArgumentPart, Operation, SLOTS, text_bytes};
 use cachebench_traffic::EncoderExt as _;
-use cachebench_traffic::phase::encode::append_command;
+use cachebench_traffic::phase::encode::{append_command, arguments};
 use cachebench_traffic::phase::phase_traffic::Source;
 
-/// The slots of the keys with lower numbers are remembered. A larger table would not stay in the processor's cache.
+/// The most entries of a table of slots. A larger one would not stay in the processor's cache.
 const REMEMBERED_KEYS: u64 = 1 << 20;
+/// The numbers of this many consecutive keys differ only in their last three digits.
+const BLOCK: u64 = 1000;
 
 /// What an operation's command template shows about its keys, which decide the hash slot.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -28,7 +30,7 @@ impl Keys {
         let words: Vec<Vec<ArgumentPart>> = operation
             .words
             .iter()
-            .flat_map(|word| arguments(word, operation))
+            .flat_map(|word| expanded(word, operation))
             .collect();
         let samples: Vec<Vec<u8>> = words
             .iter()
@@ -57,21 +59,68 @@ impl Keys {
 }
 
 /// The arguments for which `word` stands. Those after the first are like a value: they do not follow from the request's first key.
-fn arguments(word: &Argument, operation: &Operation) -> Vec<Vec<ArgumentPart>> {
-    let (first, count) = match word {
-        Argument::One(parts) => return vec![parts.clone()],
-        Argument::Keys(_) => (ArgumentPart::Key, operation.keys()),
-        Argument::Pairs(_) => (ArgumentPart::Key, 2 * operation.keys()),
-        Argument::Fields(fields) => (ArgumentPart::Value, 2 * fields),
+fn expanded(word: &Argument, operation: &Operation) -> Vec<Vec<ArgumentPart>> {
+    let first = match word {
+        Argument::One(parts) => parts.clone(),
+        Argument::Keys(_) | Argument::Pairs(_) => vec![ArgumentPart::Key],
+        Argument::Fields(_) => vec![ArgumentPart::Value],
     };
+    let count = arguments(word, operation.keys() as usize);
     let others = (1..count).map(|_| vec![ArgumentPart::Value]);
-    std::iter::once(vec![first]).chain(others).collect()
+    std::iter::once(first).chain(others).collect()
 }
 
 fn sample(part: &ArgumentPart) -> Vec<u8> {
     match part {
         ArgumentPart::Text(text) => text_bytes::bytes(text).into_owned(),
         _ => vec![b'0'],
+    }
+}
+
+/// Remembers the slots of the keys that one template names.
+#[derive(Debug, Default)]
+struct Table {
+    /// By key or, if there are `last_digits`, by the first key of each block: the slot plus 1, or 0 if it is not known yet.
+    known: Vec<u16>,
+    /// CRC16 is linear, so the last three digits of a number change the same bits of the hash slot in every block. These are the bits for
+    /// each value of the digits. Two small tables stay in the processor's cache, where one with all keys would not.
+    last_digits: Option<Box<[u16; BLOCK as usize]>>,
+}
+
+impl Table {
+    /// `is_linear` says that the slot is the hash slot of a constant text with the key's number in one place.
+    fn new(keys: u64, is_linear: bool, mut slot: impl FnMut(u64) -> u16) -> Self {
+        if !is_linear || keys < 2 * BLOCK {
+            return Self {
+                known: vec![0; keys.min(REMEMBERED_KEYS) as usize],
+                last_digits: None,
+            };
+        }
+        let of_zeros = slot(BLOCK);
+        let changed_bits = std::array::from_fn(|digits| slot(BLOCK + digits as u64) ^ of_zeros);
+        Self {
+            known: vec![0; (BLOCK + keys / BLOCK + 1).min(REMEMBERED_KEYS) as usize],
+            last_digits: Some(Box::new(changed_bits)),
+        }
+    }
+
+    #[inline]
+    fn slot(&mut self, key: u64, compute: impl FnOnce(u64) -> u16) -> u16 {
+        // The names in the first block have different lengths, so each has an entry of its own.
+        let (entry, remembered_key, changed_bits) = match &self.last_digits {
+            Some(bits) if key >= BLOCK => {
+                let digits = key % BLOCK;
+                (BLOCK + key / BLOCK, key - digits, bits[digits as usize])
+            }
+            _ => (key, key, 0),
+        };
+        let Some(known) = self.known.get_mut(entry as usize) else {
+            return compute(key);
+        };
+        if *known == 0 {
+            *known = compute(remembered_key) + 1;
+        }
+        (*known - 1) ^ changed_bits
     }
 }
 
@@ -83,51 +132,52 @@ pub(crate) struct KeySlots {
     /// The map's change counter when `router` was copied. A higher one means that `router` may be outdated.
     changes: u64,
     operations: Vec<Keys>,
-    /// For each operation, the first one with the same key. They share a table.
-    tables: Vec<usize>,
-    /// By operation and key: the slot plus 1, or 0 if it is not known yet.
-    known: Vec<Vec<u16>>,
+    /// Whether no request must be parsed to find its node.
+    pub(crate) are_complete: bool,
+    /// For each operation, the index of the first one with the same key. They share its table.
+    table_of: Vec<usize>,
+    tables: Vec<Table>,
     name: Vec<u8>,
     /// The requests for each slot that the map has not been told about.
     requests: Vec<u32>,
 }
 
 impl KeySlots {
-    pub(crate) fn new(map: &Arc<Map>, operations: &[Operation], keys: u64) -> Self {
+    pub(crate) fn new(
+        map: &Arc<Map>,
+        operations: &[Operation],
+        keys: u64,
+        source: &mut Source,
+    ) -> Self {
         let operations: Vec<Keys> = operations.iter().map(Keys::of).collect();
-        let table = |own: &Keys| {
-            operations
-                .iter()
-                .position(|other| other.first == own.first)
-                .unwrap_or(0)
-        };
-        let tables: Vec<usize> = operations.iter().map(table).collect();
-        let length = |(operation, table): (usize, &usize)| {
-            if operation == *table {
-                keys.min(REMEMBERED_KEYS)
-            } else {
-                0
+        let first_alike = |own: &Keys| operations.iter().position(|other| other.first == own.first);
+        let table_of: Vec<usize> = operations.iter().filter_map(first_alike).collect();
+        let changes = map.changes();
+        let router = map.router();
+        let mut name = Vec::new();
+        let table = |(index, operation): (usize, &Keys)| match &operation.first {
+            Some(parts) if table_of[index] == index => {
+                let is_number = |part: &&ArgumentPart| !matches!(part, ArgumentPart::Text(_));
+                let is_linear = router == Router::HashSlots
+                    && source.encoder.has_one_name_format()
+                    && parts.iter().filter(is_number).count() <= 1;
+                Table::new(keys, is_linear, |key| {
+                    slot_of(parts, key, &router, source, &mut name)
+                })
             }
+            _ => Table::default(),
         };
         Self {
-            changes: map.changes(),
-            router: map.router(),
+            tables: operations.iter().enumerate().map(table).collect(),
+            are_complete: operations.iter().all(|keys| keys.is_complete),
+            changes,
+            router,
             map: Arc::clone(map),
-            known: tables
-                .iter()
-                .enumerate()
-                .map(|table| vec![0; length(table) as usize])
-                .collect(),
             operations,
-            tables,
-            name: Vec::new(),
+            table_of,
+            name,
             requests: vec![0; usize::from(SLOTS)],
         }
-    }
-
-    /// Whether no request must be parsed to find its node.
-    pub(crate) fn are_complete(&self) -> bool {
-        self.operations.iter().all(|keys| keys.is_complete)
     }
 
     /// Forgets the slots if a sharded server was added or removed. Call this before each batch.
@@ -137,7 +187,7 @@ impl KeySlots {
         if std::mem::replace(&mut self.changes, changes) != changes {
             let router = self.map.router();
             if std::mem::replace(&mut self.router, router) != self.router {
-                self.known.iter_mut().for_each(|slots| slots.fill(0));
+                self.tables.iter_mut().for_each(|table| table.known.fill(0));
             }
         }
     }
@@ -153,19 +203,9 @@ impl KeySlots {
         let operation = usize::from(operation);
         let keys = &self.operations[operation];
         let slot = keys.first.as_ref().map(|parts| {
-            let known = self.known[self.tables[operation]].get_mut(key as usize);
-            if let Some(slot) = known.as_deref().and_then(|known| known.checked_sub(1)) {
-                return slot;
-            }
-            self.name.clear();
-            source
-                .encoder
-                .append_argument(parts, key, &mut source.numbers, &mut self.name);
-            let slot = self.router.slot(&self.name);
-            if let Some(known) = known {
-                *known = slot + 1;
-            }
-            slot
+            self.tables[self.table_of[operation]].slot(key, |key| {
+                slot_of(parts, key, &self.router, source, &mut self.name)
+            })
         });
         Destination {
             slot,
@@ -192,6 +232,22 @@ impl KeySlots {
     }
 }
 
+/// Computes the slot of the key whose name has these `parts`. `name` is room for that name.
+#[cold]
+fn slot_of(
+    parts: &[ArgumentPart],
+    key: u64,
+    router: &Router,
+    source: &mut Source,
+    name: &mut Vec<u8>,
+) -> u16 {
+    name.clear();
+    source
+        .encoder
+        .append_argument(parts, key, &mut source.numbers, name);
+    router.slot(name)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -206,6 +262,9 @@ mod tests {
             ("GET {key}", true, true),
             ("HSET h:{{{i}}} f:{number:0..9} {value}", true, true),
             ("OBJECT FREQ x{key}", true, true),
+            ("GET {{tag}}:{i}", true, true),
+            ("GET a:{i:05}:profile", true, true),
+            ("GET {i}:{key}", true, true),
             ("LPUSH list {value}", true, true),
             ("PING", false, true),
             ("MSET {pairs:3}", true, false),
@@ -217,9 +276,11 @@ mod tests {
             let plan = cachebench_workload::parse(&yaml).unwrap();
             let load = plan.loads().next().unwrap();
             let mut source = PhaseTraffic::of(&plan, load, 0, 0, 1).source(0);
-            let mut slots = KeySlots::new(&map, &load.operations, plan.keys.count);
-            assert_eq!(slots.are_complete(), is_complete, "{command}");
-            for first in [3, 77, 3, 1_999_999] {
+            let mut slots = KeySlots::new(&map, &load.operations, plan.keys.count, &mut source);
+            assert_eq!(slots.are_complete, is_complete, "{command}");
+            for first in [
+                3, 77, 3, 999, 1000, 1001, 9_999, 10_000, 123_456, 123_007, 1_999_999,
+            ] {
                 let mut request = Vec::new();
                 let keys = RequestKeys {
                     first,

@@ -4,13 +4,15 @@ use crate::Run;
 use cachebench_loadgen::key_statistics::{RequestAnalysis, UNKNOWN_KEYS, has_other_keys};
 use cachebench_loadgen::optimum::{self, NoOptimum};
 use cachebench_model::plan::{Action, Capacity, KeySpace, Operation, Phase, Plan};
-use cachebench_model::recording::records::{Census, PhaseRecord, Repetition, Sample};
+use cachebench_model::recording::records::{Census, Drawn, PhaseRecord, Repetition, Sample};
 use cachebench_traffic::optimum::Budget;
 use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
 use cachebench_traffic::{Births, KeyNames, slot};
 
 use super::RepetitionState;
 use cachebench_traces::Traces;
+
+const BOUND_CLIENTS: &str = "the keys were not counted, because clients that are bound to masters do not send all that are drawn; use `cluster_pipeline: split`";
 
 /// With the workload's seed, these values reproduce the requests that a repetition has sent.
 struct Sent<'a> {
@@ -123,6 +125,16 @@ fn analyse(
         {
             if !load.operations.iter().all(Operation::only_reads) {
                 analysis.optimum.lose_track(UNKNOWN_KEYS);
+            }
+            if load.has_bound_clients()
+                && let Some(record) = repetition.phases.get_mut(index)
+            {
+                record.drawn = Some(Drawn {
+                    requests: record.operations,
+                    census: None,
+                    ideal: None,
+                    left_out: Some(BOUND_CLIENTS.to_owned()),
+                });
             }
             continue;
         }

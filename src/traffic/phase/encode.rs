@@ -382,6 +382,11 @@ pub impl Encoder {
         }
     }
 
+    /// Whether the name of every key is the same text with the key's number.
+    fn has_one_name_format(&self) -> bool {
+        self.data.names.is_none() && self.keys.only().is_some()
+    }
+
     /// Appends the argument with these `parts` of a request for `key`, without its length.
     fn append_argument(
         &self,
@@ -601,7 +606,7 @@ impl Build {
 
 /// Returns the number of arguments that `word` of the command template stands for. A word for all keys stands for
 /// several arguments.
-fn arguments(word: &Argument, keys: usize) -> usize {
+pub fn arguments(word: &Argument, keys: usize) -> usize {
     match word {
         Argument::One(_) => 1,
         Argument::Keys(_) => keys,
