@@ -120,7 +120,9 @@ impl RunningTarget {
         }
         let deadline = Instant::now() + self.limits.unreachable;
         let is_named = clearing.way == Way::KeySpace;
-        let is_listed = self.written.is_some() || self.keys.count <= FEW_KEYS;
+        // An earlier run may have had a larger key space.
+        let has_only_ours = lease::keys(&self.access, &clearing.lease) != Keys::Unknown;
+        let is_listed = has_only_ours && (self.written.is_some() || self.keys.count <= FEW_KEYS);
         if is_named && is_listed && self.delete_names_at_once() {
             return Vec::new();
         }

@@ -138,6 +138,11 @@ fn the_plan_names_the_eviction_policy() {
 fn what_has_no_effect_gets_one_warning() {
     for (phase, rest, told) in [
         (
+            "on_miss: set, operations: { get: { then: ttl } }",
+            "",
+            "`on_miss` has no effect, because `get` has `then`",
+        ),
+        (
             "for: 2s",
             "target: embedded-cluster\nread_back: no\nevents: [{ phase: read, at: 1999ms, kill: master 1 }, { phase: read, at: 2s, restart: master 1 }]",
             "the event at 2s will not happen, because `read` ends after 2s",

@@ -7,6 +7,7 @@ use crate::cluster::{Destination, Map, Router, key_of_request};
 use cachebench_model::command_table::Command;
 use cachebench_model::plan::{Argument, ArgumentPart, Operation, SLOTS, text_bytes};
 use cachebench_traffic::EncoderExt as _;
+use cachebench_traffic::number_text::decimal_digits;
 use cachebench_traffic::phase::encode::{append_command, arguments};
 use cachebench_traffic::phase::phase_traffic::Source;
 
@@ -82,37 +83,45 @@ fn sample(part: &ArgumentPart) -> Vec<u8> {
 struct Table {
     /// By key or, if there are `last_digits`, by the first key of each block: the slot plus 1, or 0 if it is not known yet.
     known: Vec<u16>,
-    /// CRC16 is linear, so the last three digits of a number change the same bits of the hash slot in every block. These are the bits for
-    /// each value of the digits. Two small tables stay in the processor's cache, where one with all keys would not.
-    last_digits: Option<Box<[u16; BLOCK as usize]>>,
+    /// CRC16 is linear, so the last three digits of a number change the same bits of the hash slot in all names of the same length. These
+    /// are the bits for each value of the digits, for numbers with 4, 5 and more digits. A few small tables stay in the processor's cache,
+    /// where one with all keys would not.
+    last_digits: Vec<[u16; BLOCK as usize]>,
 }
 
 impl Table {
-    /// `is_linear` says that the slot is the hash slot of a constant text with the key's number in one place.
+    /// `is_linear` says that the slot is the hash slot of a name in which only the digits of the key's number change.
     fn new(keys: u64, is_linear: bool, mut slot: impl FnMut(u64) -> u16) -> Self {
-        if !is_linear || keys < 2 * BLOCK {
-            return Self {
-                known: vec![0; keys.min(REMEMBERED_KEYS) as usize],
-                last_digits: None,
-            };
-        }
-        let of_zeros = slot(BLOCK);
-        let changed_bits = std::array::from_fn(|digits| slot(BLOCK + digits as u64) ^ of_zeros);
+        let powers_of_ten = std::iter::successors(Some(BLOCK), |power| power.checked_mul(10));
+        let changed_bits = |first: u64| {
+            let of_zeros = slot(first);
+            std::array::from_fn(|digits| slot(first + digits as u64) ^ of_zeros)
+        };
+        let last_digits: Vec<_> = powers_of_ten
+            .take_while(|first| is_linear && first + BLOCK <= keys)
+            .map(changed_bits)
+            .collect();
+        let entries = if last_digits.is_empty() {
+            keys
+        } else {
+            BLOCK + keys / BLOCK + 1
+        };
         Self {
-            known: vec![0; (BLOCK + keys / BLOCK + 1).min(REMEMBERED_KEYS) as usize],
-            last_digits: Some(Box::new(changed_bits)),
+            known: vec![0; entries.min(REMEMBERED_KEYS) as usize],
+            last_digits,
         }
     }
 
     #[inline]
     fn slot(&mut self, key: u64, compute: impl FnOnce(u64) -> u16) -> u16 {
+        let (block, digits) = (key / BLOCK, key % BLOCK);
         // The names in the first block have different lengths, so each has an entry of its own.
-        let (entry, remembered_key, changed_bits) = match &self.last_digits {
-            Some(bits) if key >= BLOCK => {
-                let digits = key % BLOCK;
-                (BLOCK + key / BLOCK, key - digits, bits[digits as usize])
-            }
-            _ => (key, key, 0),
+        let (entry, remembered_key, changed_bits) = if block == 0 || self.last_digits.is_empty() {
+            (key, key, 0)
+        } else if let Some(bits) = self.last_digits.get(decimal_digits(block) - 1) {
+            (BLOCK + block, key - digits, bits[digits as usize])
+        } else {
+            return compute(key);
         };
         let Some(known) = self.known.get_mut(entry as usize) else {
             return compute(key);
@@ -154,17 +163,12 @@ impl KeySlots {
         let table_of: Vec<usize> = operations.iter().filter_map(first_alike).collect();
         let changes = map.changes();
         let router = map.router();
+        let is_linear = router == Router::HashSlots && source.encoder.has_one_name_format();
         let mut name = Vec::new();
         let table = |(index, operation): (usize, &Keys)| match &operation.first {
-            Some(parts) if table_of[index] == index => {
-                let is_number = |part: &&ArgumentPart| !matches!(part, ArgumentPart::Text(_));
-                let is_linear = router == Router::HashSlots
-                    && source.encoder.has_one_name_format()
-                    && parts.iter().filter(is_number).count() <= 1;
-                Table::new(keys, is_linear, |key| {
-                    slot_of(parts, key, &router, source, &mut name)
-                })
-            }
+            Some(parts) if table_of[index] == index => Table::new(keys, is_linear, |key| {
+                slot_of(parts, key, &router, source, &mut name)
+            }),
             _ => Table::default(),
         };
         Self {
@@ -265,6 +269,7 @@ mod tests {
             ("GET {{tag}}:{i}", true, true),
             ("GET a:{i:05}:profile", true, true),
             ("GET {i}:{key}", true, true),
+            ("GET key:{{{i}}}:{i:012}", true, true),
             ("LPUSH list {value}", true, true),
             ("PING", false, true),
             ("MSET {pairs:3}", true, false),

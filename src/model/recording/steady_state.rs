@@ -44,6 +44,9 @@ pub enum Relation {
     ExpiryWaves,
     /// The cache was still filling with keys that it may not evict. The state is that at which it begins to refuse writes.
     RefusesWritesLater,
+    /// The traffic has no computable steady state, but a cache with the nearest traffic that has one would still be filling. The state
+    /// is that of this other traffic, without its hit ratio.
+    Filling,
 }
 
 impl Relation {

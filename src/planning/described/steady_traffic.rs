@@ -33,6 +33,10 @@ pub(crate) struct SteadyTraffic {
     pub(crate) changes: bool,
     /// Why the patterns are only the nearest traffic that has a steady state, as the end of a sentence.
     pub(crate) obstacle: Option<&'static str>,
+    /// Whether the cache gets its keys from this traffic, so that it takes time to become warm.
+    pub(crate) fills: bool,
+    /// The highest coefficient of variation of the memory of a pattern's keys.
+    size_variation: f64,
 }
 
 fn shortest_ttl_s(streams: &Streams) -> f64 {
@@ -108,6 +112,8 @@ impl SteadyTraffic {
                 .map(|stream| description.effects.shapes[stream.shape].space)
                 .collect(),
             reply_bytes: super::reply_bytes(&described),
+            size_variation: described.iter().map(size_variation).fold(0.0, f64::max),
+            fills: plan.existing_keys.is_none() && stores_after_misses(&streams),
             patterns: described
                 .into_iter()
                 .zip(&streams.all)
@@ -125,9 +131,31 @@ impl SteadyTraffic {
         })
     }
 
+    /// How much the `hit_ratio` of a full cache with this number of `keys` depends on which keys have the large values. A miniature gives
+    /// the average over all ways to draw them.
+    pub(crate) fn chance_of_sizes(&self, keys: f64, hit_ratio: f64) -> f64 {
+        // The relative standard error of the mean size is also that of the number of keys that fit. The smaller of the shares of hits and
+        // misses changes at most in proportion to that number.
+        let keys_error = self.size_variation / keys.max(1.0).sqrt();
+        keys_error * hit_ratio.min(1.0 - hit_ratio)
+    }
+
     pub(crate) fn reads_per_s(&self) -> f64 {
         self.patterns.iter().map(Pattern::reads_per_s).sum()
     }
+}
+
+fn size_variation(pattern: &DescribedPattern) -> f64 {
+    let bytes = &pattern.key_bytes;
+    let mean = bytes.iter().sum::<f64>() / bytes.len() as f64;
+    let squares: f64 = bytes.iter().map(|size| (size - mean).powi(2)).sum();
+    (squares / bytes.len() as f64).sqrt() / mean
+}
+
+fn stores_after_misses(streams: &Streams) -> bool {
+    let is_only_saved = |stream: &Stream| stream.is_saved && stream.reads();
+    !streams.all.iter().any(is_only_saved)
+        && streams.all.iter().any(|stream| stream.store().is_some())
 }
 
 fn busiest_phase(plan: &Plan) -> Option<usize> {
@@ -153,8 +181,7 @@ fn note_obstacles(streams: &mut Streams, plan: &Plan, stage: &Stage<'_>) {
             "its keys are those of a server",
         ),
         (
-            any(|stream| stream.is_saved && stream.reads())
-                || !any(|stream| stream.store().is_some()),
+            !stores_after_misses(streams),
             "nothing stores a key after a miss",
         ),
         (

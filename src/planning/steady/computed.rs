@@ -294,6 +294,7 @@ fn with_effort(caches: Caches<'_>, effort: f64) -> Result<Recording, SimulateErr
         }
     }
     warnings.extend(replies(caches, &results));
+    warnings.extend(large_values(caches, &results));
     warnings.dedup();
     (plan.survival, plan.following) = (plan.written_survival(), Default::default());
     plan.survival.probe = false;
@@ -308,6 +309,22 @@ fn with_effort(caches: Caches<'_>, effort: f64) -> Result<Recording, SimulateErr
     });
     recording.warn(warnings);
     Ok(recording)
+}
+
+/// Says so if the hit ratio depends on which keys have the largest values.
+fn large_values(caches: Caches<'_>, results: &[(SteadyTraffic, Option<Steady>)]) -> Option<String> {
+    let mut all = caches.settings.iter().zip(results);
+    let depends_on_chance = all.any(|(setting, (traffic, steady))| {
+        let (CacheSize::Bytes { .. }, Some(steady)) = (setting.size, steady) else {
+            return false;
+        };
+        let hit_ratio = state(traffic, steady, Relation::Computed).hit_ratio;
+        steady.is_full
+            && traffic.chance_of_sizes(steady.keys, hit_ratio.unwrap_or(0.0)) > ROUGH_RATIO_ERROR
+    });
+    let text = "a few large values take much of the memory, so the hit ratio depends on which keys have them. It can be a point or more \
+                away from this average; leave --steady out to simulate the keys of this workload";
+    depends_on_chance.then(|| text.to_owned())
 }
 
 /// Says so if a real server would evict many keys for the buffers of replies.

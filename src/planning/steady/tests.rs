@@ -50,7 +50,7 @@ fn pages(warm_up: &str, between: &str) -> Plan {
 }
 
 /// How the last phase relates to the steady state, and the hit ratio of that in percent.
-fn remark(plan: &Plan) -> Option<(Relation, f64)> {
+fn remark(plan: &Plan) -> Option<(Relation, Option<f64>)> {
     let settings = setting("allkeys-lru", 5000);
     let mut recording = simulate(plan, &Default::default(), &settings, 1.0, Vec::new()).unwrap();
     let answered = Answered {
@@ -72,7 +72,10 @@ fn remark(plan: &Plan) -> Option<(Relation, f64)> {
         });
     }
     let (_, state) = recording.variants[0].steady_state()?;
-    Some((state.relation, (100.0 * state.hit_ratio?).round()))
+    Some((
+        state.relation,
+        state.hit_ratio.map(|hit_ratio| (100.0 * hit_ratio).round()),
+    ))
 }
 
 #[test]
@@ -80,11 +83,11 @@ fn only_a_short_warm_up_of_unchanging_traffic_gets_a_remark() {
     let short = "warm_up: true, count: 1000";
     assert_eq!(
         remark(&pages(short, "")),
-        Some((Relation::OtherHitRatio, 50.0))
+        Some((Relation::OtherHitRatio, Some(50.0)))
     );
     assert_eq!(
         remark(&pages(short, "pause: 1s,")),
-        Some((Relation::OtherHitRatio, 50.0))
+        Some((Relation::OtherHitRatio, Some(50.0)))
     );
     assert_eq!(remark(&pages("warm_up: true, count: 7000", "")), None);
     assert_eq!(remark(&pages(short, "flood: { keys: 0..100 },")), None);
@@ -92,6 +95,45 @@ fn only_a_short_warm_up_of_unchanging_traffic_gets_a_remark() {
         remark(&pages(short, "read: { keys: 0..100, on_miss: set },")),
         None
     );
+}
+
+#[test]
+fn a_short_warm_up_gets_a_remark_even_if_the_steady_state_is_unknown() {
+    let appending = |warm_up: u64| {
+        let day = "keys: uniform, operations: { get: 99%, 'APPEND {key} x': 1% }, on_miss: set";
+        let yaml = format!(
+            "keys: 10k\nphases: [ mix: {{ {day}, warm_up: true, count: {warm_up} }}, mix: {{ name: day, {day}, count: 3000 }} ]"
+        );
+        remark(&cachebench_workload::parse(&yaml).unwrap())
+    };
+    assert_eq!(appending(1000), Some((Relation::Filling, None)));
+    assert_eq!(appending(8000), None);
+}
+
+#[test]
+fn rare_large_values_make_a_steady_hit_ratio_uncertain() {
+    let is_told = |large: &str| {
+        let yaml = format!(
+            "keys: 100k\nvalues: {{ histogram: [{{ size: 1kb, weight: 999 }}, {{ size: {large}, weight: 1 }}] }}\n\
+             phases: [ read: {{ keys: uniform, on_miss: set, count: 1000 }} ]"
+        );
+        let size = CacheSize::Bytes {
+            bytes: 60 << 20,
+            server: None,
+        };
+        let caches = Caches {
+            counts_living_keys: false,
+            plan: &cachebench_workload::parse(&yaml).unwrap(),
+            settings: &setting("allkeys-lru", 0).map(|setting| CacheSetting { size, ..setting }),
+            server: None,
+        };
+        let warnings = computed::trial(caches).unwrap().warning_sentences();
+        warnings
+            .iter()
+            .any(|warning| warning.contains("large values"))
+    };
+    assert!(is_told("2mb"));
+    assert!(!is_told("10kb"));
 }
 
 #[test]
@@ -116,7 +158,10 @@ fn a_phase_between_two_waves_of_expiry_gets_a_remark_however_long_the_warm_up() 
         );
         remark(&cachebench_workload::parse(&yaml).unwrap())
     };
-    assert_eq!(remark_after(5400, 200), Some((Relation::ExpiryWaves, 99.0)));
+    assert_eq!(
+        remark_after(5400, 200),
+        Some((Relation::ExpiryWaves, Some(99.0)))
+    );
     assert_eq!(remark_after(5400, 2020), None);
 }
 

@@ -5,6 +5,7 @@ use crate::described::steady_traffic::SteadyTraffic;
 use cachebench_model::plan::Plan;
 use cachebench_model::recording::records::{Outcome, Recording, Sample, VariantRecord};
 use cachebench_model::recording::steady_state::{Relation, SteadyState};
+use cachebench_simulator::CacheSize;
 use cachebench_simulator::miniature::{EXACT, NeverSteady, ROUGH};
 use cachebench_sizing::model::Pattern;
 
@@ -61,7 +62,7 @@ pub fn mark<'a>(
             let measured_per_s = (is_real && phase.elapsed_s > 0.0)
                 .then(|| requests.max(1) as f64 / phase.elapsed_s);
             let traffic = caches.traffic(place, Some(answered.phase), measured_per_s)?;
-            (traffic.obstacle.is_none() && !traffic.changes).then_some(Judged {
+            (traffic.fills && !traffic.changes).then_some(Judged {
                 caches,
                 place,
                 traffic,
@@ -168,11 +169,20 @@ impl Judged<'_> {
             .copysign(measured - steady)
     }
 
+    /// The number of keys is comparable on any server, and in a simulation that counts no bytes.
+    fn lacks_keys(&self, steady_keys: f64) -> bool {
+        let least = (1.0 - MEMORY_ERROR) * steady_keys - 3.0 * steady_keys.sqrt();
+        let most = self.samples().map(|sample| sample.keys).max();
+        most.is_some_and(|keys| (keys as f64) < least)
+    }
+
     fn state(&self, effort: f64) -> Option<SteadyState> {
         let setting = self.caches.settings[self.place];
         let miniature = self.caches.miniature(self.place, setting, &self.traffic);
         let steady = match miniature.steady_and_warm_up(effort) {
-            Err(NeverSteady::RefusesWrites) if !self.has_refused_writes() => {
+            Err(NeverSteady::RefusesWrites)
+                if self.traffic.obstacle.is_none() && !self.has_refused_writes() =>
+            {
                 let full = miniature.with_lru().steady(ROUGH).ok()?;
                 let state = state(&self.traffic, &full, Relation::RefusesWritesLater);
                 return (self.warmed_s() < full.warm_s).then_some(SteadyState {
@@ -189,27 +199,32 @@ impl Judged<'_> {
             }
             _ => (0.0, 0.0),
         };
+        let is_young = self.warmed_s() < steady.warm_s;
+        let mut error = HIT_RATIO_ERROR;
+        if !is_young && steady.is_full && matches!(setting.size, CacheSize::Bytes { .. }) {
+            error += 3.0 * self.traffic.chance_of_sizes(steady.keys, miss_ratio);
+        }
+        if self.traffic.obstacle.is_some() {
+            let is_filling = is_young && excess_hits < -error;
+            return is_filling.then_some(SteadyState {
+                relation: Relation::Filling,
+                hit_ratio: None,
+                ..state
+            });
+        }
         // The last keys that are still missing after a warm-up can only lower the hit ratio, so a higher one has no such excuse.
         let is_in_a_wave = self.may_have_waves()
             && !steady.is_full
-            && self.warmed_s() >= steady.warm_s
+            && !is_young
             && excess_hits.abs() > MISSES_ERROR * miss_ratio
             && !(-HIT_RATIO_ERROR..=0.0).contains(&excess_hits);
-        // The number of keys is comparable on any server, and in a simulation that counts no bytes.
-        let lacks_keys = self
-            .samples()
-            .map(|sample| sample.keys)
-            .max()
-            .is_some_and(|keys| {
-                (keys as f64) < (1.0 - MEMORY_ERROR) * steady.keys - 3.0 * steady.keys.sqrt()
-            });
         state.relation = if is_in_a_wave {
             Relation::ExpiryWaves
         } else if self.warmed_s() >= WARM_UPS * steady.warm_s {
             Relation::Reached
-        } else if excess_hits.abs() > HIT_RATIO_ERROR {
+        } else if excess_hits.abs() > error {
             Relation::OtherHitRatio
-        } else if self.answered.memory && lacks_keys && !self.has_evicted() {
+        } else if self.answered.memory && self.lacks_keys(steady.keys) && !self.has_evicted() {
             Relation::LessMemory
         } else {
             Relation::Reached

@@ -7,7 +7,7 @@ use super::run::{Run, Variant};
 use super::subject::Subject;
 use super::words::{LISTED_MAX, capitalized, list, quoted};
 use cachebench_model::plan::metric::{AgePercentile, RunMeasure};
-use cachebench_model::recording::fates::{Fate, MissCause};
+use cachebench_model::recording::fates::{Fate, MissCause, MissCounts};
 use cachebench_model::recording::metric::Selector;
 use cachebench_model::stats::format;
 
@@ -188,30 +188,76 @@ fn lever(run: &Run<'_>) -> Option<String> {
     let (variant, misses) = all.min_by_key(|(variant, misses)| {
         misses.total() / variant.record.repetitions.len().max(1) as u64
     })?;
-    let (evicted, expired) = (
-        misses.share(MissCause::Evicted)?,
-        misses.share(MissCause::Expired)?,
-    );
-    let amount = |share: f64| if share > 0.5 { "most" } else { "some" };
+    let repetitions = variant.record.repetitions.iter();
+    let last_samples = repetitions.map(|repetition| repetition.samples.last());
+    let expired_keys = last_samples.map(|last| Some(last?.expired_keys)).sum();
     let with = run.with(&[variant.label]);
-    Some(capitalized(
-        &match (evicted >= NOTABLE, expired >= NOTABLE) {
-            (true, true) => format!(
-                "{} misses{with} follow an eviction, where more memory can help, and {} an expiry, where a longer TTL can.",
-                amount(evicted),
-                amount(expired)
-            ),
-            (true, false) => format!(
-                "{} misses{with} follow an eviction, and more memory can prevent a part of them.",
-                amount(evicted)
-            ),
-            (false, true) => format!(
-                "{} misses{with} follow an expiry, and a longer TTL can prevent a part of them.",
-                amount(expired)
-            ),
-            (false, false) => format!(
-                "few misses{with} follow an eviction or an expiry, so neither more memory nor a longer TTL would help much."
-            ),
-        },
-    ))
+    Some(capitalized(&advice(misses, expired_keys, &with)?))
+}
+
+/// `expired_keys` is the server's own count. `with` names the variant.
+fn advice(misses: MissCounts, expired_keys: Option<u64>, with: &str) -> Option<String> {
+    let evicted = misses.share(MissCause::Evicted)?;
+    let refused = misses.share(MissCause::Refused)?;
+    let past_ttl = misses.share(MissCause::Expired)?;
+    // That cause includes keys that were evicted long before their TTL ended. A longer TTL helps only keys that really expire.
+    let expired = expired_keys.map_or(past_ttl, |keys| {
+        past_ttl.min(keys as f64 / misses.total() as f64)
+    });
+    let amount = |share: f64| if share > 0.5 { "most" } else { "some" };
+    let (for_memory, loss) = if refused > evicted {
+        (refused, "a write that the full cache refused")
+    } else {
+        (evicted, "an eviction")
+    };
+    Some(match (for_memory >= NOTABLE, expired >= NOTABLE) {
+        (true, true) => format!(
+            "{} misses{with} follow {loss}, where more memory can help, and {} an expiry, where a longer TTL can.",
+            amount(for_memory),
+            amount(expired)
+        ),
+        (false, true) => format!(
+            "{} misses{with} follow an expiry, and a longer TTL can prevent a part of them.",
+            amount(expired)
+        ),
+        _ if past_ttl - expired >= NOTABLE && evicted > 0.0 => format!(
+            "{} misses{with} are for keys that were evicted and would have expired as well, so a longer TTL helps only with more memory.",
+            amount(past_ttl - expired)
+        ),
+        (true, false) => format!(
+            "{} misses{with} follow {loss}, and more memory can prevent a part of them.",
+            amount(for_memory)
+        ),
+        (false, false) if past_ttl >= NOTABLE => return None,
+        (false, false) => format!(
+            "few misses{with} follow an eviction or an expiry, so neither more memory nor a longer TTL would help much."
+        ),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_advice_follows_what_has_really_removed_the_keys() {
+        let misses = |evicted, expired, refused| MissCounts {
+            evicted,
+            expired,
+            refused,
+            ..MissCounts::default()
+        };
+        assert_eq!(
+            advice(misses(200, 800, 0), Some(800), "").unwrap(),
+            "some misses follow an eviction, where more memory can help, and most an expiry, where a longer TTL can."
+        );
+        assert_eq!(
+            advice(misses(200, 800, 0), Some(1), "").unwrap(),
+            "most misses are for keys that were evicted and would have expired as well, so a longer TTL helps only with more memory."
+        );
+        assert_eq!(
+            advice(misses(0, 0, 900), Some(0), "").unwrap(),
+            "most misses follow a write that the full cache refused, and more memory can prevent a part of them."
+        );
+    }
 }

@@ -8,7 +8,9 @@ use super::{ranking, size_search, sizes};
 use cachebench_model::OperationExt as _;
 use cachebench_model::plan::compared::Dimension;
 use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
-use cachebench_model::plan::{KeyDistribution, Load, Operation, PhaseEnd};
+use cachebench_model::plan::{
+    Effect, FollowUp, FollowUpCondition, KeyDistribution, Load, Operation, PhaseEnd,
+};
 use cachebench_model::recording::metric::Scope;
 
 /// A cause that explains the misses of a smaller share of the reads is not worth a sentence.
@@ -92,7 +94,21 @@ fn cause_of_misses(run: &Run<'_>, index: usize, had_room: bool) -> Option<String
         return None;
     }
     let is_cold = run.plan.starts_empty(index);
-    let refills = load.recorded.is_some() || load.operations.iter().any(|one| one.follow.is_some());
+    let is_refill = |follow: FollowUp| {
+        let followers = std::iter::successors(Some(follow), |last| {
+            load.operations.get(last.operation)?.follow
+        });
+        follow.when == FollowUpCondition::Miss
+            || followers
+                .take(load.operations.len())
+                .any(|next| load.operations[next.operation].effect == Effect::Write)
+    };
+    let refills = load.recorded.is_some()
+        || load
+            .operations
+            .iter()
+            .filter_map(|one| one.follow)
+            .any(is_refill);
     let place = run.in_phase(&phase.name);
     let room = if had_room { " and never filled" } else { "" };
     if !refills && (is_cold || !reads_once(load)) {

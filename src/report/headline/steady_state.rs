@@ -21,6 +21,10 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) -> bool {
         tell_computed(run, first, draft);
         return true;
     }
+    if first.relation == Relation::Filling {
+        tell_filling(run, draft);
+        return true;
+    }
     if tell_larger_caches(run, draft) {
         return false;
     }
@@ -46,6 +50,19 @@ fn tell_larger_caches(run: &Run<'_>, draft: &mut Draft) -> bool {
         "Other sizes need a longer warm-up, so compare them by the column “once warm”.".to_owned(),
     );
     true
+}
+
+/// The warm figures are unknown, so only the longest warm-up is told.
+fn tell_filling(run: &Run<'_>, draft: &mut Draft) -> Option<()> {
+    let warm_ups = entries(run, |state| Some(warm_up(state).0));
+    let slowest = warm_ups.iter().max_by(|a, b| a.value.total_cmp(&b.value))?;
+    let (length, say) = warm_up(slowest.variant.record.steady_state()?.1);
+    draft.begin_with(format!(
+        "Not steady: the cache{} was still filling, and has more hits once it is warm. Give it a warm-up of at least {}.",
+        run.with(&[slowest.variant.label]),
+        say(length)
+    ));
+    Some(())
 }
 
 fn tell_later_refusals(run: &Run<'_>, draft: &mut Draft) {

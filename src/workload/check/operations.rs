@@ -491,6 +491,19 @@ impl Mix<'_> {
         let (followers, span) = followers(on_miss)?;
         let is_open = |index: &usize| self.list[*index].follow.is_none() && self.may_miss(*index);
         let reads: Vec<usize> = (0..self.list.len()).filter(is_open).collect();
+        let has_then = |index: &usize| {
+            let follow = self.list[*index].follow;
+            self.may_miss(*index)
+                && follow.is_some_and(|follow| follow.when == FollowUpCondition::Always)
+        };
+        if reads.is_empty()
+            && let Some(read) = (0..self.list.len()).find(has_then)
+        {
+            self.cx.warn(format!(
+                "`on_miss` has no effect, because `{}` has `then`, which replaces it; remove one of them",
+                self.list[read].name
+            ));
+        }
         let operation = self.chain(&followers, span)?;
         if reads.contains(&self.last_of(operation)) {
             let name = &self.list[self.last_of(operation)].name;

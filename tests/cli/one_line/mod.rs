@@ -8,7 +8,8 @@ use std::collections::BTreeSet;
 
 use redis::Commands as _;
 
-use crate::common::{Kind, Server};
+use crate::common::wait::wait_until;
+use crate::common::{Kind, Server, free_port};
 use crate::tool::{Ending, Place};
 use seen::Seen;
 
@@ -451,4 +452,29 @@ fn commands_that_write_to_different_names_need_memory_for_each() {
         ending(form, ["a", "b", "c", "d"]).must_be(1, &["no free memory for the next write"]);
     }
     ending("SET ?__key__", ["a"; 4]).must_be(0, &[]);
+}
+
+#[test]
+fn a_run_on_a_cluster_deletes_the_kept_keys_of_a_larger_key_space() {
+    let bus = free_port().to_string();
+    let Some(node) = Server::start(
+        Kind::Redis,
+        &["--cluster-enabled", "yes", "--cluster-port", &bus],
+    ) else {
+        return;
+    };
+    node.ask::<()>("CLUSTER ADDSLOTSRANGE 0 16383");
+    wait_until("the cluster serves", || {
+        node.ask::<String>("CLUSTER INFO")
+            .contains("cluster_state:ok")
+    });
+    let place = Place::with("");
+    let line = format!(
+        "memtier {} --cluster-mode -t 1 -c 1 --ratio 1:0 --key-pattern S:S -n 50 --quiet",
+        node.url()
+    );
+    place.must_end(0, &format!("{line} --keep-keys"));
+    assert!(keys(&node).len() >= 50);
+    place.must_end(0, &format!("{line} --key-maximum 5"));
+    assert_eq!(keys(&node), BTreeSet::new());
 }
