@@ -2,14 +2,17 @@
 
 use std::io;
 use std::net::SocketAddr;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::runtime::Runtime;
 use tokio::time::timeout;
 
+use crate::connect::timeout_error;
 use crate::resp::scan::{Reply, Scanner, Step};
 use crate::resp::value::{FromReply, Value};
+use crate::server_address::Peer;
+use crate::silent_servers;
 use crate::transport::Stream;
 use crate::{Access, LoadError, PeerExt as _, open_unguarded};
 use cachebench_traffic::phase::encode::append_command;
@@ -26,8 +29,10 @@ pub enum Wanted {
 
 pub struct Connection {
     stream: Stream,
+    peer: Peer,
+    opened_at: Instant,
     /// The address that the host name of the server had when the connection was opened.
-    pub address: Option<SocketAddr>,
+    address: Option<SocketAddr>,
     /// Received bytes that no reply has used yet.
     received: Vec<u8>,
     /// The bytes of the replies that are not counted yet.
@@ -36,12 +41,29 @@ pub struct Connection {
 
 impl Connection {
     pub fn open(runtime: &Runtime, access: &Access) -> Result<Self, LoadError> {
+        let opened_at = Instant::now();
+        let stream = runtime.block_on(async {
+            tokio::select! {
+                biased;
+                () = silent_servers::given_up(&access.peer, opened_at) => Err(timeout_error(access)),
+                opened = open_unguarded(access) => opened,
+            }
+        })?;
         Ok(Self {
-            stream: runtime.block_on(open_unguarded(access))?,
+            stream,
+            peer: access.peer.clone(),
+            opened_at,
             address: access.peer.last_address(),
             received: Vec::new(),
             reply_bytes: 0,
         })
+    }
+
+    /// Whether a new connection may reach another server, because other connections have followed the host name to one, or because the
+    /// server has fallen silent.
+    pub fn is_outdated(&self) -> bool {
+        self.address != self.peer.last_address()
+            || silent_servers::has_outlived(&self.peer, self.opened_at)
     }
 
     /// Sends encoded `requests`, and waits at most `limit` for `count` replies.
@@ -53,9 +75,17 @@ impl Connection {
         count: usize,
         wanted: Wanted,
     ) -> io::Result<Vec<Value>> {
-        let replies =
-            runtime.block_on(async { timeout(limit, self.replies(requests, count, wanted)).await });
-        replies.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()))
+        let (peer, opened_at) = (self.peer.clone(), self.opened_at);
+        let replies = runtime.block_on(async {
+            tokio::select! {
+                biased;
+                () = silent_servers::given_up(&peer, opened_at) => None,
+                replies = timeout(limit, self.replies(requests, count, wanted)) => replies.ok(),
+            }
+        });
+        let replies = replies.ok_or(io::ErrorKind::TimedOut)??;
+        silent_servers::note_reply(&peer);
+        Ok(replies)
     }
 
     async fn replies(

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::task::{Context, Poll, Waker, ready};
 use std::time::Instant;
 
@@ -14,6 +15,7 @@ use super::connect::open_bound;
 use super::engine::{AsideRequest, OpenRequests, Purpose};
 use super::error::LoadError;
 use super::journal::Request;
+use super::outages::OutageWatch;
 use super::pubsub::Publication;
 use super::resp::scan::Scanner;
 use super::server_address::Access;
@@ -120,9 +122,9 @@ impl Connection {
     }
 
     /// Tells a connection to a cluster which load it has.
-    pub(super) fn serve(&mut self, client: Client) {
+    pub(super) fn serve(&mut self, client: Client, outages: &Arc<OutageWatch>) {
         if let Some(cluster) = self.cluster() {
-            cluster.serve(client);
+            cluster.serve(client, outages);
         }
     }
 

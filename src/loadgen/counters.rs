@@ -7,15 +7,17 @@ use hdrhistogram::Histogram;
 use super::by_due_time::ByDueTime;
 use super::connection::Sent;
 pub use super::counts::Counts;
-use super::outages::{self, Gap};
+use super::outages::{KeyAccess, OutageWatch};
 use super::progress::PhaseProgress;
 use super::pubsub::Published;
+use super::refusals::Refusals;
 use super::resp::scan::Scanner;
 use super::seconds::{BySecond, Seconds};
 use super::socket_counters::SocketCounts;
 use super::stalls::Waits;
 use super::timeline::{Intervals, Timeline};
 use crate::resp::scan::Reply;
+use cachebench_model::OperationExt as _;
 use cachebench_model::plan::{FanOut, KeySpace, Operation};
 use cachebench_model::recording::cache_timeline::recorder::Recorder;
 use cachebench_model::recording::counts::Refills;
@@ -87,8 +89,6 @@ pub struct Totals {
     /// `None` if the requests were not sent by the load generator's connections.
     pub sockets: Option<SocketCounts>,
     pub by_due_time: ByDueTime,
-    /// `None` if outages were not looked for, or a worker had no requests.
-    pub outages: Option<Vec<Gap>>,
     /// Number of commands such as BLPOP that were still waiting for data at the end.
     pub blocked: u64,
 }
@@ -113,10 +113,6 @@ impl Totals {
         }
         self.coalesced |= other.coalesced;
         self.by_due_time.merge(other.by_due_time);
-        self.outages = match (self.outages.take(), other.outages) {
-            (Some(mine), Some(theirs)) => Some(outages::common(&mine, &theirs)),
-            (mine, theirs) => mine.or(theirs),
-        };
         self.blocked += other.blocked;
         if let Some(theirs) = &other.in_cache_time {
             self.in_cache_time.get_or_insert_default().merge(theirs);
@@ -212,8 +208,9 @@ pub struct WorkerCounters {
     open: Option<OpenLoop>,
     timeline: Timeline,
     by_due_time: ByDueTime,
-    /// Whether the last error has said that the server cannot serve requests.
-    pub(super) is_unavailable: bool,
+    refusals: Refusals,
+    /// The operation of the reply that was counted last.
+    last_operation: u16,
     pub(super) seconds: Seconds,
 }
 
@@ -221,6 +218,7 @@ pub struct WorkerCounters {
 #[derive(Debug)]
 struct Kind {
     name: String,
+    is_write: bool,
     answered: u64,
     replies: Replies,
     /// Latencies of the operation: response times in an open loop, service times in a closed loop.
@@ -248,6 +246,7 @@ impl WorkerCounters {
         let kind = |operation: &Operation| {
             Ok(Kind {
                 name: operation.name.clone(),
+                is_write: operation.is_write(),
                 answered: 0,
                 latency: Latencies::new()?,
                 replies: Replies::default(),
@@ -274,7 +273,8 @@ impl WorkerCounters {
             open: open_loop.then(open).transpose()?,
             timeline: Timeline::new(now_ns),
             by_due_time: ByDueTime::new(now_ns),
-            is_unavailable: false,
+            refusals: Refusals::default(),
+            last_operation: 0,
             seconds: Seconds::new(now_ns),
         })
     }
@@ -289,6 +289,7 @@ impl WorkerCounters {
         for kind in &self.by_operation {
             fresh.by_operation.push(Kind {
                 name: kind.name.clone(),
+                is_write: kind.is_write,
                 answered: 0,
                 latency: Latencies::new()?,
                 replies: Replies::default(),
@@ -309,9 +310,13 @@ impl WorkerCounters {
         }
     }
 
+    /// Tells `watch` whether a single server has served the last batch of replies.
     #[inline]
-    pub(super) fn counts(&self) -> Counts {
-        self.counts
+    pub(super) fn report_batch(&mut self, watch: &OutageWatch, now_ns: u64) {
+        let writes = self.by_operation.iter().filter(|kind| kind.is_write);
+        let answered_writes = writes.map(|kind| kind.answered).sum();
+        self.refusals
+            .tell(watch, &self.counts, answered_writes, now_ns);
     }
 
     /// Returns the number of errors of one kind so far.
@@ -348,6 +353,7 @@ impl WorkerCounters {
     /// Counts a reply to the operation with the index `operation`.
     #[inline]
     pub fn answered(&mut self, operation: u16) {
+        self.last_operation = operation;
         self.counts.operations += 1;
         if let Some(kind) = self.by_operation.get_mut(usize::from(operation)) {
             kind.answered += 1;
@@ -486,7 +492,6 @@ impl WorkerCounters {
         count_error(&mut self.errors, kind, 1);
         self.timeline.error(kind);
         self.by_due_time.fail_last();
-        self.is_unavailable = outages::means_unavailable(kind);
     }
 
     /// Counts an error of the given kind, and keeps the text of the first such error.
@@ -502,6 +507,9 @@ impl WorkerCounters {
     pub(super) fn refused(&mut self, scanner: &Scanner) {
         let word = scanner.word();
         self.error(word);
+        let kind = self.by_operation.get(usize::from(self.last_operation));
+        let is_write = kind.is_some_and(|kind| kind.is_write);
+        self.refusals.add(word, KeyAccess::of(!is_write, false));
         if word == UNSPECIFIC && self.unspecific.is_none() {
             self.unspecific = Some(scanner.error().into());
         }

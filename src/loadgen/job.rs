@@ -5,6 +5,8 @@ use std::sync::atomic::AtomicU64;
 use std::time::{Duration, Instant};
 
 use super::cluster::Library;
+use super::moved_address::RunId;
+use super::outages::OutageWatch;
 use super::replay::TraceReplay;
 use super::schedule::Schedule;
 use super::server_address::Access;
@@ -66,6 +68,9 @@ pub struct Job<'a> {
     pub timed_requests: Arc<AtomicU64>,
     /// Present if the fates of the keys are inferred from the replies.
     pub follower: Option<SharedFates>,
+    /// Has the same `origin`.
+    pub outages: Arc<OutageWatch>,
+    pub run_id: RunId,
 }
 
 impl Job<'_> {
@@ -77,7 +82,7 @@ impl Job<'_> {
         };
         let lost_replies = self.traffic.load.lost_replies;
         let library = Library::new(library, lost_replies, &access, self.traffic.seed);
-        self.library = library.map(Arc::new);
+        self.library = library.map(|library| Arc::new(library.reporting_to(&self.outages)));
         self.limits.reply = Duration::MAX;
     }
 

@@ -1,235 +1,540 @@
-//! Finds the times in which none of a worker's requests succeeded, although it kept trying.
+//! Finds the gaps in which a shard served no request, although clients kept trying. A single server is one shard.
+//!
+//! All workers and phases of a repetition share one [`OutageWatch`], so the first success of any client ends a gap. While nothing
+//! fails, workers only read it, apart from one time for each shard that they renew every millisecond.
 
 use std::ops::Range;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Instant;
 
-use super::counts::Counts;
-use super::stalls::StallWatch;
-use cachebench_model::recording::outages::OutageKind;
+use super::cluster::{Map, NODES_MAX};
+use super::schedule::nanoseconds;
+use cachebench_model::plan::SLOTS;
+use cachebench_model::recording::outages::{Affected, Symptom};
 
-/// Failures must go on for this long. A single lost connection is no outage.
-const FAILING_MIN_NS: u64 = 50_000_000;
-/// Without any failure, replies must be missing for this long.
-const SILENCE_MIN_NS: u64 = 1_000_000_000;
-/// This many error replies in a row are no chance if fewer than one in as many requests failed before.
-const ERRORS_MIN: u64 = 10;
-const OUTAGES_MAX: usize = 100;
-/// The errors by which a server or a proxy says that it cannot serve a request at the moment.
-const UNAVAILABLE: [&[u8]; 7] = [
-    b"BUSY",
-    b"CLUSTERDOWN",
-    b"ERR",
-    b"LOADING",
-    b"MASTERDOWN",
-    b"READONLY",
-    b"SERVER_ERROR",
-];
+/// Trouble must go on for this long. A single lost connection is no outage.
+pub(crate) const TROUBLE_MIN_NS: u64 = 50_000_000;
+/// Replies that were on their way can arrive this long after a server has stopped.
+pub const ON_THEIR_WAY_NS: u64 = 250_000_000;
+/// The precision of the time of a shard's last success.
+const RENEWAL_NS: u64 = 1_000_000;
+/// With more gaps, the shortest ones are forgotten.
+const GAPS_MAX: usize = 1000;
 
-/// `kind` is the first word of an error. Some proxies have no codes, as in `upstream failure`.
-pub(super) fn means_unavailable(kind: &[u8]) -> bool {
-    UNAVAILABLE.contains(&kind) || !kind.first().is_some_and(u8::is_ascii_uppercase)
+/// What a request needs from the servers.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Demand {
+    /// The index of the master of `slot` in the slot map.
+    pub(crate) master: usize,
+    pub(crate) slot: u16,
+    pub(crate) access: KeyAccess,
 }
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum KeyAccess {
+    Write,
+    Read,
+    /// A read that a replica may answer, so that it says nothing about the master.
+    ReplicaRead,
+}
+
+impl Demand {
+    pub(crate) const fn of_server(access: KeyAccess) -> Self {
+        Self {
+            master: 0,
+            slot: 0,
+            access,
+        }
+    }
+}
+
+impl KeyAccess {
+    pub(crate) fn of(reads: bool, may_use_replica: bool) -> Self {
+        match (reads, may_use_replica) {
+            (_, true) => Self::ReplicaRead,
+            (true, false) => Self::Read,
+            (false, false) => Self::Write,
+        }
+    }
+
+    /// The kinds of gaps that a success ends, as a set of [`bit`]s.
+    #[inline]
+    fn ends(self) -> u8 {
+        match self {
+            Self::Write => bit(Affected::All) | bit(Affected::Writes),
+            Self::Read => bit(Affected::All),
+            Self::ReplicaRead => bit(Affected::Reads),
+        }
+    }
+}
+
+#[inline]
+fn bit(affected: Affected) -> u8 {
+    1 << affected as u8
+}
+
+/// A time in which some kind of request for the keys of a shard did not succeed. Times count from the start of the repetition.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Gap {
+    /// The index of the shard's master when the gap began.
+    pub master: usize,
+    pub affected: Affected,
+    pub symptom: Symptom,
+    /// The last success of the shard before the gap.
+    pub served_ns: u64,
     pub during_ns: Range<u64>,
+    /// If not, `during_ns` lasts for as long as requests were sent.
     pub has_ended: bool,
-    pub kind: OutageKind,
+}
+
+/// A gap that has not ended, and may turn out to be none.
+#[derive(Debug)]
+struct Trouble {
+    master: usize,
+    affected: Affected,
+    /// The slots that the master had at the start, in order. A success for any of them ends the trouble, whoever has them by then.
+    slots: Vec<u16>,
+    served_ns: u64,
+    from_ns: u64,
+    /// `None` until the trouble has gone on for long enough.
+    symptom: Option<Symptom>,
+    /// The end of the last phase in which there was a sign of the trouble, unless that is the present one.
+    unobserved_ns: Option<u64>,
+}
+
+impl Trouble {
+    fn has(&self, slot: u16) -> bool {
+        self.slots.binary_search(&slot).is_ok()
+    }
+
+    /// `success_ns` is the time of the success that has ended the trouble, and `now_ns` the time of the question.
+    fn gap(&self, success_ns: Option<u64>, now_ns: u64) -> Option<Gap> {
+        // Nobody knows when in a pause between two phases the shard has come back.
+        let seen_ns = success_ns.filter(|at_ns| {
+            self.unobserved_ns
+                .is_none_or(|since_ns| *at_ns < since_ns + ON_THEIR_WAY_NS)
+        });
+        let end_ns = seen_ns.or(self.unobserved_ns).unwrap_or(now_ns);
+        Some(Gap {
+            master: self.master,
+            affected: self.affected,
+            symptom: self.symptom?,
+            served_ns: self.served_ns,
+            during_ns: self.from_ns..end_ns.max(self.from_ns),
+            has_ended: seen_ns.is_some(),
+        })
+    }
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Outages {
+struct Found {
+    troubles: Vec<Trouble>,
     gaps: Vec<Gap>,
-    /// The time of the last success, and the counters then.
-    served_ns: u64,
-    served: Counts,
-    /// The time of the first sign of trouble since the last success.
-    from_ns: Option<u64>,
-    /// What has made the present trouble an outage.
-    kind: Option<OutageKind>,
-    unavailable: u64,
 }
 
-impl Outages {
-    /// Notes a batch of replies that has taken the counters from `before` to `after`. `is_unavailable` is about its last error.
+#[derive(Debug)]
+pub struct OutageWatch {
+    origin: Instant,
+    map: Option<Arc<Map>>,
+    /// For each master, the last success of a request that only it can answer, and of a read that its replicas may answer.
+    served_ns: Box<[[AtomicU64; 2]]>,
+    has_trouble: AtomicBool,
+    /// For each slot, the [`bit`]s of its troubles.
+    troubled: Box<[AtomicU8]>,
+    found: Mutex<Found>,
+}
+
+impl Default for OutageWatch {
+    fn default() -> Self {
+        Self::new(Instant::now(), None)
+    }
+}
+
+impl OutageWatch {
+    /// `origin` is the start of the repetition. Without a `map`, there is a single server.
+    pub fn new(origin: Instant, map: Option<Arc<Map>>) -> Self {
+        let (masters, slots) = if map.is_some() {
+            (NODES_MAX, SLOTS)
+        } else {
+            (1, 1)
+        };
+        Self {
+            origin,
+            map,
+            served_ns: (0..masters).map(|_| Default::default()).collect(),
+            has_trouble: AtomicBool::new(false),
+            troubled: (0..slots).map(|_| AtomicU8::new(0)).collect(),
+            found: Mutex::default(),
+        }
+    }
+
     #[inline]
-    pub(super) fn note_replies(
-        &mut self,
-        now_ns: u64,
-        before: &Counts,
-        after: &Counts,
-        is_unavailable: bool,
-    ) {
-        let replies = after.operations - before.operations;
-        let errors = after.errors - before.errors;
-        if replies > errors || errors > 0 && !is_unavailable {
-            if self.from_ns.is_some() {
-                self.end(now_ns, true);
+    pub(crate) fn time_ns(&self, moment: Instant) -> u64 {
+        nanoseconds(moment.saturating_duration_since(self.origin))
+    }
+
+    /// If not, it is enough to tell one success of each shard in a batch.
+    #[inline]
+    pub(crate) fn has_trouble(&self) -> bool {
+        self.has_trouble.load(Relaxed)
+    }
+
+    #[inline]
+    fn last_success(&self, demand: Demand) -> Option<&AtomicU64> {
+        let both = self.served_ns.get(demand.master)?;
+        Some(&both[usize::from(demand.access == KeyAccess::ReplicaRead)])
+    }
+
+    /// Notes a reply that does not say that the server is unavailable. OOM and WRONGTYPE are successes.
+    #[inline]
+    pub(crate) fn note_success(&self, demand: Demand, now_ns: u64) {
+        // A store would take the cache line from the other workers.
+        if let Some(last_ns) = self.last_success(demand)
+            && now_ns >= last_ns.load(Relaxed) + RENEWAL_NS
+        {
+            last_ns.store(now_ns, Relaxed);
+        }
+        if self.has_trouble()
+            && let Some(troubled) = self.troubled.get(usize::from(demand.slot))
+            && troubled.load(Relaxed) & demand.access.ends() != 0
+        {
+            let is_ended = |trouble: &Trouble| {
+                trouble.has(demand.slot) && bit(trouble.affected) & demand.access.ends() != 0
+            };
+            self.end(is_ended, Some(now_ns), now_ns);
+        }
+    }
+
+    #[cold]
+    fn end(&self, is_ended: impl Fn(&Trouble) -> bool, success_ns: Option<u64>, now_ns: u64) {
+        let Found { troubles, gaps } = &mut *self.found();
+        for trouble in troubles.extract_if(.., |trouble| is_ended(trouble)) {
+            for slot in &trouble.slots {
+                self.troubled[usize::from(*slot)].fetch_and(!bit(trouble.affected), Relaxed);
             }
-            self.served_ns = now_ns;
-            self.served = *after;
-        } else if errors > 0 {
-            self.unavailable += errors;
-            let is_unusual = self.served.errors * ERRORS_MIN < self.served.operations;
-            let kind = (is_unusual && self.unavailable >= ERRORS_MIN).then_some(OutageKind::Errors);
-            self.note_trouble(now_ns..now_ns, kind);
+            gaps.extend(trouble.gap(success_ns, now_ns));
+        }
+        self.has_trouble.store(!troubles.is_empty(), Relaxed);
+        let length = |index: &usize| gaps[*index].during_ns.end - gaps[*index].during_ns.start;
+        if gaps.len() > GAPS_MAX
+            && let Some(shortest) = (0..gaps.len()).min_by_key(length)
+        {
+            gaps.remove(shortest);
         }
     }
 
-    /// Notes that requests which were sent at `since_ns` are lost, or that the last connection cannot be opened again.
-    pub(super) fn note_failure(&mut self, since_ns: u64, now_ns: u64) {
-        self.note_trouble(since_ns..now_ns, Some(OutageKind::Unreachable));
-    }
-
-    /// Notes that requests have been pending without any reply `during_ns`. Time in which the worker did not run is no silence of the
-    /// server.
-    pub(super) fn note_silence(&mut self, during_ns: Range<u64>, watch: &StallWatch) {
-        if watch.present_ns(&during_ns) >= SILENCE_MIN_NS {
-            self.note_trouble(during_ns, Some(OutageKind::Silence));
-        }
-    }
-
+    /// Notes that a request which was sent at the start of `during_ns` has failed at its end, or is still waiting.
     #[cold]
-    fn note_trouble(&mut self, during_ns: Range<u64>, kind: Option<OutageKind>) {
-        let from_ns = *self
-            .from_ns
-            .get_or_insert(during_ns.start.max(self.served_ns));
-        let is_news = matches!(self.kind, None | Some(OutageKind::Silence));
-        if is_news && during_ns.end >= from_ns + FAILING_MIN_NS {
-            self.kind = kind.or(self.kind);
-        }
-    }
-
-    #[cold]
-    fn end(&mut self, now_ns: u64, has_ended: bool) {
-        self.unavailable = 0;
-        let Some((from_ns, kind)) = self.from_ns.take().zip(self.kind.take()) else {
+    pub(crate) fn note_trouble(&self, demand: Demand, symptom: Symptom, during_ns: Range<u64>) {
+        let Some(served_ns) = self
+            .last_success(demand)
+            .map(|last_ns| last_ns.load(Relaxed))
+        else {
             return;
         };
-        self.gaps.push(Gap {
-            during_ns: from_ns..now_ns.max(from_ns),
-            has_ended,
-            kind,
-        });
-        let length =
-            |index: &usize| self.gaps[*index].during_ns.end - self.gaps[*index].during_ns.start;
-        if self.gaps.len() > OUTAGES_MAX
-            && let Some(shortest) = (0..self.gaps.len()).min_by_key(length)
-        {
-            self.gaps.remove(shortest);
+        // If later requests have succeeded, the fate of this one says nothing about its shard.
+        if served_ns > during_ns.start + ON_THEIR_WAY_NS {
+            return;
+        }
+        let now_ns = during_ns.end;
+        let from_ns = match symptom {
+            Symptom::Silence => during_ns.start.max(served_ns),
+            _ => now_ns,
+        };
+        if symptom == Symptom::Silence && now_ns < from_ns + TROUBLE_MIN_NS {
+            return;
+        }
+        let mut found = self.found();
+        let mut note = |affected, symptom: &dyn Fn(&Trouble) -> Option<Symptom>| {
+            let trouble = self.trouble(&mut found.troubles, demand, affected, served_ns..from_ns);
+            trouble.unobserved_ns = None;
+            if now_ns >= trouble.from_ns + TROUBLE_MIN_NS
+                && matches!(trouble.symptom, None | Some(Symptom::Silence))
+            {
+                trouble.symptom = symptom(trouble).or(trouble.symptom);
+            }
+        };
+        match (demand.access, symptom) {
+            (KeyAccess::ReplicaRead, _) => note(Affected::Reads, &|_| Some(symptom)),
+            (_, Symptom::RefusedWrites) => note(Affected::Writes, &|_| Some(symptom)),
+            (KeyAccess::Write, Symptom::Errors) => {
+                note(Affected::All, &|_| Some(symptom));
+                // A cluster that is down may still answer reads.
+                note(Affected::Writes, &|trouble| {
+                    (served_ns > trouble.from_ns + TROUBLE_MIN_NS).then_some(Symptom::RefusedWrites)
+                });
+            }
+            _ => note(Affected::All, &|_| Some(symptom)),
         }
     }
 
-    pub(super) fn finish(&mut self, now_ns: u64) -> Vec<Gap> {
-        self.end(now_ns, false);
-        std::mem::take(&mut self.gaps)
+    /// Finds the trouble of a request. A new one begins at the end of `since_success_ns`.
+    fn trouble<'a>(
+        &self,
+        troubles: &'a mut Vec<Trouble>,
+        demand: Demand,
+        affected: Affected,
+        since_success_ns: Range<u64>,
+    ) -> &'a mut Trouble {
+        let known = troubles
+            .iter()
+            .position(|trouble| trouble.affected == affected && trouble.has(demand.slot));
+        let index = known.unwrap_or_else(|| {
+            let of_master = |slot: &u16| {
+                *slot == demand.slot
+                    || self
+                        .map
+                        .as_ref()
+                        .is_some_and(|map| map.owner(*slot) == demand.master)
+            };
+            let slots: Vec<u16> = (0..self.troubled.len() as u16).filter(of_master).collect();
+            for slot in &slots {
+                self.troubled[usize::from(*slot)].fetch_or(bit(affected), Relaxed);
+            }
+            self.has_trouble.store(true, Relaxed);
+            troubles.push(Trouble {
+                master: demand.master,
+                affected,
+                slots,
+                served_ns: since_success_ns.start,
+                from_ns: since_success_ns.end,
+                symptom: None,
+                unobserved_ns: None,
+            });
+            troubles.len() - 1
+        });
+        &mut troubles[index]
     }
-}
 
-/// Returns the times in which neither of two workers had a success.
-pub(super) fn common(mine: &[Gap], theirs: &[Gap]) -> Vec<Gap> {
-    let pairs = mine
-        .iter()
-        .flat_map(|own| theirs.iter().map(move |other| (own, other)));
-    let both = pairs.map(|(own, other)| Gap {
-        during_ns: own.during_ns.start.max(other.during_ns.start)
-            ..own.during_ns.end.min(other.during_ns.end),
-        has_ended: own.has_ended || other.has_ended,
-        kind: own.kind,
-    });
-    both.filter(|gap| !gap.during_ns.is_empty()).collect()
+    /// Notes that no server has accepted a connection `during_ns`.
+    #[cold]
+    pub(crate) fn note_unreachable(&self, during_ns: &Range<u64>) {
+        let mut masters: Vec<(u16, u16)> = match &self.map {
+            Some(map) => (0..).zip(map.owners()).collect(),
+            None => vec![(0, 0)],
+        };
+        masters.dedup_by_key(|(_, master)| *master);
+        for (slot, master) in masters {
+            let demand = Demand {
+                master: master.into(),
+                slot,
+                access: KeyAccess::Read,
+            };
+            self.note_trouble(demand, Symptom::Unreachable, during_ns.clone());
+        }
+    }
+
+    /// Whether some shard has had no success for so long that it is worth looking for requests that wait.
+    pub(crate) fn may_be_silent(&self, now_ns: u64) -> bool {
+        let is_old = |last_ns: &AtomicU64| last_ns.load(Relaxed) + TROUBLE_MIN_NS <= now_ns;
+        let mut shards = self.served_ns.iter().enumerate();
+        shards.any(|(master, [own, of_replicas])| {
+            self.map.as_ref().is_none_or(|map| map.has_slots(master))
+                && (is_old(own) || of_replicas.load(Relaxed) > 0 && is_old(of_replicas))
+        })
+    }
+
+    /// Notes that nobody sends requests from now on, until the next phase begins.
+    pub fn end_phase(&self) {
+        let now_ns = self.time_ns(Instant::now());
+        self.end(|trouble| trouble.symptom.is_none(), None, now_ns);
+        for trouble in &mut self.found().troubles {
+            trouble.unobserved_ns.get_or_insert(now_ns);
+        }
+    }
+
+    /// Returns the gaps so far, in the order of their starts.
+    pub fn gaps(&self) -> Vec<Gap> {
+        let now_ns = self.time_ns(Instant::now());
+        let found = self.found();
+        let open = found
+            .troubles
+            .iter()
+            .filter_map(|trouble| trouble.gap(None, now_ns));
+        let mut gaps: Vec<Gap> = found.gaps.iter().cloned().chain(open).collect();
+        // Other servers take over the keys of a sharded one that is removed.
+        for (server, removed_at) in self.map.iter().flat_map(|map| map.removals()) {
+            let removed_ns = self.time_ns(removed_at);
+            for gap in gaps
+                .iter_mut()
+                .filter(|gap| gap.master == server && gap.during_ns.contains(&removed_ns))
+            {
+                gap.during_ns.end = removed_ns;
+                gap.has_ended = true;
+            }
+        }
+        gaps.sort_by_key(|gap| gap.during_ns.start);
+        gaps
+    }
+
+    /// Whether a shard is in a gap that nothing has ended yet.
+    pub fn is_in_gap(&self) -> bool {
+        self.found()
+            .troubles
+            .iter()
+            .any(|trouble| trouble.symptom.is_some())
+    }
+
+    fn found(&self) -> MutexGuard<'_, Found> {
+        self.found.lock().unwrap_or_else(PoisonError::into_inner)
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::MapExt as _;
+    use crate::server_address::Peer;
+    use KeyAccess::{Read, ReplicaRead, Write};
 
     const MS: u64 = 1_000_000;
 
-    #[derive(Default)]
-    struct Worker {
-        outages: Outages,
-        counts: Counts,
+    fn two_masters() -> (Arc<Map>, OutageWatch) {
+        let node = |port| Peer::announced("127.0.0.1", port);
+        let map = Arc::new(Map::new(&[(0..=99, node(1)), (100..=16_383, node(2))]).unwrap());
+        let watch = OutageWatch::new(Instant::now(), Some(Arc::clone(&map)));
+        (map, watch)
     }
 
-    impl Worker {
-        /// Lets a reply arrive in each of the milliseconds, with this `error` or none.
-        fn replies(&mut self, times_ms: Range<u64>, error: Option<&[u8]>) {
-            for ms in times_ms {
-                let before = self.counts;
-                self.counts.operations += 1;
-                self.counts.errors += u64::from(error.is_some());
-                let is_unavailable = error.is_some_and(means_unavailable);
-                (self.outages).note_replies(ms * MS, &before, &self.counts, is_unavailable);
+    /// Lets a request end every 10 ms, with this `symptom` or as a success.
+    fn reply(watch: &OutageWatch, demands: &[(Demand, Option<Symptom>)], times_ms: Range<u64>) {
+        for now_ns in times_ms.step_by(10).map(|ms| ms * MS) {
+            for (demand, symptom) in demands {
+                match symptom {
+                    Some(symptom) => watch.note_trouble(*demand, *symptom, now_ns..now_ns),
+                    None => watch.note_success(*demand, now_ns),
+                }
             }
         }
+    }
 
-        fn found_ms(mut self, end_ms: u64) -> Vec<(Range<u64>, bool, OutageKind)> {
-            let gaps = self.outages.finish(end_ms * MS).into_iter();
-            gaps.map(|gap| {
-                (
-                    gap.during_ns.start / MS..gap.during_ns.end / MS,
-                    gap.has_ended,
-                    gap.kind,
-                )
-            })
-            .collect()
-        }
+    fn found_ms(watch: &OutageWatch) -> Vec<(usize, Affected, Symptom, Range<u64>)> {
+        let in_ms = |gap: Gap| {
+            (
+                gap.master,
+                gap.affected,
+                gap.symptom,
+                gap.during_ns.start / MS..gap.during_ns.end / MS,
+            )
+        };
+        watch.gaps().into_iter().map(in_ms).collect()
     }
 
     #[test]
-    fn an_outage_lasts_from_the_first_failure_to_the_next_success() {
-        let mut worker = Worker::default();
-        worker.replies(0..100, None);
-        worker.outages.note_failure(100 * MS, 101 * MS);
-        worker.replies(900..1000, None);
-        for ms in [1000, 1040, 1080] {
-            worker.outages.note_failure(ms * MS, ms * MS);
-        }
-        worker.replies(2000..2500, Some(b"LOADING"));
-        worker.replies(2500..2600, None);
+    fn a_gap_lasts_from_the_first_failure_to_the_next_success_but_one_failure_is_none() {
+        let watch = OutageWatch::default();
+        let read = Demand::of_server(Read);
+        reply(&watch, &[(read, Some(Symptom::Unreachable))], 100..101);
+        reply(&watch, &[(read, None)], 900..1000);
+        reply(&watch, &[(read, Some(Symptom::Unreachable))], 1000..2000);
+        reply(
+            &watch,
+            &[(Demand::of_server(Write), Some(Symptom::Errors))],
+            2000..2500,
+        );
+        reply(&watch, &[(read, None)], 2500..2600);
         assert_eq!(
-            worker.found_ms(3000),
-            [(1000..2500, true, OutageKind::Unreachable)]
+            found_ms(&watch),
+            [(0, Affected::All, Symptom::Unreachable, 1000..2500)]
         );
     }
 
     #[test]
-    fn errors_are_an_outage_only_if_they_are_new_and_not_about_the_request() {
-        let found = |successes_ms, error| {
-            let mut worker = Worker::default();
-            worker.replies(0..successes_ms, None);
-            worker.replies(100..300, Some(error));
-            worker.found_ms(300)
-        };
-        assert_eq!(found(100, b"ERR"), [(100..300, false, OutageKind::Errors)]);
-        assert_eq!(found(0, b"ERR"), []);
-        assert_eq!(found(100, b"OOM"), []);
+    fn reads_do_not_hide_refused_writes() {
+        for symptom in [Symptom::RefusedWrites, Symptom::Errors] {
+            let watch = OutageWatch::default();
+            let write = Demand::of_server(Write);
+            reply(
+                &watch,
+                &[(write, Some(symptom)), (Demand::of_server(Read), None)],
+                100..4100,
+            );
+            reply(&watch, &[(write, None)], 4100..4101);
+            assert_eq!(
+                found_ms(&watch),
+                [(0, Affected::Writes, Symptom::RefusedWrites, 100..4100)]
+            );
+        }
     }
 
     #[test]
-    fn a_silent_server_is_an_outage_but_a_stopped_worker_is_not() {
-        let found = |step_ms| {
-            let mut worker = Worker::default();
-            worker.replies(0..100, None);
-            let mut watch = StallWatch::new(100 * MS);
-            for ms in (100..=3100).step_by(step_ms) {
-                watch.turn(ms * MS);
-                worker.outages.note_silence(100 * MS..ms * MS, &watch);
+    fn only_the_master_of_its_slots_ends_the_silence_of_a_shard() {
+        let (map, watch) = two_masters();
+        let write = Demand {
+            master: 0,
+            slot: 7,
+            access: Write,
+        };
+        reply(&watch, &[(write, None)], 100..101);
+        let others = [
+            (
+                Demand {
+                    master: 1,
+                    slot: 100,
+                    ..write
+                },
+                None,
+            ),
+            (
+                Demand {
+                    access: ReplicaRead,
+                    ..write
+                },
+                None,
+            ),
+        ];
+        reply(&watch, &others, 100..500);
+        watch.note_trouble(write, Symptom::Silence, 90 * MS..500 * MS);
+        reply(&watch, &others, 500..3000);
+        let master = map
+            .set_master(0..=99, &Peer::announced("127.0.0.1", 3))
+            .map(|()| map.owner(8))
+            .unwrap();
+        reply(
+            &watch,
+            &[(
+                Demand {
+                    master,
+                    slot: 8,
+                    access: Read,
+                },
+                None,
+            )],
+            3000..3001,
+        );
+        // A request that the old master still owes is no new gap.
+        watch.note_trouble(
+            Demand { master, ..write },
+            Symptom::Silence,
+            90 * MS..3500 * MS,
+        );
+        assert_eq!(
+            found_ms(&watch),
+            [(0, Affected::All, Symptom::Silence, 100..3000)]
+        );
+    }
+
+    #[test]
+    fn a_gap_goes_on_in_the_next_phase_but_its_end_in_a_pause_is_unknown() {
+        let ending = |fails_again: bool| {
+            let watch = OutageWatch::default();
+            let read = Demand::of_server(Read);
+            reply(&watch, &[(read, Some(Symptom::Unreachable))], 0..100);
+            watch.end_phase();
+            if fails_again {
+                reply(
+                    &watch,
+                    &[(read, Some(Symptom::Unreachable))],
+                    3_599_000..3_599_001,
+                );
             }
-            worker.replies(3101..3102, None);
-            worker.found_ms(4000)
+            reply(&watch, &[(read, None)], 3_600_000..3_600_001);
+            let gap = watch.gaps().remove(0);
+            (gap.has_ended, gap.during_ns.end == 3_600_000 * MS)
         };
-        assert_eq!(found(5), [(100..3101, true, OutageKind::Silence)]);
-        assert_eq!(found(3000), []);
-    }
-
-    #[test]
-    fn the_first_success_of_any_worker_ends_an_outage() {
-        let gap = |during_ns| Gap {
-            during_ns,
-            has_ended: true,
-            kind: OutageKind::Unreachable,
-        };
-        assert_eq!(common(&[gap(1..9), gap(20..30)], &[gap(2..7)]), [gap(2..7)]);
+        assert_eq!(ending(true), (true, true));
+        assert_eq!(ending(false), (false, false));
     }
 }

@@ -11,7 +11,7 @@ use super::renewed_password;
 use super::server_address::Access;
 
 /// Time between two checks.
-const LOOK: Duration = Duration::from_millis(500);
+const LOOK: Duration = Duration::from_millis(200);
 
 /// The state of the server when the connections were opened.
 pub(super) struct Outdated {

@@ -70,6 +70,8 @@ impl<'a> Job<'a> {
             virtual_time,
             timed_requests: Arc::default(),
             follower: None,
+            outages: Default::default(),
+            run_id: Default::default(),
         }
     }
 }

@@ -7,8 +7,9 @@ use std::cell::RefCell;
 use std::future::poll_fn;
 use std::ops::Range;
 use std::rc::Rc;
+use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use tokio::runtime::{Builder, LocalOptions};
 use tokio::sync::Notify;
@@ -23,11 +24,13 @@ use super::cpu_time::ThreadUsage;
 use super::error::LoadError;
 use super::job::Job;
 use super::key_history::KeyHistory;
+use super::moved_address::{KnownServer, RunId};
 use super::outdated::Outdated;
 use super::polling::Polling;
 use super::progress::PhaseProgress;
 use super::schedule::PreciseSleep;
 use super::server_address::{Access, LoginCommand};
+use super::silent_servers;
 use super::socket_counters;
 use super::stalls::HEARTBEAT;
 use super::stop_flag::StopFlag;
@@ -50,6 +53,10 @@ const LOOK_MIN: Duration = Duration::from_millis(1);
 const BACKOFF: u64 = 0x0bac_0ff0;
 /// The longest delay before the first connection of a worker tries again. It is the most that cachebench adds to a measured outage.
 const PROBE: Duration = Duration::from_millis(50);
+/// The time between two looks for silent servers.
+const SILENCE_LOOK: Duration = Duration::from_millis(25);
+/// From this silence on, a worker checks whether the address leads to another server. A busy machine causes shorter ones.
+const SUSPICIOUS: Duration = Duration::from_millis(250);
 /// Minimum time that the pacer waits while all pipelines are full. For a shorter time, [`PreciseSleep`] would poll the clock.
 const FULL_WAIT_NS: u64 = 2_000_000;
 
@@ -176,8 +183,32 @@ async fn connect(job: &Job<'_>, line: &Line<'_>) -> Result<Vec<Connection>, Load
     let share = |worker| worker_share(clients, worker, job.traffic.worker_count()) as usize;
     let first = (0..line.worker).map(share).sum();
     tokio::select! {
-        connections = connect_all(job, first..first + share(line.worker)) => connections,
+        connections = connect_despite_outage(job, first..first + share(line.worker)) => connections,
         () = pulled(line.interrupt) => Err(LoadError::Cancelled),
+    }
+}
+
+/// Like [`connect_all`], but an outage that has begun in an earlier phase is waited for, as it is within a phase.
+async fn connect_despite_outage(
+    job: &Job<'_>,
+    clients: Range<usize>,
+) -> Result<Vec<Connection>, LoadError> {
+    let began = Instant::now();
+    let is_in_gap = job.outages.is_in_gap();
+    loop {
+        match connect_all(job, clients.clone()).await {
+            Err(fault)
+                if is_in_gap
+                    && fault.is_transient()
+                    && began.elapsed() < job.limits.unreachable =>
+            {
+                job.outages.note_unreachable(
+                    &(job.outages.time_ns(began)..job.outages.time_ns(Instant::now())),
+                );
+                sleep(PROBE).await;
+            }
+            connections => return connections,
+        }
     }
 }
 
@@ -249,6 +280,11 @@ fn begin(
         tokio::task::spawn_local(async move { serve_connection(&shared, index, &redial).await });
     }
     tokio::task::spawn_local(beat(Rc::clone(shared)));
+    tokio::task::spawn_local(watch_silence(
+        Rc::clone(shared),
+        job.access.clone(),
+        Arc::clone(&job.run_id),
+    ));
     if let Some(outdated) = Outdated::of(&job.way()) {
         let (access, pipeline) = (job.way(), job.traffic.load.pipeline as usize);
         tokio::task::spawn_local(replace_outdated(
@@ -276,6 +312,22 @@ async fn beat(shared: Rc<Shared>) {
     loop {
         sleep(HEARTBEAT).await;
         shared.state.borrow_mut().note_turn();
+    }
+}
+
+/// Notes silent servers, and follows an address that has moved meanwhile.
+async fn watch_silence(shared: Rc<Shared>, access: Access, run_id: RunId) {
+    let mut known = KnownServer::of(&access, &run_id);
+    let is_suspicious = || shared.state.borrow_mut().look_for_silence() >= SUSPICIOUS;
+    loop {
+        sleep(SILENCE_LOOK).await;
+        if is_suspicious()
+            && let Some(known) = &mut known
+            && known.has_moved(is_suspicious).await
+        {
+            silent_servers::note(&access.peer);
+            shared.with(State::drop_all);
+        }
     }
 }
 

@@ -1,6 +1,7 @@
 //! The state shared by the tasks of a worker. They run on one thread, so no locks are needed, but no task may keep a
 //! borrow across an `await`.
 
+use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
@@ -18,7 +19,7 @@ use super::job::{Job, Limits};
 use super::journal::Recorder;
 use super::key_history::KeyHistory;
 use super::master_queues::Queues;
-use super::outages::Outages;
+use super::outages::{Demand, KeyAccess, OutageWatch, TROUBLE_MIN_NS};
 use super::progress::PhaseProgress;
 use super::pubsub::publisher::Publisher;
 use super::schedule::nanoseconds;
@@ -30,6 +31,7 @@ use crate::AccessWireExt as _;
 use crate::KeyHistoryExt as _;
 use cachebench_model::OperationExt as _;
 use cachebench_model::limits;
+use cachebench_model::recording::outages::Symptom;
 use cachebench_support::system::sleep_precisely;
 use cachebench_traffic::EncoderExt as _;
 use cachebench_traffic::phase::phase_traffic::Source;
@@ -71,7 +73,9 @@ pub(super) struct State {
     client: Client,
     /// Number of elements of `connections` that are open.
     open: usize,
-    outages: Outages,
+    outages: Arc<OutageWatch>,
+    /// Otherwise the connections tell `outages` of their replies themselves, because only they know the shards.
+    has_one_server: bool,
     /// For each operation, whether it is a blocking command such as BLPOP. Empty if none is, or if the phase has no duration.
     blocking: Vec<bool>,
     /// For how long a request may wait for data; `None` without a limit.
@@ -120,7 +124,8 @@ impl State {
             spin_ns: 0,
             value_bytes: ValueBytes::Unknown,
             coalesces: false,
-            outages: Outages::default(),
+            outages: Arc::clone(&job.outages),
+            has_one_server: job.access.cluster.is_none(),
             blocking: Vec::new(),
             wait_ns: longest_wait_ns(job),
             replied_ns: began_ns,
@@ -135,7 +140,7 @@ impl State {
         let (operations, options) = (&traffic.load.operations, &traffic.load.options);
         let mut is_cluster = false;
         for connection in self.connections.iter_mut().flatten() {
-            connection.serve(self.client);
+            connection.serve(self.client, &self.outages);
             is_cluster |= connection.cluster().is_some();
         }
         if self.client.blocks && traffic.load.until.elapsed().is_some() {
@@ -290,7 +295,6 @@ impl State {
             send(connection, &mut self.output)?;
         }
         loop {
-            let before = self.engine.tally.counts();
             let now = || nanoseconds(self.origin.elapsed());
             let now_ns = match connection.poll_receive(cx, &mut self.input) {
                 Poll::Ready(come) => {
@@ -316,7 +320,9 @@ impl State {
                 Poll::Pending => return Ok(()),
             };
             let tally = &mut self.engine.tally;
-            (self.outages).note_replies(now_ns, &before, &tally.counts(), tally.is_unavailable);
+            if self.has_one_server {
+                tally.report_batch(&self.outages, now_ns);
+            }
             tally.totals.coalesced = self.coalesces;
             if self.coalesces
                 && let Some(next) = connection.pending.front()
@@ -375,7 +381,6 @@ impl State {
             let limit_ns = nanoseconds(self.limits.reply);
             move |sent_ns: u64| now_ns.saturating_sub(sent_ns) >= limit_ns
         };
-        let mut oldest_ns = None;
         for index in 0..self.connections.len() {
             let Some(Some(connection)) = self.connections.get_mut(index) else {
                 continue;
@@ -385,21 +390,61 @@ impl State {
             let Some(sent_ns) = connection.pending.front().map(|sent| sent.sent_ns) else {
                 continue;
             };
-            oldest_ns = Some(sent_ns.min(oldest_ns.unwrap_or(u64::MAX)));
             if is_overdue(sent_ns) && !is_blocked(&self.blocking, connection) {
                 self.fail_pending(index, LoadError::Timeout(self.limits.reply));
             }
         }
-        if self.client.blocks {
-            // The server is silent only once the timeout of a blocking command is over. In a pipeline, that starts at the previous reply.
-            let ends_ns = oldest_ns
-                .zip(self.wait_ns)
-                .map(|(sent_ns, wait_ns)| sent_ns.max(self.replied_ns).saturating_add(wait_ns));
-            oldest_ns = ends_ns.filter(|ends_ns| *ends_ns <= now_ns);
+    }
+
+    /// Tells the watch for outages of the requests that wait for a silent shard. Returns for how long a single server has been silent.
+    pub(super) fn look_for_silence(&mut self) -> Duration {
+        let now_ns = self.note_turn();
+        // The server is silent only once the timeout of a blocking command is over. In a pipeline, that starts at the previous reply.
+        let Some(wait_ns) = self.wait_ns else {
+            return Duration::ZERO;
+        };
+        let (outages, stalls) = (&self.outages, &self.stalls);
+        let note = |demand, since_ns: u64| {
+            // Time in which the worker did not run is no silence of the server.
+            let silent_ns = stalls.present_ns(&(since_ns.saturating_add(wait_ns)..now_ns));
+            if silent_ns >= TROUBLE_MIN_NS {
+                outages.note_trouble(demand, Symptom::Silence, now_ns - silent_ns..now_ns);
+            }
+            Duration::from_nanos(silent_ns)
+        };
+        let connections = self.connections.iter_mut().flatten();
+        if !self.has_one_server {
+            if outages.may_be_silent(now_ns) {
+                for (demand, since) in connections
+                    .filter_map(Connection::cluster)
+                    .flat_map(|cluster| cluster.waits())
+                {
+                    note(demand, outages.time_ns(since));
+                }
+            }
+            return Duration::ZERO;
         }
-        if let Some(oldest_ns) = oldest_ns {
-            let silent_ns = oldest_ns.max(self.replied_ns)..now_ns;
-            self.outages.note_silence(silent_ns, &self.stalls);
+        if now_ns < self.replied_ns + TROUBLE_MIN_NS {
+            return Duration::ZERO;
+        }
+        let oldest_ns = connections
+            .filter_map(|connection| Some(connection.pending.front()?.sent_ns))
+            .min();
+        oldest_ns.map_or(Duration::ZERO, |sent_ns| {
+            note(
+                Demand::of_server(KeyAccess::Read),
+                sent_ns.max(self.replied_ns),
+            )
+        })
+    }
+
+    /// Closes all connections, because their server is gone although it has not closed them.
+    pub(super) fn drop_all(&mut self) {
+        for index in 0..self.connections.len() {
+            self.fail_pending(
+                index,
+                LoadError::Disconnected(std::io::ErrorKind::ConnectionAborted.into()),
+            );
         }
     }
 
@@ -444,7 +489,13 @@ impl State {
             } else {
                 oldest.sent_ns
             };
-            self.outages.note_failure(since_ns, now_ns);
+            if self.has_one_server {
+                self.outages.note_trouble(
+                    Demand::of_server(KeyAccess::Read),
+                    Symptom::Unreachable,
+                    since_ns..now_ns,
+                );
+            }
             if timed_out_ns != u64::MAX && connection.cluster().is_none() {
                 self.stalls.note_timeout(since_ns.max(self.replied_ns));
             }
@@ -458,10 +509,10 @@ impl State {
     /// Records a connection error. The error ends the phase if reconnecting cannot help or has failed for too long.
     pub(super) fn record_connection_error(&mut self, fault: LoadError) {
         let now_ns = self.now();
-        if self.open == 0 {
-            self.outages.note_failure(now_ns, now_ns);
-        }
         let since_ns = *self.lost_since_ns.get_or_insert(now_ns);
+        if self.open == 0 {
+            self.outages.note_unreachable(&(since_ns..now_ns));
+        }
         if !fault.is_transient() {
             self.fail(fault);
         } else if now_ns.saturating_sub(since_ns) > nanoseconds(self.limits.unreachable) {
@@ -496,7 +547,7 @@ impl State {
         is_heard: bool,
     ) {
         if let Some(place) = self.connections.get_mut(index) {
-            connection.serve(self.client);
+            connection.serve(self.client, &self.outages);
             *place = Some(connection);
             self.open += 1;
             self.reconnects += u64::from(closed == Closed::Lost);
@@ -513,7 +564,7 @@ impl State {
 
     /// Lets `successor` take the place of a connection as soon as that loses no request.
     pub(super) fn replace(&mut self, index: usize, mut successor: Connection) {
-        successor.serve(self.client);
+        successor.serve(self.client, &self.outages);
         if let Some(Some(connection)) = self.connections.get_mut(index) {
             connection.successor = Some(Box::new(successor));
             connection.wake();
@@ -577,7 +628,6 @@ impl State {
             in_flight += 1;
         }
         let due = engine.schedule.taken() + engine.follow_ups - blocked;
-        tally.totals.outages = (due > 0).then(|| self.outages.finish(now_ns));
         let damage = engine.schedule.trace_error().map(LoadError::Trace);
         let gone = self.still_gone(now_ns);
         let engine = &mut self.engine;

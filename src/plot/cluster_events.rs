@@ -6,6 +6,7 @@ use super::text_width;
 use super::theme;
 use super::theme::Ink;
 use super::time_axis::LoadTime;
+use cachebench_model::recording::outages::{Episode, ShardOutage, Symptom};
 use cachebench_model::recording::records::{EventRecord, Repetition};
 use cachebench_model::stats::format;
 
@@ -35,23 +36,27 @@ impl<'a> Events<'a> {
     }
 }
 
-/// Draws a line at the start of each event, and another at the end of events with a duration. If an event interrupted requests, the area
-/// until the recovery is marked too.
+/// Marks the outages, and draws a line at the start of each event, and another at the end of events with a duration.
 pub(super) fn draw(canvas: &mut Canvas, panel: &Panel, time: &LoadTime, events: &Events<'_>) {
     let Some(repetition) = events.repetition else {
         return;
     };
     let x = |moment_s| panel.x(time.at(repetition, moment_s));
+    let outages = repetition.outages();
+    // The latency of an application shows when it is slow.
+    let marked = outages
+        .episodes()
+        .filter(|episode| events.has_outcomes && episode.longest().symptom != Symptom::Slow);
+    for times_s in marked.map(Episode::times_s) {
+        let interrupted = Rect {
+            left: x(times_s.start),
+            right: x(times_s.end),
+            ..panel.area
+        };
+        canvas.rect(interrupted, Ink::Bad, DURATION_OPACITY);
+    }
     for event in &repetition.events {
         let (left, right) = (x(event.at_s), event.ended_s.map(x));
-        if let Some(recovery_s) = event.recovery_s().filter(|_| events.has_outcomes) {
-            let interrupted = Rect {
-                left,
-                right: x(event.at_s + recovery_s),
-                ..panel.area
-            };
-            canvas.rect(interrupted, Ink::Bad, DURATION_OPACITY);
-        }
         if let Some(right) = right {
             let during = Rect {
                 left,
@@ -95,7 +100,7 @@ fn places(panel: &Panel, time: &LoadTime, events: &Events<'_>) -> Vec<(f64, usiz
     let (mut ends, mut places): (Vec<f64>, Vec<(f64, usize, String)>) = (Vec::new(), Vec::new());
     for event in &repetition.events {
         let name = if events.has_outcomes {
-            name_of(event)
+            name_of(event, &repetition.outages_after(event))
         } else {
             event.what.clone()
         };
@@ -121,13 +126,14 @@ fn places(panel: &Panel, time: &LoadTime, events: &Events<'_>) -> Vec<(f64, usiz
 }
 
 /// Returns the label of an event, with its duration and the time until the recovery if it has them.
-fn name_of(event: &EventRecord) -> String {
+fn name_of(event: &EventRecord, outages: &[ShardOutage]) -> String {
     let mut name = event.what.clone();
     if let Some(ended_s) = event.ended_s {
         let took = format::seconds(ended_s - event.at_s);
         name = format!("{name} ({took})");
     }
-    if let Some(recovery_s) = event.recovery_s() {
+    let longest_s = outages.iter().map(ShardOutage::recovery_s).reduce(f64::max);
+    if let Some(recovery_s) = longest_s.filter(|time_s| time_s.is_finite()) {
         name.push_str(&format!(", recovery {}", format::seconds(recovery_s)));
     }
     if event.failure.is_some() {

@@ -1,5 +1,4 @@
-//! Describes the events of a cluster run, such as failovers: when each started, how long it took, and whether it
-//! failed.
+//! Describes the outages of a run and its events, such as failovers: when each started, and how long it took.
 
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -8,8 +7,8 @@ use super::document::{Cell, Column, Section, TableOf};
 use super::figures::Estimate;
 use cachebench_model::plan::metric::PhaseMeasure;
 use cachebench_model::recording::metric::Scope;
-use cachebench_model::recording::outages::DueRequests;
-use cachebench_model::recording::records::{EventRecord, Recording, RecoveryRecord, VariantRecord};
+use cachebench_model::recording::outages::{DueRequests, ShardOutage, Symptom};
+use cachebench_model::recording::records::{EventRecord, Recording, Repetition, VariantRecord};
 use cachebench_model::stats::format;
 
 /// How long a cluster took to recover from the events of a phase. In each repetition, the slowest master
@@ -31,9 +30,11 @@ impl RecoveryFigures {
         let phases = plan.phases.iter().enumerate();
         let mut phases = phases.filter(|(index, _)| plan.may_have_events_in(*index));
         // A phase that runs in parallel with one with events would only repeat its recovery.
-        let has_outage = |(phase, _): &(&str, _)| *phase == name;
         (phases.any(|(_, phase)| phase.name == name)
-            || recording.unplanned_outages(variant).iter().any(has_outage))
+            || recording
+                .unexplained_outages(variant)
+                .iter()
+                .any(|found| found.phase.name == name))
         .then_some(())?;
         let metric = |measure| Scope::phase(name).metric(measure);
         metric(PhaseMeasure::Recovery).value(variant)?;
@@ -44,20 +45,57 @@ impl RecoveryFigures {
     }
 }
 
-/// Returns every cluster event with the variant and repetition in which it happened.
-fn events(recording: &Recording) -> impl Iterator<Item = (String, &EventRecord)> {
+/// Returns every repetition with its name.
+fn repetitions(recording: &Recording) -> impl Iterator<Item = (String, &Repetition)> {
     recording.variants.iter().flat_map(|variant| {
         let is_repeated = variant.repetitions.len() > 1;
         let repetitions = variant.repetitions.iter().enumerate();
-        repetitions.flat_map(move |(index, repetition)| {
-            let place = match is_repeated {
-                true => format!("{}, repetition {}", variant.label, index + 1),
-                false => variant.label.clone(),
+        repetitions.map(move |(index, repetition)| {
+            let place = if is_repeated {
+                format!("{}, repetition {}", variant.label, index + 1)
+            } else {
+                variant.label.clone()
             };
-            let events = repetition.events.iter();
-            events.map(move |event| (place.clone(), event))
+            (place, repetition)
         })
     })
+}
+
+/// Returns every event with the name of its repetition, and what is to be said of the recovery from it.
+fn events(recording: &Recording) -> impl Iterator<Item = (String, &EventRecord, Option<String>)> {
+    repetitions(recording).flat_map(|(place, repetition)| {
+        let events = repetition.events.iter();
+        events.map(move |event| {
+            (
+                place.clone(),
+                event,
+                recovery(event, &repetition.outages_after(event)),
+            )
+        })
+    })
+}
+
+/// Lists the outages that no event explains. The answer has the longest one.
+pub(super) fn outages_section(recording: &Recording) -> Section {
+    let outages = repetitions(recording).flat_map(|(place, repetition)| {
+        let all = repetition.outages().into_owned().list.into_iter();
+        let unexplained =
+            all.filter(|outage| outage.event_s.is_none() && outage.symptom != Symptom::Slow);
+        unexplained.map(move |outage| (place.clone(), outage))
+    });
+    let table = TableOf::new(outages)
+        .by_variant(|(place, _)| place)
+        .column(Column::words("server"), |(_, outage)| {
+            Cell::or_missing(outage.shard.clone())
+        })
+        .column(Column::words("what clients saw"), |(_, outage)| {
+            outage.what().to_owned()
+        })
+        .column("started at", |(_, outage)| format!("{:.1} s", outage.at_s))
+        .column("duration", |(_, outage)| outage.length());
+    Section::new("Outages without an event")
+        .with(table)
+        .detail_if(true)
 }
 
 /// Returns what became of the requests that were due during the outages after the events, for each variant that has had one.
@@ -100,13 +138,15 @@ pub(super) fn section(recording: &Recording) -> Section {
             .variants
             .iter()
             .all(|variant| variant.repetitions.len() == 1);
-    let sentence = |(place, event): &(String, &EventRecord)| {
+    let sentence = |(place, event, recovery): &(String, &EventRecord, Option<String>)| {
         let place = match is_single_run {
             true => String::new(),
             false => format!("{place}: "),
         };
         let duration = duration(event).map_or_else(String::new, |took| format!(" (took {took})"));
-        let recovery = recovery(event).map_or_else(String::new, |text| format!("; {text}"));
+        let recovery = recovery
+            .as_ref()
+            .map_or_else(String::new, |text| format!("; {text}"));
         let failure = event.failure.as_ref();
         let failure = failure.map_or_else(String::new, |why| format!(" failed: {why}"));
         Some(format!(
@@ -115,15 +155,17 @@ pub(super) fn section(recording: &Recording) -> Section {
         ))
     };
     let table = TableOf::new(events(recording))
-        .by_variant(|(place, _)| place)
-        .column(Column::words("event"), |(_, event)| {
+        .by_variant(|(place, ..)| place)
+        .column(Column::words("event"), |(_, event, _)| {
             let failure = event.failure.iter().map(|why| format!("failed: {why}"));
             Cell::from(&event.what).remarks(failure)
         })
-        .column("started at", |(_, event)| format!("{:.1} s", event.at_s))
-        .column("duration", |(_, event)| Cell::or_missing(duration(event)))
-        .column(Column::words("recovery"), |(_, event)| {
-            Cell::or_missing(recovery(event))
+        .column("started at", |(_, event, _)| format!("{:.1} s", event.at_s))
+        .column("duration", |(_, event, _)| {
+            Cell::or_missing(duration(event))
+        })
+        .column(Column::words("recovery"), |(.., recovery)| {
+            Cell::or_missing(recovery.clone())
         })
         .sentences(sentence);
     Section::new("Cluster events").with(table)
@@ -134,15 +176,23 @@ fn duration(event: &EventRecord) -> Option<String> {
     Some(format::seconds(ended_s - event.at_s))
 }
 
-/// Returns how long the masters took to recover from an event, or `None` if it interrupted no requests.
-fn recovery(event: &EventRecord) -> Option<String> {
-    let one = |recovery: &RecoveryRecord| {
-        let keys = format!("keys of {}", recovery.node);
-        let Some(served_s) = recovery.first_success_s else {
+/// Returns how long after an event the shards with these `outages` were served again, or `None` if there are none.
+fn recovery(event: &EventRecord, outages: &[ShardOutage]) -> Option<String> {
+    let describe = |outage: &ShardOutage| {
+        let keys = outage
+            .shard
+            .as_ref()
+            .map_or_else(|| "keys".to_owned(), |shard| format!("keys of {shard}"));
+        if !outage.has_ended {
             return format!("{keys} not served again before the end of the phase");
-        };
-        let rate = match recovery.old_rate_s {
-            Some(rate_s) => format!("at the old rate after {}", format::seconds(rate_s)),
+        }
+        let delay_s = outage.at_s - event.at_s;
+        let served_s = delay_s + outage.length_s;
+        let rate = match outage.old_rate_s {
+            Some(rate_s) => format!(
+                "at the old rate after {}",
+                format::seconds(delay_s + rate_s)
+            ),
             None => "but not at the old rate before the end of the phase".to_owned(),
         };
         format!(
@@ -150,7 +200,7 @@ fn recovery(event: &EventRecord) -> Option<String> {
             format::seconds(served_s)
         )
     };
-    let all: Vec<String> = event.recoveries.iter().map(one).collect();
+    let all: Vec<String> = outages.iter().map(describe).collect();
     (!all.is_empty()).then(|| all.join("; "))
 }
 

@@ -131,8 +131,19 @@ fn observed(recording: &Recording, verdict: &Verdict, expectation: Option<&Expec
     } else {
         ", not"
     };
+    let phase = expectation
+        .and_then(phase_of_recovery)
+        .and_then(|index| recording.plan.phases.get(index));
+    let has_no_outage = phase
+        .zip(variant)
+        .is_some_and(|(phase, variant)| variant.has_no_outage_in(&phase.name));
+    let remark = if has_no_outage {
+        " (no outage happened)"
+    } else {
+        ""
+    };
     format!(
-        "{}{not} {comparison} {}",
+        "{}{not} {comparison} {}{remark}",
         unit.format(left),
         unit.format(right)
     )

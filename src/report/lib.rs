@@ -155,6 +155,7 @@ fn sections(recording: &Recording, figures: &Figures, plots: Option<&[Plot]>) ->
         cluster_events::section(recording)
             .detail_if(is_summed_up)
             .folded_if(is_summed_up),
+        cluster_events::outages_section(recording),
         cluster_events::requests_section(recording, is_summed_up || headline.has_due_requests),
         cluster_balance::section(recording).folded_if(!is_about(&[Topic::Balance, Topic::Resize])),
         key_frequency::section(variants).folded_if(true),

@@ -34,7 +34,7 @@ impl Account {
         let (evicted, expired) = last.map_or((0, 0), |one| (one.evicted_keys, one.expired_keys));
         let deletions = now.deletions.saturating_sub(before.deletions);
         let incident = if now.has_restarted(before) {
-            Some("the server was restarted or replaced during the run")
+            Some(Warning::RESTART)
         } else {
             (now.flushes > before.flushes)
                 .then_some("another client flushed the server during the run")

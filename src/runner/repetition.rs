@@ -39,6 +39,7 @@ use super::{Event, Run, RunEnd, RunError, stalls, tell_failure, warnings};
 use cachebench_loadgen::AckedWritesExt as _;
 use cachebench_loadgen::acked_writes::AckedWrites;
 use cachebench_loadgen::applied_writes::AppliedWrites;
+use cachebench_loadgen::outages::OutageWatch;
 use cachebench_loadgen::written_keys::written_keys;
 use cachebench_loadgen::{KeyHistory, LoadError};
 use cachebench_model::OperationExt as _;
@@ -46,7 +47,7 @@ use cachebench_model::plan::{Directive, Load, Plan, Target};
 use cachebench_model::recording::records::{PhaseRecord, Repetition};
 use cachebench_model::recording::warning::Kind;
 use cachebench_targets::calibrate_maxmemory::directives;
-use cachebench_targets::{Info, LocalSocket, Removals, RunningTarget, Watch};
+use cachebench_targets::{Info, LocalSocket, Removals, RunningTarget, Sampled, Watch};
 use cachebench_traffic::Births;
 use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
 use cachebench_traffic::rng::derive;
@@ -292,6 +293,15 @@ impl Run<'_> {
             spare_cores: Vec::new(),
             start: None,
             subscribers: None,
+            outages: Arc::new(OutageWatch::new(origin, map.clone())),
+            due_times: Default::default(),
+            run_id: Arc::new(
+                self.server
+                    .as_ref()
+                    .map(|server| server.run_id.clone())
+                    .unwrap_or_default()
+                    .into(),
+            ),
             slot_load: map.map(|map| SlotLoad::new(map, origin)),
             missed_events: Vec::new(),
             is_left_out: false,
@@ -357,13 +367,19 @@ impl Run<'_> {
             state.origin,
             &mut state.repetition,
         );
+        self.record_outages(state);
         record_slot_load(state);
         if let Some(parts) = self.parts.as_mut() {
             // They may be waiting for this part to start a phase, and it is going to wait for their results.
             tell_failure(parts, &result);
         }
         let gathered = self.gather(state);
-        let (watched, polled) = watch.stop_with_polls();
+        let Sampled {
+            watched,
+            polled,
+            full_resyncs,
+        } = watch.stop_with_polls();
+        state.repetition.full_resyncs = full_resyncs;
         state.repetition.samples = watched.samples;
         if state.databases.lock().is_ok_and(|all| all.are_merged()) {
             self.warn(super::evictions::of_merged_databases(&state.repetition));

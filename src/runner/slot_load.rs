@@ -4,11 +4,11 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use super::recovery::Recovery;
-use super::unplanned_failovers::UnplannedFailovers;
+use super::unplanned_failovers::{Observed, UnplannedFailovers};
 use cachebench_loadgen::MapExt as _;
 use cachebench_loadgen::PhaseResult;
 use cachebench_loadgen::cluster::Map;
+use cachebench_loadgen::outages::Gap;
 use cachebench_loadgen::server_address::Peer;
 use cachebench_model::plan::SLOTS;
 use cachebench_model::recording::packed_columns::pack_numbers;
@@ -42,8 +42,6 @@ pub(super) struct SlotLoad {
     slices: Vec<Slice>,
     changes: Vec<SlotsRecord>,
     hottest: Vec<HotSlot>,
-    /// Observes the recovery from the events of the current phase, if it has any.
-    recovery: Option<Recovery>,
     unplanned: Option<UnplannedFailovers>,
 }
 
@@ -75,7 +73,6 @@ impl SlotLoad {
             slices: Vec::new(),
             changes: Vec::new(),
             hottest: Vec::new(),
-            recovery: None,
             unplanned: None,
         }
     }
@@ -91,9 +88,7 @@ impl SlotLoad {
     }
 
     /// Starts counting the requests of a new phase.
-    pub(super) fn begin(&mut self, has_events: bool) {
-        let recovery = || Recovery::begin(Arc::clone(&self.map), self.origin);
-        self.recovery = (has_events || self.unplanned.is_some()).then(recovery);
+    pub(super) fn begin(&mut self) {
         self.before = self.counts();
         self.began.clone_from(&self.before.slots);
         self.at_s = self.now_s();
@@ -103,9 +98,6 @@ impl SlotLoad {
     /// Ends the current time slice if it is long enough, and records changed masters. Call this about ten times a
     /// second.
     pub(super) fn look(&mut self) {
-        if let Some(recovery) = &mut self.recovery {
-            recovery.look();
-        }
         let now_s = self.now_s();
         self.note_owners(now_s);
         if now_s - self.at_s >= self.width_s {
@@ -113,18 +105,24 @@ impl SlotLoad {
         }
     }
 
-    /// Ends the phase with the index `phase` and the `result`. Records its hottest hash slot, and the recovery from its `events`. `name` converts the address
-    /// of a node to its name.
+    /// Ends the phase with the index `phase` and the `result`. Records its hottest hash slot, and adds the failovers that were not planned
+    /// to its `events`. `name` converts the address of a node to its name.
     pub(super) fn end(
         &mut self,
         (phase, result): (usize, Option<&PhaseResult>),
+        gaps: &[Gap],
         events: &mut Vec<EventRecord>,
         name: impl Fn(&Peer) -> String,
     ) {
         let now_s = self.now_s();
-        if let Some(recovery) = self.recovery.take() {
-            let began_s = result.map_or(now_s, super::to_recording::started_s);
-            recovery.end(began_s, events, self.unplanned.as_mut(), name);
+        if let Some(unplanned) = &mut self.unplanned {
+            let phase = Observed {
+                map: &self.map,
+                origin: self.origin,
+                began_s: result.map_or(now_s, super::to_recording::started_s),
+                gaps,
+            };
+            unplanned.add_to(events, &phase, name);
         }
         self.note_owners(now_s);
         self.close(now_s);

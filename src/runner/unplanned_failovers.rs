@@ -3,7 +3,8 @@
 use std::time::{Duration, Instant};
 
 use cachebench_loadgen::MapExt as _;
-use cachebench_loadgen::cluster::{Interruption, Map};
+use cachebench_loadgen::cluster::Map;
+use cachebench_loadgen::outages::Gap;
 use cachebench_loadgen::server_address::Peer;
 use cachebench_model::recording::records::EventRecord;
 use cachebench_targets::{Failover, FailoverWatch};
@@ -29,9 +30,8 @@ pub(super) struct Observed<'a> {
     /// The start of the repetition, from which recorded times are counted.
     pub(super) origin: Instant,
     pub(super) began_s: f64,
-    /// For each hash slot, the index of its master at the start of the phase.
-    pub(super) owners: &'a [u16],
-    pub(super) interruptions: &'a [Interruption],
+    /// Those of the repetition so far.
+    pub(super) gaps: &'a [Gap],
 }
 
 impl UnplannedFailovers {
@@ -59,7 +59,7 @@ impl UnplannedFailovers {
                 let failovers = phase.map.failovers().into_iter();
                 let failovers = failovers.filter(|at| phase.seconds(*at) > phase.began_s);
                 let what = || "failover by the Sentinels".to_owned();
-                events.extend(failovers.map(|at| phase.event(what(), 0, at, at)));
+                events.extend(failovers.map(|at| phase.event(what(), None, at, at)));
             }
             return;
         };
@@ -69,15 +69,16 @@ impl UnplannedFailovers {
         for Failover {
             old,
             new,
-            slot,
             after,
             seen,
+            ..
         } in watch.take()
         {
             self.new_masters_s.push(phase.seconds(seen));
             if watch.is_local {
                 continue;
             }
+            let master = phase.map.peers().iter().position(|peer| *peer == old);
             let (old, new) = (name(&old), name(&new));
             // An external cluster has no other event that leads to a failover.
             let times = phase.seconds(after) - MANUAL_FAILOVER_S..=phase.seconds(seen);
@@ -88,10 +89,9 @@ impl UnplannedFailovers {
                 self.awaited.remove(place);
                 continue;
             }
-            let master = phase.owners.get(usize::from(slot)).copied();
             events.push(phase.event(
                 format!("failover from {old} to {new}"),
-                master.map_or(0, usize::from),
+                master,
                 after.checked_sub(GOSSIP).unwrap_or(after),
                 seen,
             ));
@@ -105,16 +105,26 @@ impl Observed<'_> {
         (time - self.origin).as_secs_f64()
     }
 
-    /// Returns the event for a failover of `master` between `after` and `seen`. One that has ended an interruption begins with that.
-    fn event(&self, what: String, master: usize, after: Instant, seen: Instant) -> EventRecord {
-        let is_ended = |one: &&Interruption| {
-            one.master == master && one.from <= seen && one.until.is_none_or(|until| until >= after)
+    /// Returns the event for a failover between `after` and `seen`, of `master` if there are several. One that has ended a gap begins
+    /// with that.
+    fn event(
+        &self,
+        what: String,
+        master: Option<usize>,
+        after: Instant,
+        seen: Instant,
+    ) -> EventRecord {
+        let [after_ns, seen_ns] = [after, seen].map(|time| (self.seconds(time) * 1e9) as u64);
+        let is_ended = |gap: &&Gap| {
+            master.is_none_or(|master| master == gap.master)
+                && gap.during_ns.start <= seen_ns
+                && gap.during_ns.end >= after_ns
         };
-        let ended = self.interruptions.iter().filter(is_ended);
-        let longest = ended.max_by_key(|one| one.until.unwrap_or(seen) - one.from);
+        let ended = self.gaps.iter().filter(is_ended);
+        let longest = ended.max_by_key(|gap| gap.during_ns.end - gap.during_ns.start);
         EventRecord {
-            at_s: longest.map_or(self.seconds(seen), |one| {
-                self.seconds(one.from).max(self.began_s)
+            at_s: longest.map_or(self.seconds(seen), |gap| {
+                (gap.during_ns.start as f64 / 1e9).max(self.began_s)
             }),
             ended_s: None,
             what,

@@ -251,6 +251,9 @@ impl From<&own::Repetition> for Repetition {
             read_back,
             journal,
             has_shared_rss: _,
+            // `events` and `phases` have the outages in their released form.
+            outages: _,
+            full_resyncs: _,
         } = other;
         let mut phases: Vec<PhaseRecord> = converted(phases);
         if let (Some(first), Some(journal)) = (phases.first_mut(), journal) {
@@ -317,6 +320,8 @@ impl From<&Repetition> for own::Repetition {
             fates,
             journal,
             has_shared_rss: false,
+            outages: None,
+            full_resyncs: None,
         }
     }
 }

@@ -14,7 +14,6 @@ use super::{held_leases, hidden_figures};
 use cachebench_loadgen::Access;
 use cachebench_loadgen::AccessExt as _;
 use cachebench_loadgen::MapExt as _;
-use cachebench_loadgen::PeerExt as _;
 use cachebench_loadgen::blocking::{Connection, ScannedKeys, Wanted};
 use cachebench_loadgen::cluster::Map;
 use cachebench_loadgen::info_fields::InfoFields;
@@ -28,7 +27,8 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 const ATTEMPTS: u32 = 3;
 
 /// The sections of INFO with the memory, the keys and the evictions.
-pub(super) const SAMPLED_SECTIONS: [&str; 4] = ["memory", "stats", "keyspace", "cpu"];
+pub(super) const SAMPLED_SECTIONS: [&str; 5] =
+    ["memory", "stats", "keyspace", "cpu", "replication"];
 
 /// An administrative connection. If the connection is lost, the next command opens a new one.
 pub struct Control {
@@ -227,13 +227,7 @@ impl Control {
         if let Some(master) = self.followed.as_ref().and_then(|map| map.master()) {
             self.move_to(master);
         }
-        // If other connections have followed the host name to another server, this one follows too.
-        let address = self.access.peer.last_address();
-        let mut connection = match self
-            .connection
-            .take()
-            .filter(|open| open.address == address)
-        {
+        let mut connection = match self.connection.take().filter(|open| !open.is_outdated()) {
             Some(connection) => connection,
             None => self.connect()?,
         };

@@ -29,7 +29,8 @@ pub impl RunningTarget {
                 "`add` and `remove` change the clients of only one process: run the workload without --part".to_owned(),
             ));
         }
-        let (server, mut control) = ExternalServer::take(endpoint, &plan.timeouts, interrupt)?;
+        let (server, mut control) =
+            ExternalServer::take(endpoint, &plan.timeouts_for_outages(), interrupt)?;
         let mut access = server.access().clone();
         if plan.reads_from_replicas() {
             super::replication::use_replicas(&mut access, &mut control)?;

@@ -386,6 +386,8 @@ impl Trial<'_> {
             virtual_time,
             timed_requests: Default::default(),
             follower: None,
+            outages: Default::default(),
+            run_id: Default::default(),
         };
         let replaying = match self.trace {
             Some(trace) => (trace.open)(&job)?,

@@ -10,7 +10,7 @@ use super::{KeyList, KeyNumbers, Kind, RunningTarget, TargetError, restore_confi
 use cachebench_loadgen::AccessExt as _;
 use cachebench_loadgen::MapExt as _;
 use cachebench_loadgen::server_address::Peer;
-use cachebench_loadgen::{Access, StopFlag, run_for_keys};
+use cachebench_loadgen::{Access, StopFlag, run_for_keys, silent_servers};
 use cachebench_model::plan::clean_up::CleanUp;
 use cachebench_model::plan::{Operation, Plan};
 use cachebench_traffic::phase::encode::Encoder;
@@ -21,6 +21,8 @@ const RETRY: Duration = Duration::from_millis(100);
 /// are deleted from each node separately, because after about 15 seconds the cluster would notice the failed node and
 /// stop accepting deletions.
 const CLUSTER_REPLY: Duration = Duration::from_secs(1);
+/// How long Sentinels get to replace a master that is frozen at the end of a run.
+const FAILOVER_OF_FROZEN: Duration = Duration::from_secs(2);
 /// A server with up to this number of keys is searched for those of earlier runs, however little the run writes.
 const FEW_KEYS: u64 = 10_000;
 /// Finding a key with SCAN and deleting it costs about as much as this many DELs by name.
@@ -141,7 +143,10 @@ impl RunningTarget {
             {
                 return Vec::new();
             }
-            if failures.is_empty() || Instant::now() >= deadline {
+            let are_frozen = failures
+                .iter()
+                .all(|(peer, _)| silent_servers::is_given_up(peer));
+            if are_frozen || Instant::now() >= deadline {
                 return failures;
             }
             std::thread::sleep(RETRY);
@@ -151,7 +156,8 @@ impl RunningTarget {
     /// Deletes the run's keys from a server outside a cluster. If Sentinels are replacing it, waits for the new master.
     fn clear_master(&mut self, clearing: &Clearing) -> Result<(), (Peer, TargetError)> {
         let patience = self.access.cluster.as_ref().map(|map| map.failover_time());
-        let deadline = Instant::now() + patience.unwrap_or_default();
+        let began = Instant::now();
+        let deadline = began + patience.unwrap_or_default();
         loop {
             let master = self.access.master();
             // PING is sent first, so that the deletion does not wait for a server that is down.
@@ -164,7 +170,9 @@ impl RunningTarget {
                 Ok(()) => master == self.access.master(),
                 Err(error) => error.code() == Some("NOPERM"),
             };
-            if is_final || Instant::now() >= deadline {
+            let is_frozen = silent_servers::is_given_up(self.control.peer())
+                && began.elapsed() >= FAILOVER_OF_FROZEN;
+            if is_final || is_frozen || Instant::now() >= deadline {
                 return cleared.map_err(|error| (self.control.peer().clone(), error));
             }
             std::thread::sleep(RETRY);

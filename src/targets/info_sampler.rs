@@ -16,6 +16,7 @@ use super::admin_connection::{Control, Info, SAMPLED_SECTIONS};
 use super::error::TargetError;
 use super::polls::{Poll, Polls};
 use cachebench_loadgen::Access;
+use cachebench_loadgen::AccessExt as _;
 use cachebench_loadgen::AccessWireExt as _;
 use cachebench_loadgen::MapExt as _;
 use cachebench_loadgen::server_address::Peer;
@@ -68,12 +69,21 @@ pub struct Polled {
     pub polls: Result<Polls, &'static str>,
 }
 
+/// All that a sampler has found.
+#[derive(Debug, Default)]
+pub struct Sampled {
+    pub watched: Watched,
+    pub polled: Vec<Polled>,
+    /// `None` if no server reports them.
+    pub full_resyncs: Option<u64>,
+}
+
 /// A running INFO sampler.
 #[derive(Debug)]
 pub struct Watch {
     /// Dropping this sender ends the sampler's thread.
     stop: Sender<()>,
-    thread: JoinHandle<(Watched, Vec<Polled>)>,
+    thread: JoinHandle<Sampled>,
     is_held: Arc<AtomicBool>,
     used_bytes: Arc<AtomicU64>,
 }
@@ -81,6 +91,8 @@ pub struct Watch {
 struct Watcher {
     /// Connections to the server, or to all nodes of a cluster.
     nodes: Vec<Node>,
+    /// Present for a Redis Cluster, in which other nodes can become masters.
+    cluster: Option<Access>,
     settings: Settings,
     samples: Vec<Sample>,
     used_bytes: Arc<AtomicU64>,
@@ -92,8 +104,10 @@ struct Node {
     /// The server to which the counters belong.
     peer: Peer,
     counters: Counters,
-    /// Whether the samples include it, which is not so for replicas.
+    /// Whether the samples include it, which is not so for replicas and replaced masters.
     is_sampled: bool,
+    /// Whether its counters have run on since they were last read for a sample.
+    has_lapse: bool,
     /// The last one is that of the present server. There are several after a failover.
     polled: Vec<Polled>,
     quickest_s: f64,
@@ -126,6 +140,8 @@ struct Counters {
     hits: Counter,
     misses: Counter,
     cpu_us: Counter,
+    full_resyncs: Counter,
+    reports_resyncs: bool,
 }
 
 /// One counter in a server's INFO. The server starts it again at 0 after a restart or CONFIG RESETSTAT.
@@ -174,6 +190,7 @@ impl Watch {
         let mut watcher = Watcher {
             used_bytes: Arc::clone(&used_bytes),
             nodes,
+            cluster: access.is_cluster().then(|| access.clone()),
             settings,
             samples: Vec::new(),
             interval,
@@ -201,7 +218,7 @@ impl Watch {
     /// Takes a last INFO sample, ends the sampler's thread and returns all samples.
     #[must_use]
     pub fn stop(self) -> Watched {
-        self.stop_with_polls().0
+        self.stop_with_polls().watched
     }
 }
 
@@ -217,7 +234,7 @@ pub impl Watch {
         Arc::clone(&self.used_bytes)
     }
 
-    fn stop_with_polls(self) -> (Watched, Vec<Polled>) {
+    fn stop_with_polls(self) -> Sampled {
         drop(self.stop);
         self.thread.join().unwrap_or_default()
     }
@@ -246,7 +263,7 @@ impl Due {
 
 impl Watcher {
     /// Takes samples until `stopped` is closed. Samples are skipped while the server does not answer.
-    fn run(mut self, stopped: &mpsc::Receiver<()>, is_held: &AtomicBool) -> (Watched, Vec<Polled>) {
+    fn run(mut self, stopped: &mpsc::Receiver<()>, is_held: &AtomicBool) -> Sampled {
         // Without polls, no sample is urgent, and the server and the load may share one core.
         if self.settings.has_virtual_clock {
             set_idle_priority();
@@ -280,25 +297,71 @@ impl Watcher {
             is_incomplete: self.nodes.iter().any(|node| node.counters.is_incomplete),
             samples: self.samples,
         };
-        (
+        let reporting = self
+            .nodes
+            .iter()
+            .filter(|node| node.counters.reports_resyncs);
+        Sampled {
             watched,
-            self.nodes
+            full_resyncs: reporting
+                .map(|node| node.counters.full_resyncs.total)
+                .reduce(u64::saturating_add),
+            polled: self
+                .nodes
                 .into_iter()
                 .flat_map(|node| node.polled)
                 .collect(),
-        )
+        }
+    }
+
+    /// Samples the nodes that clients have found to be masters, and no longer those that they have left.
+    fn follow_topology(&mut self) {
+        let Some((access, map)) = self
+            .cluster
+            .as_ref()
+            .and_then(|access| Some((access, access.cluster.as_ref()?)))
+        else {
+            return;
+        };
+        for peer in map.peers() {
+            if !self.nodes.iter().any(|node| node.peer == peer) {
+                // The load reports a node that cannot be reached.
+                self.nodes.extend(Node::open(
+                    &Access {
+                        peer,
+                        ..access.alone()
+                    },
+                    self.settings,
+                ));
+            }
+        }
+        let failing = map.failing_peers();
+        for node in &mut self.nodes {
+            if map.is_master(&node.peer) {
+                node.is_sampled = true;
+            } else if failing.contains(&node.peer) {
+                // A master that is cut off goes on calling itself one.
+                node.is_sampled = false;
+            }
+            node.has_lapse |= !node.is_sampled;
+        }
     }
 
     fn ask(&mut self, due: Due) {
         // The time of the sample is read before INFO is sent, so that the reply includes everything that happened up to
         // this time.
+        self.follow_topology();
         let origin = self.settings.origin;
+        let is_cluster = self.cluster.is_some();
         let at_s = origin.elapsed().as_secs_f64();
         // `ask` returns `None` for a cluster node that is down, and such nodes are skipped.
-        let answers = self
-            .nodes
-            .iter_mut()
-            .filter_map(|node| node.ask(due, origin));
+        let answers = self.nodes.iter_mut().filter_map(|node| {
+            let info = node.ask(due, origin)?;
+            // A master that has become a replica has the keys of its successor.
+            let is_replica = is_cluster && info.text("role") == "slave";
+            node.has_lapse |= is_replica;
+            if is_replica { None } else { node.count(info) }
+        });
         let now: Vec<Info> = answers.collect();
         if now.is_empty() {
             return;
@@ -368,13 +431,13 @@ impl Node {
             peer: peer.clone(),
             counters: Counters::from(&info),
             is_sampled: true,
+            has_lapse: false,
             polled: vec![Polled { peer, polls }],
             quickest_s: f64::INFINITY,
         })
     }
 
-    /// Reads INFO of this node and updates its counters. Returns `None` if no sample is due, or if the node is down or does not report
-    /// its memory and evictions.
+    /// Reads INFO of this node. Returns `None` if no sample is due, or if the node is down.
     fn ask(&mut self, due: Due, origin: Instant) -> Option<Info> {
         let is_sample = due.sample && self.is_sampled;
         let is_poll = due.poll
@@ -382,18 +445,17 @@ impl Node {
                 .polled
                 .last()
                 .is_some_and(|polled| polled.polls.is_ok());
-        let info = if is_poll {
+        if is_poll {
             let more: &[&str] = if is_sample { &SAMPLED_SECTIONS } else { &[] };
             let (text, is_slow) = self.poll(more, origin)?;
             if is_slow {
                 // A second poll shows where the stall ends, and whether replies are delayed on their way.
                 self.poll(&[], origin);
             }
-            is_sample.then(|| self.control.read(&text))?
+            is_sample.then(|| self.control.read(&text))
         } else {
-            is_sample.then(|| self.control.sampled_info().ok())??
-        };
-        self.count(info)
+            is_sample.then(|| self.control.sampled_info().ok())?
+        }
     }
 
     /// Returns the text of INFO, which has `more` sections too, and whether the server was slow to answer.
@@ -436,9 +498,10 @@ impl Node {
         ))
     }
 
+    /// Updates the counters. Returns `None` if the node does not report its memory and evictions.
     fn count(&mut self, info: Info) -> Option<Info> {
         info.reports_memory().then(|| {
-            if self.peer != *self.control.peer() {
+            if std::mem::take(&mut self.has_lapse) || self.peer != *self.control.peer() {
                 // After a failover, the counters of the new master count from their present values.
                 self.peer = self.control.peer().clone();
                 let now = Counters::from(&info)
@@ -474,9 +537,19 @@ impl Counters {
             hits,
             misses,
             cpu_us,
+            full_resyncs,
+            reports_resyncs: _,
             is_incomplete: _,
         } = self;
-        [evicted_keys, expired_keys, hits, misses, cpu_us].into_iter()
+        [
+            evicted_keys,
+            expired_keys,
+            hits,
+            misses,
+            cpu_us,
+            full_resyncs,
+        ]
+        .into_iter()
     }
 
     fn add_up_to(&mut self, info: &Info) {
@@ -487,7 +560,9 @@ impl Counters {
             info.count("keyspace_hits"),
             info.count("keyspace_misses"),
             cpu_us,
+            info.count("sync_full"),
         ];
+        self.reports_resyncs |= info.has_field("sync_full");
         let began_anew = self.all().zip(now).any(|(counter, now)| now < counter.last);
         self.is_incomplete |= began_anew;
         self.all()

@@ -102,7 +102,7 @@ pub use free_memory::usable_limit;
 pub use free_memory::{Shared, Sharing};
 pub use guard::output_buffer::BufferAllowance;
 pub use guard::{ADMINISTRATION_BYTES, Demand, readers_max};
-pub use info_sampler::Polled;
+pub use info_sampler::{Polled, Sampled};
 pub use info_sampler::{Watch, Watched};
 pub use key_events::{KeyEventsExt, ObservedSince};
 pub use key_list::KeyList;
@@ -690,7 +690,8 @@ pub impl RunningTarget {
                 (Kind::Spawned(Box::new(server)), access, control)
             }
             Target::Endpoint(endpoint) => {
-                let (lent, control) = ExternalServer::take(endpoint, &plan.timeouts, interrupt)?;
+                let (lent, control) =
+                    ExternalServer::take(endpoint, &plan.timeouts_for_outages(), interrupt)?;
                 let access = lent.access().clone();
                 let lent = Box::new(lent);
                 (

@@ -73,7 +73,7 @@ pub(super) fn start(
         let endpoint;
         (sentinels, endpoint) =
             spawned_sentinels::start(program, (count, &peers), &for_sentinels, waits)?;
-        (access, _, _) = external::reach(&endpoint, &plan.timeouts, interrupt)?;
+        (access, _, _) = external::reach(&endpoint, &plan.timeouts_for_outages(), interrupt)?;
         monitor = Some(endpoint);
     }
     let control = match access.master() {
@@ -180,7 +180,7 @@ impl Starter<'_> {
                     }));
             }
         }
-        let map = Map::of_master(&access.peer, plan.timeouts.unreachable);
+        let map = Map::of_master(&access.peer, plan.timeouts_for_outages().unreachable);
         map.set_replicas(
             peers
                 .iter()

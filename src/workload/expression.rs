@@ -460,10 +460,6 @@ fn metric_of_phase(
             "the requests of `{name}` go to the cache itself, so it has no such metric; write `application` to put application \
              servers and a database behind the cache"
         )
-    } else if topic == Topic::Recovery && !names.plan.can_judge_recovery_in(index) {
-        format!(
-            "`{name}` has no events from which a cluster must recover; add one, as in events: [ {{ phase: {name}, at: 3s, kill: master 1 }} ]"
-        )
     } else if topic == Topic::Duplicates
         && !load
             .operations
@@ -841,7 +837,7 @@ survival: { groups: { read: 0..5, unread: 5..10 } }
             )
         );
         assert!(known.contains("hit_ratio, ") && known.ends_with("latency.p99.9"));
-        assert!(!known.contains("queries") && !known.contains("recovery"));
+        assert!(!known.contains("queries") && known.contains("recovery"));
     }
 
     proptest! {

@@ -1,4 +1,4 @@
-//! An outage behind one address, and workers that wait for data.
+//! Outages in answers and gates, what follows a failover, and workers that wait for data.
 
 use std::io::{Read as _, Write as _};
 use std::net::{Shutdown, TcpListener, TcpStream};
@@ -7,7 +7,9 @@ use std::sync::atomic::Ordering::SeqCst;
 use std::sync::{Arc, Mutex};
 use std::thread;
 
-use crate::common::{Kind, Server};
+use rustix::process::{Pid, Signal, kill_process};
+
+use crate::common::{Kind, Server, wait_while_running};
 use crate::tool::{Ending, Place};
 
 const STEADY: &str = "keys: 50
@@ -43,7 +45,7 @@ fn service(server: &Server, refusals: usize) -> String {
                 let mut bytes = [0; 4096];
                 while let Ok(length @ 1..) = client.read(&mut bytes) {
                     let is_read = bytes[..length].starts_with(b"*2\r\n$3\r\nGET");
-                    if is_read && reads.fetch_add(1, SeqCst) == 99 && refusals > 0 {
+                    if is_read && reads.fetch_add(1, SeqCst) == 99 {
                         for stream in open.lock().unwrap().drain(..) {
                             let _ = stream.shutdown(Shutdown::Both);
                         }
@@ -76,11 +78,48 @@ fn an_outage_is_in_the_answer_and_no_gate_passes_over_it() {
 }
 
 #[test]
-fn without_an_outage_the_recovery_is_zero() {
-    let server = Server::start(Kind::Cachebench, &[]).unwrap();
-    let place = Place::with(&format!("{STEADY}expect: [day.recovery == 0s]"));
-    let target = service(&server, 0);
-    place.must_end(0, &format!("run workload.yaml --out out --target {target}"));
+fn samples_include_a_promoted_replica() {
+    let place = Place::with(
+        "target: { embedded-cluster: { masters: 3, replicas: 1, cluster-node-timeout: 1000, cluster-quick-failover: yes } }
+keys: 300
+phases: [ save, read: { name: day, keys: uniform, clients: 3, rate: 100/s, for: 6s } ]
+events: [ { phase: day, at: 1s, kill: master 1 }, { phase: day, at: 5s, restart: master 1 } ]",
+    );
+    place.must_end(0, "run workload.yaml --out out");
+    let samples = place
+        .recording()
+        .variants
+        .remove(0)
+        .repetitions
+        .remove(0)
+        .samples;
+    assert_eq!(samples.last().map(|sample| sample.keys), Some(300));
+}
+
+#[test]
+fn full_resyncs_are_named_in_the_answer() {
+    let Some(master) = Server::start(Kind::Redis, &["--repl-diskless-sync-delay", "0"]) else {
+        return;
+    };
+    let replica = Server::start(Kind::Redis, &[]).unwrap();
+    let place = Place::with(
+        "keys: 5\nphases: [ save: { rate: 100/s, for: 1h } ]\nexpect: [server.full_resyncs == 0]",
+    );
+    let mut run = place
+        .run()
+        .args(["--target", &master.url()])
+        .spawn()
+        .unwrap();
+    wait_while_running(&mut run, "the load has begun", || master.calls("set") > 20);
+    replica.ask::<()>(&format!("REPLICAOF 127.0.0.1 {}", master.port));
+    wait_while_running(&mut run, "the replica syncs", || {
+        master.info("sync_full") == 1
+    });
+    kill_process(Pid::from_child(&run), Signal::TERM).unwrap();
+    must_say(
+        &Ending::from(run.wait_with_output().unwrap()),
+        "1 full resync",
+    );
 }
 
 #[test]

@@ -108,6 +108,7 @@ pub(crate) struct Server {
     /// The port on 127.0.0.1 where the server accepts clients.
     pub(crate) port: u16,
     child: Child,
+    command: Command,
     /// The temporary working directory of the server. It is deleted when the server is dropped.
     _folder: tempfile::TempDir,
 }
@@ -182,6 +183,7 @@ impl Server {
             name: kind.name(),
             port,
             child,
+            command,
             _folder: folder,
         };
         server.answers().then_some(server)
@@ -209,6 +211,12 @@ impl Server {
     pub(crate) fn kill(&mut self) {
         let _ = self.child.kill();
         let _ = self.child.wait();
+    }
+
+    /// Starts a killed server again, with the same port and folder.
+    pub(crate) fn restart(&mut self) {
+        self.child = self.command.spawn().expect("the server's program runs");
+        assert!(self.answers(), "{} does not start again", self.name);
     }
 
     /// Sends a signal such as SIGSTOP to the server process.

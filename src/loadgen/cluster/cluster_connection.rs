@@ -3,6 +3,7 @@
 
 mod batches;
 mod failing_nodes;
+mod reports;
 mod set_aside;
 
 pub(crate) use failing_nodes::Client;
@@ -35,9 +36,13 @@ use super::topology;
 use super::unread_replies::UnreadReplies;
 use crate::MapExt as _;
 use crate::error::LoadError;
+use crate::outages::OutageWatch;
+use crate::refusals::symptom_of;
 use crate::resp::value::Value;
 use crate::server_address::{Access, Peer};
+use crate::silent_servers;
 use cachebench_model::plan::{ReadFrom, SLOTS};
+use cachebench_model::recording::outages::Symptom;
 use failing_nodes::Watch;
 use set_aside::Aside;
 
@@ -56,6 +61,7 @@ struct ForwardedRequest {
     /// Index of the cluster node to which the request was sent last.
     node: usize,
     slot: Option<u16>,
+    reads: bool,
     may_use_replica: bool,
     redirections: u8,
     /// Whether no other node can answer it, as for the next call of a SCAN.
@@ -73,6 +79,25 @@ impl ForwardedRequest {
             slot: self.slot?,
             may_use_replica: self.may_use_replica,
         })
+    }
+}
+
+/// What the reply to a request says about its node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Outcome {
+    Success,
+    /// An error that is a result, such as WRONGTYPE.
+    Error,
+    NotReady(Symptom),
+}
+
+impl Outcome {
+    fn of(replies: &[u8], commands: u8) -> Self {
+        match symptom_of(replies, commands) {
+            Some(symptom) => Self::NotReady(symptom),
+            None if matches!(replies.first(), Some(b'-' | b'!')) => Self::Error,
+            None => Self::Success,
+        }
     }
 }
 
@@ -114,6 +139,8 @@ pub struct ClusterConnection {
     /// The waits of the replies that the load has not asked about yet.
     timed_replies: Vec<TimedReplies>,
     successes: SuccessBatch,
+    /// `None` for connections without load.
+    outages: Option<Arc<OutageWatch>>,
     /// Room for the nodes of the requests in a batch.
     batch_nodes: Vec<usize>,
     /// If the client is bound to some masters, a slot of each. It connects to other nodes only when it needs them.
@@ -165,6 +192,7 @@ impl ClusterConnection {
             answered_by: None,
             timed_replies: Vec::new(),
             successes: SuccessBatch::default(),
+            outages: None,
             batch_nodes: Vec::new(),
             bound_slots,
             has_just_polled: false,
@@ -258,10 +286,20 @@ impl ClusterConnection {
         self.update_readers();
         for node in 0..self.connections.len() {
             if !self.needs(node) {
-                self.close(node, LOST);
+                self.leave_replaced(node);
                 self.reroute(node);
             }
         }
+    }
+
+    /// Closes the connection to a master that another node has replaced.
+    fn leave_replaced(&mut self, node: usize) {
+        if let Some(peer) = self.map.peer(node)
+            && self.map.is_failing(node)
+        {
+            silent_servers::note(peer);
+        }
+        self.close(node, LOST);
     }
 
     fn access_to(&self, peer: Peer) -> Access {
@@ -418,6 +456,7 @@ impl ClusterConnection {
     #[inline(always)]
     fn addressed(&self, start: usize, node: usize, destination: Destination) -> ForwardedRequest {
         ForwardedRequest {
+            reads: destination.reads,
             may_use_replica: destination.reads && self.access.read_from != ReadFrom::Masters,
             ..self.forwarded(start, node, destination.slot)
         }
@@ -431,6 +470,7 @@ impl ClusterConnection {
             length: self.requests.len() - start,
             node,
             slot,
+            reads: false,
             may_use_replica: false,
             redirections: 0,
             is_bound: false,
@@ -611,7 +651,12 @@ impl ClusterConnection {
             self.read_replies()?;
         }
         while let Some(front) = self.pending.front() {
-            let (node, part) = (front.node, front.part);
+            let ForwardedRequest {
+                node,
+                part,
+                commands,
+                ..
+            } = *front;
             let was_sent_on = front.redirections > 0;
             if self.deliver_run(node) {
                 continue;
@@ -620,7 +665,7 @@ impl ClusterConnection {
                 && let Some(reply) = self.early_replies.remove(&self.first)
             {
                 return_reply(&reply, part, &mut self.joined, self.unread.buffer());
-                self.remove_oldest(is_error(&reply));
+                self.remove_oldest(Outcome::of(&reply, commands));
                 continue;
             }
             if self.take_from(node)? {
@@ -683,7 +728,8 @@ impl ClusterConnection {
         } else if id == self.first {
             let part = self.pending.front().and_then(|front| front.part);
             return_reply(reply, part, &mut self.joined, self.unread.buffer());
-            self.remove_oldest(error_at.is_some());
+            let outcome = error.map_or(Outcome::Success, |error| Outcome::of(error, 1));
+            self.remove_oldest(outcome);
         } else {
             let reply = reply.to_vec();
             self.keep_reply(id, reply);
@@ -700,18 +746,19 @@ impl ClusterConnection {
 
     /// Removes the oldest pending request, which has been answered, possibly with an error.
     #[inline]
-    fn remove_oldest(&mut self, is_error: bool) {
+    fn remove_oldest(&mut self, outcome: Outcome) {
         if let Some(answered) = self.pop_oldest() {
-            self.count_reply(&answered, is_error);
+            self.count_reply(&answered, outcome);
         }
     }
 
     #[inline]
-    fn count_reply(&mut self, answered: &ForwardedRequest, is_error: bool) {
+    fn count_reply(&mut self, answered: &ForwardedRequest, outcome: Outcome) {
+        self.report(answered, outcome);
         if let Some(need) = answered.need() {
             self.map
                 .successes()
-                .count_in(&mut self.successes, need, !is_error);
+                .count_in(&mut self.successes, need, outcome == Outcome::Success);
         }
         if let Some(nodes) = &mut self.answered_by
             && answered.part.is_none_or(|(_, is_last)| is_last)
@@ -809,10 +856,6 @@ fn return_reply(
             }
         }
     }
-}
-
-fn is_error(reply: &[u8]) -> bool {
-    matches!(reply.first(), Some(b'-' | b'!'))
 }
 
 /// Returns for each master the indices of the nodes that get its read commands, as specified by `read_from`.

@@ -252,6 +252,27 @@ impl NodeConnection {
         now.saturating_duration_since(since)
     }
 
+    pub(super) fn heard_at(&self) -> Instant {
+        self.heard_at
+    }
+
+    /// Returns the requests that the node owes a reply or that are held back for it, each with the start of its wait.
+    pub(super) fn waits(&self) -> impl Iterator<Item = (Id, Instant)> {
+        // Replies that have arrived may only wait for that of another node.
+        let owed = if self.scanned_bytes() == self.received_bytes {
+            self.expected.len()
+        } else {
+            0
+        };
+        let sent = self
+            .expected
+            .iter()
+            .take(owed)
+            .filter(|(id, _)| *id < JOINED);
+        let sent = sent.map(|(id, sent_at)| (*id, self.heard_at.max(*sent_at)));
+        sent.chain(self.waiting.iter().map(|(id, _, held_at)| (*id, *held_at)))
+    }
+
     pub(super) fn quickest(&self) -> Option<Duration> {
         self.quickest
     }

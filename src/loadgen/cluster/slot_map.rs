@@ -20,7 +20,7 @@ use cachebench_model::plan::Resize;
 use cachebench_traffic::slot;
 
 /// Maximum number of cluster nodes in the map.
-const NODES_MAX: usize = 1024;
+pub(crate) const NODES_MAX: usize = 1024;
 /// Minimum time between two queries for the topology by any client. While slots are migrated one by one, nearly every
 /// MOVED contains new information. It is also the most that cachebench adds to a measured recovery.
 const ASK_EVERY_MS: u64 = 100;
@@ -48,6 +48,8 @@ pub struct Map {
     /// When Sentinels have named a new master.
     failovers: watch::Sender<Vec<Instant>>,
     successes: Successes,
+    /// The sharded servers that were removed, and when.
+    removals: Mutex<Vec<(usize, Instant)>>,
     moved: AtomicU64,
     asked: AtomicU64,
     began: Instant,
@@ -113,6 +115,7 @@ impl Map {
             sentinels: None,
             failovers: watch::Sender::new(Vec::new()),
             successes: Successes::new(NODES_MAX),
+            removals: Mutex::default(),
             moved: AtomicU64::new(0),
             asked: AtomicU64::new(0),
             began: Instant::now(),
@@ -188,7 +191,7 @@ impl Map {
     }
 
     /// Whether the node with the index `node` is the master of any hash slot.
-    pub(super) fn has_slots(&self, node: usize) -> bool {
+    pub(crate) fn has_slots(&self, node: usize) -> bool {
         let count = self.slot_counts.get(node);
         count.is_some_and(|count| count.load(Relaxed) > 0)
     }
@@ -312,6 +315,10 @@ impl Map {
         self.successes.end()
     }
 
+    pub(crate) fn removals(&self) -> Vec<(usize, Instant)> {
+        locked(&self.removals).clone()
+    }
+
     pub(super) fn count_moved(&self) {
         self.moved.fetch_add(1, Relaxed);
     }
@@ -368,6 +375,23 @@ pub impl Map {
         (0..NODES_MAX).filter(|node| self.has_slots(*node)).count()
     }
 
+    /// Returns the nodes that a client has found failing since their last reply.
+    fn failing_peers(&self) -> Vec<Peer> {
+        let known = self.nodes.iter().map_while(OnceLock::get);
+        known
+            .filter(|node| node.is_failing.load(Relaxed))
+            .map(|node| node.peer.clone())
+            .collect()
+    }
+
+    /// Whether clients take the node `peer` for the master of any slot.
+    fn is_master(&self, peer: &Peer) -> bool {
+        let mut known = self.nodes.iter().map_while(OnceLock::get);
+        known
+            .position(|node| node.peer == *peer)
+            .is_some_and(|node| self.has_slots(node))
+    }
+
     fn sentinels(&self) -> Option<&str> {
         self.sentinels.as_deref()
     }
@@ -402,6 +426,7 @@ pub impl Map {
                 may_use_replica: false,
             };
             self.successes.count(need, true);
+            locked(&self.removals).push((need.slot.into(), Instant::now()));
         }
     }
 

@@ -1,5 +1,5 @@
-//! Counts the successful requests for the keys of every master, and finds the times without any. This shows how long a cluster takes
-//! to recover from an event.
+//! Counts the successful requests for the keys of every master, and finds the times without any. Only programs that use the released
+//! methods of the slot map switch this on; a run has its [`OutageWatch`](crate::outages::OutageWatch).
 //!
 //! Requests count for the master that served their keys at the start of the phase, also after a failover. Reads that replicas may
 //! answer are followed separately, because they succeed while a master is down.

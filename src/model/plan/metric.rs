@@ -180,9 +180,9 @@ catalogue! {
         "busiest_node_share" => BusiestNodeShare, Share, Lower, Mean, Keys, Cluster;
         /// Requests to all nodes, divided by the seconds of CPU time that the busiest node used.
         "busiest_node_rate" => BusiestNodeRate, Rate, Higher, Mean, Speed, Cluster;
-        /// The time from an event, such as a killed master, until requests for the keys of every master succeed again. Behind one address, the longest outage.
+        /// The longest outage that the phase has met, with its parts in other phases, for any shard and for reads or writes. It is 0 without one.
         "recovery" => Recovery, Seconds, Lower, Mean, Keys, Recovery;
-        /// The time from an event until every master answers as many requests per second as before.
+        /// The time from the start of an outage until as many requests succeed per second as before.
         "recovery.old_rate" => RecoveryOldRate, Seconds, Lower, Mean, Keys, Recovery;
         /// How often the server applied requests such as INCR and RPUSH without acknowledging them.
         "duplicates" => Duplicates, Count, Lower, Mean, Errors, Duplicates;
@@ -313,6 +313,8 @@ catalogue! {
         "server.resident_memory" as "peak resident memory" => ResidentMemory, Bytes, Lower, Max, Keys, Server;
         /// The resident memory of the server at the end, divided by its `used_memory`.
         "server.fragmentation" as "fragmentation ratio" => Fragmentation, Count, Lower, Mean, Keys, Server;
+        /// How often masters had to send all their data to a replica (`sync_full` in INFO).
+        "server.full_resyncs" as "full resyncs" => FullResyncs, Count, Lower, Mean, Keys, Server;
         /// The number of keys whose last acknowledged write was lost or cannot be read, and of lost increments of counters
         /// and lists.
         "read_back.lost" => LostWrites, Count, Lower, Mean, Keys, ReadBack;

@@ -1,8 +1,11 @@
 //! What a plan says about the servers of its target: their deployment, their number and their names.
 
+use std::time::Duration;
+
+use super::metric::Topic;
 use super::{
-    Capacity, ClockKind, Deployment, Endpoint, Plan, Resize, Servers, Target, Variant,
-    memcached_options,
+    Capacity, ClockKind, Deployment, Endpoint, Plan, Resize, Servers, Side, Target, Timeouts,
+    Variant, memcached_options,
 };
 use cachebench_support::words::counted;
 
@@ -52,7 +55,7 @@ impl Plan {
             || self.target.is_external() && self.has_hash_slots()
     }
 
-    /// Whether the target is a running server or service with a single address, whose outages a run finds without events.
+    /// Whether the target is a running server or service with a single address.
     pub fn has_one_address(&self) -> bool {
         let is_alone = |endpoint: &Endpoint| endpoint.addresses().len() == 1;
         self.target.endpoint().is_some_and(is_alone)
@@ -61,9 +64,23 @@ impl Plan {
             && self.deployment().servers == Servers::Plain
     }
 
-    /// Whether the phase with this index can have the metric `recovery`.
-    pub fn can_judge_recovery_in(&self, phase: usize) -> bool {
-        self.may_have_events_in(phase) || self.has_one_address()
+    /// The time limits of a run. An objective for `recovery` announces an outage, so the run waits for a little longer than it allows.
+    pub fn timeouts_for_outages(&self) -> Timeouts {
+        let about_recovery = self.expect.iter().filter(|expectation| {
+            expectation
+                .metrics()
+                .any(|metric| metric.definition().topic == Topic::Recovery)
+        });
+        let limits = about_recovery
+            .flat_map(|expectation| expectation.sides)
+            .filter_map(|side| match side {
+                Side::Number(limit_s) => Duration::try_from_secs_f64(limit_s + 1.0).ok(),
+                Side::Metric(_) => None,
+            });
+        Timeouts {
+            unreachable: limits.fold(self.timeouts.unreachable, Duration::max),
+            ..self.timeouts
+        }
     }
 
     /// The name of the target for a recording.

@@ -457,6 +457,7 @@ fn of_run(measure: RunMeasure, repetition: &Repetition) -> Option<f64> {
         RunMeasure::GroupSurvivors(group) => Some(survival?.groups.get(group)?.present as f64),
         RunMeasure::LostWrites => Some(repetition.lost_writes()? as f64),
         RunMeasure::EvictedKeys => Some(last?.evicted_keys as f64),
+        RunMeasure::FullResyncs => Some(repetition.full_resyncs? as f64),
         RunMeasure::UsedMemory => {
             let samples = repetition.samples.iter();
             known(samples.map(|sample| sample.used_memory_bytes).max()?)

@@ -28,6 +28,8 @@ pub mod peaks;
 pub mod provenance;
 mod read_fates;
 pub mod records;
+pub mod recovery;
+mod released_outages;
 pub mod replies;
 pub mod search;
 mod servers;

@@ -1,48 +1,285 @@
-//! The times in which a server or a part of a cluster did not serve requests, and what became of the requests that were due then.
+//! The one record of the times in which clients were not served. `recovery`, warnings, gates, answers, tables and plots read only this.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::records::{FigureKind, PhaseRecord, Recording, VariantRecord};
-use super::warning::{Kind, Warning};
 use crate::stats::format;
 use cachebench_support::words::counted;
 
-/// A time in which no request succeeded, or after an event none for the keys of some master.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct Outage {
-    /// When it began, in seconds since the start of the phase.
+/// A shorter silence is an outage only for the metric `recovery`. Answers tell it as a stall, and gates do not ask for an objective.
+const NOTABLE_SILENCE_S: f64 = 1.0;
+
+/// What the clients of a repetition have seen of outages.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct Outages {
+    /// In the order of their starts. An outage can last through several phases.
+    pub list: Vec<ShardOutage>,
+    /// The phases in which an outage may have gone unnoticed, with the reason.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub unobserved: BTreeMap<String, Unobserved>,
+}
+
+/// A time in which requests for the keys of one shard did not succeed.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct ShardOutage {
+    /// The master of the keys when it began; absent for a single server and for an application.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shard: Option<String>,
+    /// Which requests did not succeed.
+    pub affected: Affected,
+    /// What the clients noticed.
+    pub symptom: Symptom,
+    /// When it began, in seconds since the start of the repetition.
     pub at_s: f64,
-    /// The time in seconds until a request succeeded again, or until the end of the phase.
+    /// The time in seconds until such a request succeeded again, or for as long as any were sent.
     pub length_s: f64,
-    /// Whether a request succeeded again before the end of the phase.
+    /// Whether its end was seen.
     pub has_ended: bool,
-    /// What the clients noticed: `event` (a planned one, or a failover), `unreachable`, `errors` or `silence`.
-    #[schemars(with = "String")]
-    pub kind: OutageKind,
-    /// The time in seconds until as many requests succeeded per second as before; absent if that did not happen, and after an event,
-    /// which has it in its `recoveries`.
+    /// The `at_s` of the event that explains it; absent if none does.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub event_s: Option<f64>,
+    /// The time in seconds until as many requests succeeded per second as before; absent if that did not happen.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub old_rate_s: Option<f64>,
     /// The time in seconds until the cluster or the Sentinels named a new master; absent if that was not observed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub new_master_s: Option<f64>,
-    /// What became of the requests; absent if not all processes of the run have counted that.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub requests: Option<DueRequests>,
+    /// By phase, what became of the requests for all shards that were due in it and in the outages that overlap it. Only the first of
+    /// these has that, and only if all processes of the run have counted it.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub requests: BTreeMap<String, DueRequests>,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+/// The requests that did not succeed in an outage.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
-pub enum OutageKind {
-    Event,
+pub enum Affected {
+    /// Reads and writes.
+    #[default]
+    All,
+    /// Only writes.
+    Writes,
+    /// The reads that replicas may answer.
+    Reads,
+}
+
+/// What clients noticed of an outage.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Symptom {
     /// Connections were refused or lost, or timed out.
+    #[default]
     Unreachable,
     /// All replies were errors such as LOADING, or those of a proxy.
     Errors,
+    /// Writes got errors such as READONLY or NOREPLICAS.
+    RefusedWrites,
     /// Connections stayed open, but had no reply.
-    #[serde(other)]
     Silence,
+    /// Requests to an application failed, or their p99 was above its objective.
+    Slow,
+}
+
+/// Why a phase without an outage may still have had one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Unobserved {
+    /// Its planned events did not happen, or it was recorded by a release that looked for outages only after events.
+    NoEvent,
+    /// It has blocking commands without a timeout.
+    BlockingCommands,
+    /// cachebench itself dropped replies.
+    DroppedReplies,
+    /// It publishes messages, which belong to no shard.
+    NoKeys,
+}
+
+impl Unobserved {
+    pub fn reason(self) -> &'static str {
+        match self {
+            Self::NoEvent => "no event happened during the phase",
+            Self::BlockingCommands => {
+                "a blocking command without a timeout cannot show that the server hangs; give it a timeout"
+            }
+            Self::DroppedReplies => {
+                "the replies that cachebench drops look like an outage; leave `lost_replies` out"
+            }
+            Self::NoKeys => {
+                "published messages belong to no master; add a phase that reads or writes keys"
+            }
+        }
+    }
+}
+
+impl ShardOutage {
+    pub fn end_s(&self) -> f64 {
+        self.at_s + self.length_s
+    }
+
+    /// Its length, or infinity if its end was not seen.
+    pub fn recovery_s(&self) -> f64 {
+        if self.has_ended {
+            self.length_s
+        } else {
+            f64::INFINITY
+        }
+    }
+
+    pub fn overlaps(&self, times_s: &Range<f64>) -> bool {
+        self.at_s < times_s.end && times_s.start < self.end_s()
+    }
+
+    /// Whether it deserves the first place in an answer if no event explains it.
+    pub fn is_notable(&self) -> bool {
+        match self.symptom {
+            Symptom::Slow => false,
+            Symptom::Silence => self.length_s >= NOTABLE_SILENCE_S,
+            Symptom::Unreachable | Symptom::Errors | Symptom::RefusedWrites => true,
+        }
+    }
+
+    /// Returns text such as `could not be reached`.
+    pub fn what(&self) -> &'static str {
+        match (self.symptom, self.affected) {
+            (Symptom::RefusedWrites, _) => "refused writes",
+            (Symptom::Slow, _) => "was slow or failed",
+            (_, Affected::Reads) => "had no replica that served reads",
+            (Symptom::Unreachable, _) => "could not be reached",
+            (Symptom::Errors, _) => "answered only with errors",
+            (Symptom::Silence, _) => "did not answer",
+        }
+    }
+
+    /// Returns text such as `3 s`, or `at least 3 s`.
+    pub fn length(&self) -> String {
+        let bound = if self.has_ended { "" } else { "at least " };
+        format!("{bound}{}", format::seconds(self.length_s))
+    }
+
+    /// Returns text such as `server could not be reached for 3 s, starting 1.2 s into`. The phase that began at `phase_s` must follow.
+    pub fn told(&self, phase_s: f64) -> String {
+        let name = self
+            .shard
+            .as_ref()
+            .map(|name| format!(" “{name}”"))
+            .unwrap_or_default();
+        let start_s = (self.at_s - phase_s).max(0.0);
+        format!(
+            "server{name} {} for {}, starting {start_s:.1} s into",
+            self.what(),
+            self.length()
+        )
+    }
+}
+
+/// Outages that overlap, such as those of all shards of a cluster that is down. There is at least one.
+#[derive(Debug, Clone, Copy)]
+pub struct Episode<'a>(pub &'a [ShardOutage]);
+
+impl<'a> Episode<'a> {
+    pub fn times_s(self) -> Range<f64> {
+        self.0[0].at_s..self.0.iter().map(ShardOutage::end_s).fold(0.0, f64::max)
+    }
+
+    pub fn has_event(self) -> bool {
+        self.0.iter().any(|outage| outage.event_s.is_some())
+    }
+
+    pub fn longest(self) -> &'a ShardOutage {
+        let longer = |longest: &'a ShardOutage, next: &'a ShardOutage| {
+            if next.length_s > longest.length_s {
+                next
+            } else {
+                longest
+            }
+        };
+        self.0.iter().fold(&self.0[0], longer)
+    }
+
+    /// What became of the requests in the phases whose names are `counted`.
+    pub fn requests(self, counted: impl Fn(&str) -> bool) -> Option<DueRequests> {
+        let by_phase = self.0.iter().flat_map(|outage| &outage.requests);
+        by_phase
+            .filter(|(phase, _)| counted(phase))
+            .map(|(_, requests)| *requests)
+            .reduce(DueRequests::plus)
+    }
+}
+
+impl Outages {
+    pub fn episodes(&self) -> impl Iterator<Item = Episode<'_>> {
+        let mut rest = self.list.as_slice();
+        std::iter::from_fn(move || {
+            let mut end_s = rest.first()?.end_s();
+            let joined = rest.iter().take_while(|outage| {
+                let overlaps = outage.at_s <= end_s;
+                end_s = end_s.max(outage.end_s());
+                overlaps
+            });
+            let (episode, later) = rest.split_at(joined.count().max(1));
+            rest = later;
+            Some(Episode(episode))
+        })
+    }
+
+    pub fn sort(&mut self) {
+        self.list.sort_by(|a, b| a.at_s.total_cmp(&b.at_s));
+    }
+
+    /// Adds what another process has seen at the same time. An outage that both have seen counts with the longer of their times.
+    pub(super) fn join(&mut self, other: &Self) {
+        let is_counted_in = |outage: &ShardOutage, record: &Self| {
+            record.episodes().any(|episode| {
+                outage.overlaps(&episode.times_s()) && episode.requests(|_| true).is_some()
+            })
+        };
+        let mut theirs = other.list.clone();
+        theirs
+            .iter_mut()
+            .filter(|outage| !is_counted_in(outage, self))
+            .for_each(|outage| outage.requests.clear());
+        self.list
+            .iter_mut()
+            .filter(|outage| !is_counted_in(outage, other))
+            .for_each(|outage| outage.requests.clear());
+        for outage in theirs {
+            let is_same = |own: &&mut ShardOutage| {
+                own.shard == outage.shard
+                    && own.affected == outage.affected
+                    && own.overlaps(&(outage.at_s..outage.end_s()))
+            };
+            match self.list.iter_mut().find(is_same) {
+                Some(own) => own.join(outage),
+                None => self.list.push(outage),
+            }
+        }
+        self.sort();
+        // Only the first part of a run has its events, and one process that has looked is enough.
+        self.unobserved.retain(|phase, why| {
+            *why == Unobserved::NoEvent || other.unobserved.contains_key(phase)
+        });
+    }
+}
+
+impl ShardOutage {
+    fn join(&mut self, other: Self) {
+        if other.recovery_s() > self.recovery_s() {
+            self.length_s = other.length_s;
+            self.has_ended = other.has_ended;
+        }
+        self.old_rate_s = self
+            .old_rate_s
+            .zip(other.old_rate_s)
+            .map(|(own, other)| own.max(other));
+        self.event_s = self.event_s.or(other.event_s);
+        for (phase, requests) in other.requests {
+            let sum = self.requests.entry(phase).or_default();
+            *sum = sum.plus(requests);
+        }
+    }
 }
 
 /// All requests that were scheduled during an outage, or sent in a closed loop, whichever node they were for.
@@ -96,146 +333,91 @@ impl DueRequests {
     }
 }
 
-impl Outage {
-    /// Returns text such as `could not be reached for 3 s, starting 1.2 s into`, which the name of the phase must follow.
-    pub fn told(&self) -> String {
-        let what = match self.kind {
-            OutageKind::Event | OutageKind::Unreachable => "could not be reached",
-            OutageKind::Errors => "answered only with errors",
-            OutageKind::Silence => "did not answer",
-        };
-        format!(
-            "{what} for {}{}, starting {:.1} s into",
-            if self.has_ended { "" } else { "at least " },
-            format::seconds(self.length_s),
-            self.at_s
-        )
-    }
-
-    fn overlaps(&self, other: &Self) -> bool {
-        self.at_s < other.at_s + other.length_s && other.at_s < self.at_s + self.length_s
-    }
+/// The part of an outage within one phase, in the form that earlier releases have written.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct Outage {
+    /// When it began, in seconds since the start of the phase.
+    pub at_s: f64,
+    /// The time in seconds until a request succeeded again, or until the end of the phase.
+    pub length_s: f64,
+    /// Whether a request succeeded again before the end of the phase.
+    pub has_ended: bool,
+    /// What the clients noticed: `event` (a planned one, or a failover), `unreachable`, `errors` or `silence`.
+    #[schemars(with = "String")]
+    pub kind: OutageKind,
+    /// The time in seconds until as many requests succeeded per second as before; absent if that did not happen, and after an event,
+    /// which has it in its `recoveries`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub old_rate_s: Option<f64>,
+    /// The time in seconds until the cluster or the Sentinels named a new master; absent if that was not observed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub new_master_s: Option<f64>,
+    /// What became of the requests; absent if not all processes of the run have counted that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub requests: Option<DueRequests>,
 }
 
-/// Adds the outages of another process that ran at the same time.
-pub(super) fn merge(mine: &mut Vec<Outage>, theirs: &[Outage]) {
-    let only_theirs = theirs
-        .iter()
-        .filter(|other| !mine.iter().any(|own| own.overlaps(other)));
-    let only_theirs: Vec<Outage> = only_theirs.cloned().collect();
-    for own in mine.iter_mut() {
-        let same = theirs
-            .iter()
-            .find(|other| other.kind == own.kind && other.overlaps(own));
-        let both = own.requests.zip(same.and_then(|other| other.requests));
-        own.requests = both.map(|(own, other)| own.plus(other));
-    }
-    mine.extend(only_theirs.into_iter().map(|outage| Outage {
-        requests: None,
-        ..outage
-    }));
-    mine.sort_by(|a, b| a.at_s.total_cmp(&b.at_s));
-}
-
-impl PhaseRecord {
-    pub fn outages(&self) -> &[Outage] {
-        self.outages.as_deref().unwrap_or_default()
-    }
-}
-
-impl VariantRecord {
-    pub fn outages_after_events(&self) -> impl Iterator<Item = &Outage> {
-        let phases = self
-            .repetitions
-            .iter()
-            .flat_map(|repetition| &repetition.phases);
-        let outages = phases.flat_map(PhaseRecord::outages);
-        outages.filter(|outage| outage.kind == OutageKind::Event)
-    }
-
-    /// Returns the requests that were due between the events and the recovery, in all phases and repetitions.
-    pub fn due_after_events(&self) -> Option<DueRequests> {
-        let counts = self.outages_after_events().map(|outage| outage.requests);
-        counts
-            .collect::<Option<Vec<_>>>()?
-            .into_iter()
-            .reduce(DueRequests::plus)
-    }
-}
-
-impl Recording {
-    /// Returns the outages of a variant that no event explains, each with the name of its phase.
-    pub fn unplanned_outages<'a>(&self, variant: &'a VariantRecord) -> Vec<(&'a str, &'a Outage)> {
-        // Requests that cachebench holds back get no reply either.
-        let may_be_own = self.has_warning(Kind::HeldBack);
-        let is_unplanned = |outage: &&Outage| match outage.kind {
-            OutageKind::Event => false,
-            OutageKind::Silence => !may_be_own,
-            OutageKind::Unreachable | OutageKind::Errors => true,
-        };
-        let phases = variant
-            .repetitions
-            .iter()
-            .flat_map(|repetition| &repetition.phases);
-        let outages = phases.flat_map(|phase| {
-            let own = phase.outages().iter().filter(is_unplanned);
-            own.map(|outage| (phase.name.as_str(), outage))
-        });
-        outages.collect()
-    }
-
-    /// Warns of the longest outage in each phase in which the metric `recovery` can judge it.
-    pub(super) fn outage_warnings(&self) -> Vec<Warning> {
-        let mut warnings = Vec::new();
-        for variant in &self.variants {
-            let plan = self.plan.of_label(&variant.label);
-            let outages = self.unplanned_outages(variant);
-            for (index, phase) in plan.phases.iter().enumerate() {
-                let name = phase.name.as_str();
-                let own = outages.iter().filter(|(place, _)| *place == name);
-                let longest = own.max_by(|a, b| a.1.length_s.total_cmp(&b.1.length_s));
-                let Some((_, longest)) = longest.filter(|_| plan.can_judge_recovery_in(index))
-                else {
-                    continue;
-                };
-                let text = format!(
-                    "the server {} the phase. Requests that waited for it count as slow and not as errors, so judge outages with an \
-                     objective such as `{name}.recovery < 5s`",
-                    longest.told()
-                );
-                let warning = Warning::new(Kind::Outage, text).at(&variant.label, Some(name));
-                warnings.push(warning.spoiling(&[FigureKind::Errors]));
-            }
-        }
-        warnings
-    }
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum OutageKind {
+    Event,
+    /// Connections were refused or lost, or timed out.
+    Unreachable,
+    /// All replies were errors such as LOADING, or those of a proxy.
+    Errors,
+    /// Connections stayed open, but had no reply.
+    #[serde(other)]
+    Silence,
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn outage(at_s: f64, failed: u64) -> Outage {
-        Outage {
+    fn outages(all: &[(f64, f64, u64)]) -> Outages {
+        let outage = |&(at_s, length_s, failed): &(f64, f64, u64)| ShardOutage {
             at_s,
-            length_s: 1.0,
+            length_s,
             has_ended: true,
-            kind: OutageKind::Unreachable,
-            old_rate_s: None,
-            new_master_s: None,
-            requests: Some(DueRequests {
-                failed,
-                ..DueRequests::default()
-            }),
+            requests: [(
+                "mix".to_owned(),
+                DueRequests {
+                    failed,
+                    ..DueRequests::default()
+                },
+            )]
+            .into(),
+            ..ShardOutage::default()
+        };
+        Outages {
+            list: all.iter().map(outage).collect(),
+            ..Outages::default()
         }
     }
 
     #[test]
     fn requests_are_added_only_for_an_outage_that_all_processes_have_seen() {
-        let mut mine = vec![outage(1.0, 5), outage(7.0, 1)];
-        merge(&mut mine, &[outage(1.1, 6), outage(4.0, 1)]);
-        let failed = |outage: &Outage| (outage.at_s, outage.requests.map(|due| due.failed));
-        let merged: Vec<_> = mine.iter().map(failed).collect();
-        assert_eq!(merged, [(1.0, Some(11)), (4.0, None), (7.0, None)]);
+        let mut mine = outages(&[(1.0, 1.0, 5), (7.0, 1.0, 1)]);
+        mine.join(&outages(&[(1.1, 1.5, 6), (4.0, 1.0, 1)]));
+        let told = |episode: Episode<'_>| {
+            (
+                episode.times_s(),
+                episode.requests(|_| true).map(|due| due.failed),
+            )
+        };
+        let joined: Vec<_> = mine.episodes().map(told).collect();
+        assert_eq!(
+            joined,
+            [(1.0..2.5, Some(11)), (4.0..5.0, None), (7.0..8.0, None)]
+        );
+    }
+
+    #[test]
+    fn outages_that_overlap_are_one_episode() {
+        let all = outages(&[(2.0, 3.0, 0), (3.0, 0.5, 0), (4.0, 2.0, 0), (8.0, 2.0, 0)]);
+        assert_eq!(
+            all.episodes().map(Episode::times_s).collect::<Vec<_>>(),
+            [2.0..6.0, 8.0..10.0]
+        );
     }
 }

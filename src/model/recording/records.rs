@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::application::ApplicationRecord;
 use super::cache_timeline::CacheTimeline;
 use super::counts::{Bytes, Lag, Portion, Quota, Refills, Transactions};
-use super::outages::Outage;
+use super::outages::{Outage, Outages};
 use super::peaks::{Lengths, Peak};
 use super::search::SearchRecord;
 use super::stalls::Stalls;
@@ -182,28 +182,6 @@ impl VariantRecord {
             misses: sum.misses.saturating_add(phase.misses),
         })
     }
-
-    /// Returns why there is no time for the recovery in the phase with the name `phase`.
-    #[must_use]
-    pub fn why_no_recovery(&self, phase: &str) -> &'static str {
-        let is_any = |has: fn(&Repetition, &PhaseRecord) -> bool| {
-            self.repetitions.iter().any(|repetition| {
-                let mut phases = repetition.phases.iter().filter(|one| one.name == phase);
-                phases.any(|phase| has(repetition, phase))
-            })
-        };
-        if is_any(|repetition, phase| repetition.events.is_empty() && !phase.outages().is_empty()) {
-            "the server did not recover before the end of the phase"
-        } else if is_any(|repetition, phase| repetition.recovery_in(phase).is_some()) {
-            "the cluster did not recover before the end of the phase"
-        } else if is_any(|repetition, phase| repetition.events_in(phase).next().is_some()) {
-            "the phase sent no requests to a master that an event stopped; use more keys"
-        } else if is_any(|_, phase| phase.blocked > 0) {
-            "a blocking command without a timeout cannot show that the server hangs; give it a timeout"
-        } else {
-            "no event happened during the phase"
-        }
-    }
 }
 
 /// The results of one repetition of a variant.
@@ -224,6 +202,12 @@ pub struct Repetition {
     /// Events in a cluster, such as failovers, in time order.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub events: Vec<EventRecord>,
+    /// The times in which clients were not served; absent in a simulation, and in the recordings of earlier releases.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub outages: Option<Outages>,
+    /// How often masters had to send all their data to a replica; absent if the server does not report that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub full_resyncs: Option<u64>,
     /// The distribution of requests over nodes and hash slots; absent without a cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cluster: Option<ClusterLoad>,
@@ -323,56 +307,6 @@ impl Repetition {
         })
     }
 
-    /// Returns the longest recovery from the events or outages during `phase`: 0 if nothing interrupted the requests. `None` if there were
-    /// no events and outages were not looked for, if an event stopped a master to which the phase sent no requests, and for published messages, which belong to no hash slot and therefore
-    /// to no master.
-    #[must_use]
-    pub fn recovery_in(&self, phase: &PhaseRecord) -> Option<LongestRecovery> {
-        let events: Vec<&EventRecord> = self.events_in(phase).collect();
-        let is_unnoticed = |event: &&EventRecord| self.is_unnoticed(event, phase);
-        if events.is_empty() {
-            let outages = phase.outages.as_ref()?;
-            let longest = |time: fn(&Outage) -> Option<f64>| {
-                let mut times = outages.iter().map(time);
-                times.try_fold(0.0, |longest, time| Some(time?.max(longest)))
-            };
-            return Some(LongestRecovery {
-                first_success_s: longest(|outage| outage.has_ended.then_some(outage.length_s)),
-                old_rate_s: longest(|outage| outage.old_rate_s),
-            });
-        }
-        if events.iter().any(is_unnoticed) {
-            return None;
-        }
-        let recoveries = events.iter().flat_map(|event| &event.recoveries);
-        let recoveries: Vec<&RecoveryRecord> = recoveries.collect();
-        if recoveries.is_empty() && phase.fan_out.is_some() {
-            return None;
-        }
-        let longest = |time: fn(&RecoveryRecord) -> Option<f64>| {
-            let times: Option<Vec<f64>> = recoveries.iter().map(|one| time(one)).collect();
-            times.map(|times| times.into_iter().fold(0.0, f64::max))
-        };
-        Some(LongestRecovery {
-            first_success_s: longest(|one| one.first_success_s),
-            old_rate_s: longest(|one| one.old_rate_s),
-        })
-    }
-
-    /// Whether `event` stopped a master to which `phase` sent no requests, so that nobody knows when its keys were served again.
-    fn is_unnoticed(&self, event: &EventRecord, phase: &PhaseRecord) -> bool {
-        let (from_s, until_s) = (phase.started_s, phase.started_s + phase.elapsed_s);
-        let has_silent_master = |load: &ClusterLoad| {
-            let mut nodes = load.nodes.iter().enumerate();
-            nodes.any(|(node, name)| {
-                event.stopped.contains(name)
-                    && load.is_master(node, event.at_s)
-                    && !load.has_requests(node, from_s, until_s)
-            })
-        };
-        event.recoveries.is_empty() && self.cluster.as_ref().is_some_and(has_silent_master)
-    }
-
     /// Returns the events that started during `phase`.
     pub fn events_in(&self, phase: &PhaseRecord) -> impl Iterator<Item = &EventRecord> {
         let times = phase.started_s..=phase.started_s + phase.elapsed_s;
@@ -442,7 +376,7 @@ impl EventRecord {
 /// How long it took after an event until the requests for the keys of one master succeeded again.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct RecoveryRecord {
-    /// The name of the node that served the keys at the start of the phase, such as `master 1`.
+    /// The name of the node that served the keys before, such as `master 1`.
     pub node: String,
     /// Time from the event to the first successful request in seconds; absent if there was none until the end of the phase.
     pub first_success_s: Option<f64>,
@@ -852,7 +786,7 @@ pub struct ClusterLoad {
 
 impl ClusterLoad {
     /// Whether the node with the index `node` served any hash slots at the time `at_s`.
-    fn is_master(&self, node: usize, at_s: f64) -> bool {
+    pub(super) fn is_master(&self, node: usize, at_s: f64) -> bool {
         let mut is_own = vec![false; usize::from(u16::MAX) + 1];
         for slots in self.owners.iter().filter(|slots| slots.at_s <= at_s) {
             let range = usize::from(slots.first)..=usize::from(slots.last);
@@ -864,7 +798,7 @@ impl ClusterLoad {
     }
 
     /// Whether the node with the index `node` got any requests between the times `from_s` and `until_s`.
-    fn has_requests(&self, node: usize, from_s: f64, until_s: f64) -> bool {
+    pub(super) fn has_requests(&self, node: usize, from_s: f64, until_s: f64) -> bool {
         let slices = self.slices.iter();
         let mut slices =
             slices.filter(|slice| slice.at_s < until_s && slice.at_s + slice.length_s > from_s);

@@ -259,6 +259,11 @@ impl fmt::Display for Warning {
     }
 }
 
+impl Warning {
+    /// The subject of the [`Kind::Incident`] that an outage brings with it.
+    pub const RESTART: &str = "the server was restarted or replaced during the run";
+}
+
 impl Recording {
     pub fn warn(&mut self, texts: impl IntoIterator<Item = String>) {
         self.warnings.extend(texts.into_iter().map(Warning::from));

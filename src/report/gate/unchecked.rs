@@ -3,7 +3,7 @@
 use super::{Check, Kind, Passage};
 use cachebench_model::OperationExt as _;
 use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, Topic};
-use cachebench_model::plan::{Effect, Operation};
+use cachebench_model::plan::{Effect, Operation, Plan};
 use cachebench_model::recording::records::{Outcome, Recording, Repetition};
 use cachebench_model::recording::warning::{self, Warning};
 use cachebench_support::words::counted;
@@ -70,6 +70,11 @@ fn voided(warning: &Warning, recording: &Recording) -> Option<String> {
             (!is_allowed).then_some("left_out")?
         }
         Of::Outage => (!has_recovery_limit(warning, recording)).then_some("outage")?,
+        // An objective for the recovery announces that the server may be restarted or replaced.
+        Of::CountersReset if limits_recovery(plan, |_| true) => return None,
+        Of::Incident if warning.subject == Warning::RESTART && limits_recovery(plan, |_| true) => {
+            return None;
+        }
         // The restarts of a workload reset them too.
         Of::CountersReset => repetitions(recording)
             .all(|one| one.events.is_empty())
@@ -119,16 +124,19 @@ fn has_recovery_limit(outage: &Warning, recording: &Recording) -> bool {
         .places
         .iter()
         .filter_map(|place| place.phase.as_ref());
-    phases.all(|phase| {
-        let mut named = plan
-            .expect
-            .iter()
-            .flat_map(|expectation| expectation.metrics());
-        named.any(|metric| {
-            let place = metric.phase().and_then(|index| plan.phases.get(index));
-            metric.definition().topic == Topic::Recovery
-                && place.is_some_and(|place| place.name == *phase)
-        })
+    phases.all(|phase| limits_recovery(plan, |name| name == phase))
+}
+
+/// Whether an objective is about the recovery in a phase whose name is `wanted`.
+fn limits_recovery(plan: &Plan, wanted: impl Fn(&str) -> bool) -> bool {
+    let mut named = plan
+        .expect
+        .iter()
+        .flat_map(|expectation| expectation.metrics());
+    named.any(|metric| {
+        let phase = metric.phase().and_then(|index| plan.phases.get(index));
+        metric.definition().topic == Topic::Recovery
+            && phase.is_some_and(|phase| wanted(&phase.name))
     })
 }
 

@@ -235,13 +235,13 @@ fn outage(run: &Run<'_>, index: usize, draft: &mut Draft) -> Option<String> {
     let slow_s = |repetition: &Repetition| {
         let phase = repetition.phases.get(index)?;
         let from_s = phase.started_s + first.at.as_secs_f64();
-        let after = repetition
-            .timeline
+        let end_s = phase.times_s().end;
+        let outages = repetition.application_outages(objective_s);
+        let afterwards_s = outages
+            .list
             .iter()
-            .filter(|one| one.phase == index && one.at_s + one.length_s > from_s);
-        let slow = after.filter(|one| one.p99_s > objective_s || one.errors > 0);
-        (phase.started_s + phase.elapsed_s > from_s)
-            .then(|| slow.map(|one| one.length_s).sum::<f64>())
+            .map(|outage| (outage.end_s().min(end_s) - outage.at_s.max(from_s)).max(0.0));
+        (end_s > from_s).then(|| afterwards_s.sum::<f64>())
     };
     let entry = |variant: &Variant<'_>| {
         let times: Vec<f64> = variant

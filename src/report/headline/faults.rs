@@ -22,12 +22,39 @@ pub(crate) const EVICTED_OTHERS: &str = "The server evicted keys during the run,
 /// With more failed requests than this share, they are the result of a run.
 const MOSTLY_FAILED: f64 = 0.5;
 
+fn full_resyncs(run: &Run<'_>, draft: &mut Draft) {
+    let subject = Subject::of_run(run.plan, RunMeasure::FullResyncs);
+    let counts = run
+        .variants
+        .iter()
+        .filter_map(|variant| Some((variant.label, variant.value(subject.selector)?)));
+    let Some((label, most)) = counts
+        .max_by(|a, b| a.1.total_cmp(&b.1))
+        .filter(|(_, most)| *most > 0.0)
+    else {
+        return;
+    };
+    draft.cite(run, &subject);
+    let advice = if outage::has_happened(run) {
+        ""
+    } else {
+        " Unless one was started meanwhile, they cannot keep up with the writes; check `client-output-buffer-limit` and `repl-backlog-size`."
+    };
+    draft.say(format!(
+        "Replicas needed {}{}{}.{advice}",
+        counted(most, "full resync"),
+        run.with(&[label]),
+        run.each()
+    ));
+}
+
 pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
     let has_result = !draft.is_empty();
     lost_writes::tell(run, draft);
     corruption(run, draft);
     deliveries(run, draft);
-    outage::tell_unplanned(run, draft);
+    outage::tell_unexplained(run, draft);
+    full_resyncs(run, draft);
     failures(run, draft);
     draft.say(events(run));
     dropped_replies(run, draft);

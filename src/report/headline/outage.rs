@@ -11,9 +11,9 @@ use cachebench_model::ClusterLoadExt as _;
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure};
 use cachebench_model::plan::{ClusterAction, ClusterNode, Phase};
 use cachebench_model::recording::metric::Scope;
-use cachebench_model::recording::outages::OutageKind;
-use cachebench_model::recording::records::{EventRecord, RecoveryRecord};
-use cachebench_model::stats::format;
+use cachebench_model::recording::outages::{ShardOutage, Symptom};
+use cachebench_model::recording::records::{EventRecord, Repetition};
+use cachebench_model::stats::{Summary, format};
 
 /// A smaller fall of the hit ratio is no effect of an event.
 const FALL_MIN: f64 = 0.01;
@@ -71,19 +71,55 @@ fn longest<'a>(run: &Run<'a>, measure: PhaseMeasure) -> Vec<Entry<'a>> {
     entries
 }
 
-fn time_s(recovery: &RecoveryRecord) -> f64 {
-    recovery.first_success_s.unwrap_or(f64::INFINITY)
+/// An event with the outages that it explains, of which there is at least one.
+struct Cause<'a> {
+    event: &'a EventRecord,
+    outages: Vec<ShardOutage>,
 }
 
-/// The time from `event` until the keys of all masters were served again.
-fn worst(event: &EventRecord) -> f64 {
-    event.recoveries.iter().map(time_s).fold(0.0, f64::max)
+impl Cause<'_> {
+    fn longest_s(&self) -> f64 {
+        self.outages
+            .iter()
+            .map(ShardOutage::recovery_s)
+            .fold(0.0, f64::max)
+    }
 }
 
-/// Returns the event with the longest interruption. One that lasts until the end belongs to the first event, not to later ones.
-fn longest_cause<'a>(events: impl Iterator<Item = &'a EventRecord>) -> Option<&'a EventRecord> {
-    let causes = events.filter(|event| !event.recoveries.is_empty());
-    causes.min_by(|a, b| worst(b).total_cmp(&worst(a)))
+fn causes(repetition: &Repetition) -> impl Iterator<Item = Cause<'_>> {
+    let all = repetition.events.iter().map(|event| Cause {
+        event,
+        outages: repetition.outages_after(event),
+    });
+    all.filter(|cause| !cause.outages.is_empty())
+}
+
+/// Of equally long ones, it returns the first.
+fn longest_cause<'a>(causes: impl Iterator<Item = Cause<'a>>) -> Option<Cause<'a>> {
+    causes.min_by(|a, b| b.longest_s().total_cmp(&a.longest_s()))
+}
+
+/// Returns for each variant with a `recovery` the mean of its longest outages after events, from low to high.
+fn after_events<'a>(run: &Run<'a>) -> Vec<Entry<'a>> {
+    let mut entries = longest(run, PhaseMeasure::Recovery);
+    for entry in &mut entries {
+        let repetitions = entry.variant.record.repetitions.iter();
+        let times_s: Vec<f64> = repetitions
+            .map(|repetition| {
+                causes(repetition)
+                    .map(|cause| cause.longest_s())
+                    .fold(0.0, f64::max)
+            })
+            .collect();
+        let has_ended = times_s.iter().all(|time_s| time_s.is_finite());
+        entry.value = if has_ended {
+            Summary::of(&times_s).map_or(0.0, |summary| summary.mean)
+        } else {
+            f64::INFINITY
+        };
+    }
+    entries.sort_by(|a, b| a.value.total_cmp(&b.value));
+    entries
 }
 
 /// Explains the loss of keys in spite of replicas: a master that was restarted kept its slots.
@@ -109,7 +145,7 @@ pub(super) fn empty_master(run: &Run<'_>) -> Option<String> {
         let index = load.nodes.iter().position(|one| *one == name)?;
         let own = load.owners.iter().find(|slots| slots.node == index)?;
         let mut owners = load.owners.iter().filter(|slots| (slots.first..=slots.last).contains(&own.first));
-        let is_served = restart.recoveries.iter().all(|one| one.first_success_s.is_some());
+        let is_served = repetition.outages().list.iter().all(|outage| outage.has_ended || outage.end_s() < restart.at_s);
         (owners.all(|slots| slots.node == index) && is_served)
             .then(|| format!("After its restart, {name} came back empty and {kept}, because no replica had taken over yet."))
     })
@@ -196,7 +232,12 @@ pub(super) fn new_master(run: &Run<'_>, draft: &mut Draft) -> Option<String> {
     let entry = |variant: &Variant<'_>| {
         let planned = run.plan.variants.get(variant.index)?;
         (!run.plan.client_of(planned).is_plain()).then_some(())?;
-        let outages = variant.record.outages_after_events();
+        let outages = variant
+            .record
+            .repetitions
+            .iter()
+            .flat_map(causes)
+            .flat_map(|cause| cause.outages);
         let replaced = outages.filter_map(|outage| Some((outage.new_master_s?, outage.length_s)));
         let later = replaced.filter(|(named_s, length_s)| length_s - named_s > LIBRARY_MIN_S);
         later.map(|(named_s, _)| named_s).reduce(f64::max)
@@ -224,22 +265,26 @@ pub(super) fn new_master(run: &Run<'_>, draft: &mut Draft) -> Option<String> {
 }
 
 /// Begins the answer with the longest outage that no event explains.
-pub(super) fn tell_unplanned(run: &Run<'_>, draft: &mut Draft) {
+pub(super) fn tell_unexplained(run: &Run<'_>, draft: &mut Draft) {
     let outages = run.variants.iter().flat_map(|variant| {
-        let own = run.recording.unplanned_outages(variant.record).into_iter();
-        own.map(move |(phase, outage)| (variant.label, phase, outage))
+        let own = run
+            .recording
+            .unexplained_outages(variant.record)
+            .into_iter();
+        own.map(move |found| (variant.label, found))
     });
     let outages: Vec<_> = outages.collect();
-    let Some((label, phase, longest)) = outages
+    let Some((label, found)) = outages
         .iter()
-        .max_by(|a, b| a.2.length_s.total_cmp(&b.2.length_s))
+        .max_by(|a, b| a.1.outage.length_s.total_cmp(&b.1.outage.length_s))
     else {
         return;
     };
+    let longest = &found.outage;
     let others = match outages.len() {
         1 => String::new(),
         count => {
-            let all_s = outages.iter().map(|(.., outage)| outage.length_s).sum();
+            let all_s = outages.iter().map(|(_, found)| found.outage.length_s).sum();
             format!(
                 ", in the longest of {count} outages that took {} together",
                 format::seconds(all_s)
@@ -250,19 +295,18 @@ pub(super) fn tell_unplanned(run: &Run<'_>, draft: &mut Draft) {
     let place = if is_bench || run.plan.loads().count() == 1 {
         "the load".to_owned()
     } else {
-        format!("phase {}", quoted(phase))
+        format!("phase {}", quoted(&found.phase.name))
     };
     // The first screen of `bench` has the stall in a table instead.
-    if let Some(due) = longest
-        .requests
-        .filter(|_| !is_bench || longest.kind != OutageKind::Silence)
+    if let Some(due) = found.requests
+        && (!is_bench || longest.symptom != Symptom::Silence)
     {
         draft.has_due_requests = true;
         draft.begin_with(format!("{}.", due.told("meanwhile")));
     }
     draft.begin_with(format!(
-        "The server {} {place}{}{others}.",
-        longest.told(),
+        "The {} {place}{}{others}.",
+        longest.told(found.phase.started_s),
         run.with(&[label])
     ));
     let variant = run.is_compared.then_some(*label);
@@ -357,16 +401,16 @@ pub(super) fn tell_change(
 
 /// Says for how long events interrupted the requests; `None` if they did not.
 pub(super) fn interruption(run: &Run<'_>) -> Option<String> {
-    let causes = || {
-        events(run)
-            .into_iter()
-            .filter(|event| !event.recoveries.is_empty())
+    let repetitions = || {
+        run.variants
+            .iter()
+            .flat_map(|variant| &variant.record.repetitions)
     };
-    let cause = longest_cause(causes())?;
-    let entries = longest(run, PhaseMeasure::Recovery);
+    let cause = longest_cause(repetitions().flat_map(causes))?;
+    let entries = after_events(run);
     if run.is_compared && !entries.is_empty() {
-        let repetitions = run.variants.iter().flat_map(|one| &one.record.repetitions);
-        let names = named(repetitions.filter_map(|one| longest_cause(one.events.iter())));
+        let longest = repetitions().filter_map(|repetition| longest_cause(causes(repetition)));
+        let names = named(longest.map(|cause| cause.event));
         let after = match names.as_slice() {
             [only] => only.as_str(),
             _ => "an event",
@@ -374,34 +418,49 @@ pub(super) fn interruption(run: &Run<'_>) -> Option<String> {
         return Some(of_variants(run, &entries, after));
     }
     // While a cluster is down, the keys of the other masters are not served either.
-    let keys = match cause.recoveries.as_slice() {
-        [only] => format!("the keys of {}", only.node),
+    let first = cause.outages.first()?;
+    let keys = match &first.shard {
+        Some(shard)
+            if cause
+                .outages
+                .iter()
+                .all(|outage| outage.shard == first.shard) =>
+        {
+            format!("the keys of {shard}")
+        }
         _ => "all keys".to_owned(),
     };
-    let what = quoted(&cause.what);
-    let longest = match named(causes()).len() {
+    let what = quoted(&cause.event.what);
+    let longest = match named(repetitions().flat_map(causes).map(|cause| cause.event)).len() {
         1 => "",
         _ => ", the longest time after any event",
     };
-    let time = entries.first().map_or(worst(cause), |one| one.value);
-    let repetitions = &run.variants.first()?.record.repetitions;
-    let is_down = |event: &EventRecord| worst(event).is_infinite();
-    let down = repetitions
+    let time = entries
+        .first()
+        .map_or(cause.longest_s(), |entry| entry.value);
+    let own = &run.variants.first()?.record.repetitions;
+    let down = own
         .iter()
-        .filter(|one| one.events.iter().any(is_down))
+        .filter(|repetition| causes(repetition).any(|cause| cause.longest_s().is_infinite()))
         .count();
-    let (mean, some) = match repetitions.len() {
+    let (mean, some) = match own.len() {
         1 => ("", String::new()),
         all => (" on average", format!(" in {down} of {all} repetitions")),
     };
-    Some(match time.is_finite() {
-        true => format!(
+    let delay_s = first.at_s - cause.event.at_s;
+    Some(if time.is_infinite() {
+        format!("After {what}, the phase ended before {keys} were served again{some}.")
+    } else if delay_s > 0.0 {
+        format!(
+            "After {what}, {keys} were served for another {}, and then not for {}{mean}{longest}.",
+            format::seconds(delay_s),
+            format::seconds(time)
+        )
+    } else {
+        format!(
             "After {what}, it took {}{mean} until {keys} were served again{longest}.",
             format::seconds(time)
-        ),
-        false => {
-            format!("After {what}, the phase ended before {keys} were served again{some}.")
-        }
+        )
     })
 }
 
@@ -562,7 +621,7 @@ mod tests {
         phases[0].outages = Some(vec![Outage {
             has_ended: false,
             kind: OutageKind::Silence,
-            ..phases[1].outages()[0].clone()
+            ..phases[1].outages.clone().unwrap().remove(0)
         }]);
         let told = crate::headline::of(&recording).sentences.join(" ");
         assert!(

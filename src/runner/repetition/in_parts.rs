@@ -167,6 +167,7 @@ impl Run<'_> {
     /// Runs the phases of a repetition in a part that is not the first, and hands in what part 1 needs.
     pub(super) fn run_as_part(&mut self, state: &mut RepetitionState) -> Result<(), RunEnd> {
         let result = self.phases(state);
+        self.record_outages(state);
         record_slot_load(state);
         self.hand_in(state)?;
         let Some(parts) = self.parts.as_mut() else {

@@ -56,12 +56,14 @@ pub(crate) fn job<'a>(
         traffic: PhaseTraffic::of(plan, load, index, draws, workers).after(&state.births),
         replay: None,
         library: None,
-        limits: Limits::of(&plan.timeouts),
+        limits: Limits::of(&plan.timeouts_for_outages()),
         origin: state.origin,
         subscribers: state.subscribers,
         virtual_time,
         timed_requests: Default::default(),
         follower: state.following.follower(),
+        outages: state.outages.clone(),
+        run_id: state.run_id.clone(),
     }
 }
 

@@ -12,7 +12,7 @@ use cachebench_loadgen::counters::MeasuredExt as _;
 use crate::events::{of_cluster, with_events};
 use crate::last_second::LastSecond;
 use crate::node_figures::NodeFigures;
-use crate::outages;
+use crate::outages::{self, Sightings};
 use crate::slot_load::SlotLoad;
 use crate::stalls;
 use crate::threads::needs_one_core;
@@ -269,14 +269,11 @@ impl Run<'_> {
             .unwrap_or_default();
         let open = driven.measured.totals().open_lookups;
         record.warm_start = reactions.and_then(|reactions| reactions.warm_start(open));
-        if record.application.is_none() {
-            let new_masters_s = state
-                .slot_load
-                .as_ref()
-                .map_or(&[][..], SlotLoad::new_masters_s);
-            let found =
-                outages::of_phase(&record, &driven, &state.repetition.events, new_masters_s);
-            record.outages = outages::of_server(self.plan, load, found);
+        if !state.outages.gaps().is_empty() {
+            state.due_times.insert(
+                phase.name.clone(),
+                driven.measured.totals().by_due_time.clone(),
+            );
         }
         let intervals = &driven.measured.intervals;
         state.repetition.timeline.extend(to_recording::timeline(
@@ -301,10 +298,57 @@ impl Run<'_> {
         };
         state.taken.push(taken);
         match driven.fault {
+            Some(fault) if self.is_waited_for(&fault, index) => Ok(()),
             Some(fault) => Err(self.fault(state, &format!("phase `{}`", phase.name), &fault)),
             None if driven.interrupted => Err(RunEnd::Interrupted),
             None => redirected.map_err(RunEnd::Failed),
         }
+    }
+
+    /// Whether `fault` is only that the phase `index` has ended during an outage, which the next load goes on waiting for.
+    fn is_waited_for(&self, fault: &LoadError, index: usize) -> bool {
+        let limit = self.plan.timeouts_for_outages().unreachable;
+        let mut later = self
+            .plan
+            .phases
+            .iter()
+            .skip(index + 1)
+            .skip_while(|phase| phase.beside);
+        matches!(fault, LoadError::Unreachable { within, .. } if *within < limit)
+            && later.any(|phase| phase.load().is_some())
+    }
+
+    /// Adds the outages to the recording, even if a phase failed.
+    pub(super) fn record_outages(&self, state: &mut RepetitionState) {
+        let variant = self.plan.variants.get(state.variant);
+        let outages = if let Some(application) = self.plan.application_of(variant) {
+            state
+                .repetition
+                .application_outages(application.objective.as_secs_f64())
+                .into_owned()
+        } else {
+            let control = state.server.cluster_control();
+            let nodes: Vec<String> = state
+                .nodes()
+                .iter()
+                .map(|node| node_name(control.as_ref(), node))
+                .collect();
+            let seen = Sightings {
+                gaps: &state.outages.gaps(),
+                nodes: &nodes,
+                new_masters_s: state
+                    .slot_load
+                    .as_ref()
+                    .map_or(&[], SlotLoad::new_masters_s),
+                due_times: &state.due_times,
+            };
+            outages::record(self.plan, &state.repetition, &seen, self.is_first())
+        };
+        state.repetition.outages = Some(outages);
+        state.repetition.fill_recoveries();
+        state
+            .repetition
+            .fill_phase_outages(self.plan.has_one_address());
     }
 
     pub(super) fn drive(
@@ -343,7 +387,7 @@ impl Run<'_> {
         let events = self.plan.events.iter();
         let events = events.filter(|event| is_first && (index..end).contains(&event.phase));
         if let Some(slot_load) = &mut slot_load {
-            slot_load.begin(events.clone().next().is_some());
+            slot_load.begin();
         }
         let mut progress = |now: &PhaseProgress| {
             if let Some(slot_load) = &mut slot_load {
@@ -360,10 +404,13 @@ impl Run<'_> {
         let (driven, mut done, missed) = with_events(events, state.origin, |started| {
             run_share(&jobs, known, share, self.interrupt, started, &mut progress)
         });
+        state.end_observation();
         let start = others.as_ref().and_then(OtherParts::start);
         if let Some(slot_load) = &mut slot_load {
             let phase = (index, driven.iter().flatten().next());
-            slot_load.end(phase, &mut done, |node| node_name(hand.as_ref(), node));
+            slot_load.end(phase, &state.outages.gaps(), &mut done, |node| {
+                node_name(hand.as_ref(), node)
+            });
         }
         let replayed = jobs
             .iter()

@@ -1,6 +1,6 @@
 //! The server, the counters and the results so far of the repetition that is running.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Instant;
@@ -10,9 +10,14 @@ use crate::observer::ServersNow;
 use crate::slot_load::SlotLoad;
 use cachebench_application::Application;
 use cachebench_loadgen::TraceReplayExt as _;
+use cachebench_loadgen::by_due_time::ByDueTime;
+use cachebench_loadgen::moved_address::RunId;
+use cachebench_loadgen::outages::{Gap, OutageWatch};
 use cachebench_loadgen::replay::{Batching, Databases, TraceReplay};
 use cachebench_loadgen::server_address::Peer;
 use cachebench_loadgen::{KeyHistory, Share, SubscriberShare};
+use cachebench_loadgen::{MapExt as _, silent_servers};
+use cachebench_model::recording::outages::Symptom;
 use cachebench_model::recording::records::Repetition;
 use cachebench_targets::{ClusterControl, RunningTarget};
 use cachebench_traffic::Births;
@@ -57,6 +62,10 @@ pub(crate) struct RepetitionState {
     pub(super) subscribers: Option<SubscriberShare>,
     /// Counts the requests by cluster node and hash slot; `None` without a cluster.
     pub(super) slot_load: Option<SlotLoad>,
+    pub(super) outages: Arc<OutageWatch>,
+    /// When the requests of each phase were due, from the first phase with an outage on.
+    pub(super) due_times: BTreeMap<String, ByDueTime>,
+    pub(super) run_id: RunId,
     /// The events that did not happen, because their phases ended before.
     pub(crate) missed_events: Vec<MissedEvent>,
     /// Whether the recording does not get this repetition, because results of other parts are missing.
@@ -89,6 +98,22 @@ impl RepetitionState {
             requests_by_node: nodes
                 .map(|(node, requests)| (node_name(cluster.as_ref(), &node), requests))
                 .collect(),
+        }
+    }
+
+    /// Notes that no requests are sent until the next phase, and which servers administrative commands should hardly wait for.
+    pub(super) fn end_observation(&self) {
+        self.outages.end_phase();
+        let access = self.server.access();
+        let is_away = |gap: &Gap| {
+            !gap.has_ended && matches!(gap.symptom, Symptom::Silence | Symptom::Unreachable)
+        };
+        match &access.cluster {
+            Some(map) => map.failing_peers().iter().for_each(silent_servers::note),
+            None if self.outages.is_in_gap() && self.outages.gaps().iter().any(is_away) => {
+                silent_servers::note(&access.peer)
+            }
+            None => {}
         }
     }
 

@@ -9,7 +9,6 @@ use super::window::Window;
 use cachebench_loadgen::Access;
 use cachebench_loadgen::server_address::Peer;
 use cachebench_model::plan::Plan;
-use cachebench_model::recording::outages::OutageKind;
 use cachebench_model::recording::records::{Interval, PhaseRecord, Repetition};
 use cachebench_model::recording::stalls::{APART_S, Blame, Cause, Sender, Stall};
 use cachebench_model::server_counters::Counter;
@@ -112,7 +111,7 @@ impl Evidence<'_> {
                 let is_burst = blame.cause == Cause::Flood && blame.sender == Some(Sender::Load);
                 (is_burst && follows_own_stall(stall, phase)).then_some(Cause::Cachebench)
             }
-            _ if self.is_planned(stall, phase) => Some(Cause::Event),
+            _ if self.is_planned(stall) => Some(Cause::Event),
             // An embedded server is a thread of cachebench.
             Ok(Some(blame)) if blame.cause != Cause::Pause && self.plan.target.is_embedded() => {
                 Some(Cause::Cachebench)
@@ -126,14 +125,13 @@ impl Evidence<'_> {
         )
     }
 
-    fn is_planned(&self, stall: &Stall, phase: &PhaseRecord) -> bool {
-        let outages = phase
-            .outages()
+    fn is_planned(&self, stall: &Stall) -> bool {
+        let outages = self.repetition.outages();
+        let explained = outages
+            .list
             .iter()
-            .filter(|outage| outage.kind == OutageKind::Event);
-        let outages_s = outages.map(|outage| {
-            phase.started_s + outage.at_s..phase.started_s + outage.at_s + outage.length_s
-        });
+            .filter(|outage| outage.event_s.is_some());
+        let outages_s = explained.map(|outage| outage.at_s..outage.end_s());
         let events = self.repetition.events.iter();
         let events_s =
             events.map(|event| event.at_s..event.ended_s.unwrap_or(event.at_s) + APART_S);

@@ -13,11 +13,11 @@ const WORKLOAD: &str = "keys: { count: 200 }
 phases: [ mix: { operations: set, rate: 200/s, clients: 2, for: 1h } ]";
 
 /// Starts three masters with a third of the slots each, and a replica for the first two of them.
-fn cluster() -> Option<Vec<Server>> {
+pub(super) fn cluster(node_timeout_ms: u32) -> Option<Vec<Server>> {
     let start = |_| {
         let bus = free_port();
         let node = redis(&format!(
-            "--cluster-enabled yes --cluster-port {bus} --cluster-node-timeout 2000 --repl-diskless-sync-delay 0"
+            "--cluster-enabled yes --cluster-port {bus} --cluster-node-timeout {node_timeout_ms} --repl-diskless-sync-delay 0"
         ))?;
         Some((node, bus))
     };
@@ -82,7 +82,9 @@ fn stop(run: Child, place: &Place) -> (Vec<EventRecord>, String) {
 
 #[test]
 fn a_master_that_somebody_kills_gets_an_event_with_its_recovery() {
-    let Some(mut nodes) = cluster() else { return };
+    let Some(mut nodes) = cluster(2000) else {
+        return;
+    };
     let place = Place::with(WORKLOAD);
     let mut run = place
         .run()
@@ -114,7 +116,7 @@ fn a_master_that_somebody_kills_gets_an_event_with_its_recovery() {
 
 #[test]
 fn an_operators_failover_is_told_from_the_workloads_and_from_a_resharding() {
-    let Some(nodes) = cluster() else { return };
+    let Some(nodes) = cluster(2000) else { return };
     let place = Place::with(&format!(
         "{WORKLOAD}
 target: {{ endpoint: {{ url: \"{}\", cluster: true, allow: [cluster] }} }}
@@ -145,7 +147,9 @@ events: [ {{ phase: mix, at: 300ms, failover: replica 1 }} ]",
 
 #[test]
 fn a_frozen_master_is_left_before_any_request_times_out() {
-    let Some(mut nodes) = cluster() else { return };
+    let Some(mut nodes) = cluster(2000) else {
+        return;
+    };
     let place = Place::with(&format!("{WORKLOAD}\ntimeouts: {{ request: 1h }}"));
     let mut run = place
         .run()

@@ -2,6 +2,8 @@
 
 mod cluster_failovers;
 mod config_files;
+mod outage_table;
+mod outage_targets;
 mod sentinel;
 mod sharding;
 

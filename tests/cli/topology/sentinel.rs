@@ -67,9 +67,13 @@ impl Sentinel {
         }
     }
 
+    pub(super) fn url(&self) -> String {
+        format!("redis://:watch@127.0.0.1:{}", self.port)
+    }
+
     /// Sends SENTINEL FAILOVER until the Sentinel accepts it.
     pub(super) fn fail_over(&self) {
-        let client = redis::Client::open(format!("redis://:watch@127.0.0.1:{}", self.port));
+        let client = redis::Client::open(self.url());
         let mut connection = client.unwrap().get_connection().unwrap();
         wait_until("the failover begins", || {
             let mut command = redis::cmd("SENTINEL");

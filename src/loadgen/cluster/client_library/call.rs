@@ -1,5 +1,6 @@
 //! One call of a client library: a request that is sent until it gets a reply or the library gives it up.
 
+use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,7 +13,10 @@ use super::super::split_by_slot::{Joined, Parts};
 use super::super::successes::Need;
 use super::{FOREVER, Failure, Library};
 use crate::MapExt as _;
+use crate::outages::{Demand, KeyAccess, OutageWatch, TROUBLE_MIN_NS};
+use crate::refusals::symptom_of;
 use cachebench_model::plan::{LostReplies, ReadFrom, Resend};
+use cachebench_model::recording::outages::Symptom;
 
 /// Errors of a cluster that has not recovered yet. A library may wait and send the request again.
 const TEMPORARY: [&[u8]; 4] = [b"-CLUSTERDOWN", b"-TRYAGAIN", b"-LOADING", b"-MASTERDOWN"];
@@ -82,7 +86,16 @@ impl<'a> Call<'a> {
         }
     }
 
-    async fn run(mut self) -> Vec<u8> {
+    async fn run(self) -> Vec<u8> {
+        let waiting = report_silence(&self.library.outages, self.demand());
+        tokio::select! {
+            biased;
+            reply = self.attempts() => reply,
+            never = waiting => match never {},
+        }
+    }
+
+    async fn attempts(mut self) -> Vec<u8> {
         let settings = &self.library.settings;
         if let Some(need) = self.need() {
             self.library.counters.successes().want(need);
@@ -105,6 +118,7 @@ impl<'a> Call<'a> {
                     if let Some(need) = self.need() {
                         self.library.counters.successes().count(need, false);
                     }
+                    self.report(Some(Symptom::Unreachable));
                     self.library.plan_refresh(self.node);
                     let delay = self.library.backoff(self.failures);
                     match (failure, settings.resend) {
@@ -185,8 +199,35 @@ impl<'a> Call<'a> {
         })
     }
 
+    fn demand(&self) -> Option<Demand> {
+        let Need {
+            slot,
+            may_use_replica,
+        } = self.need()?;
+        Some(Demand {
+            master: self.library.counters.owner(slot),
+            slot,
+            access: KeyAccess::of(self.request.reads, may_use_replica),
+        })
+    }
+
+    /// Tells the watch for outages that an attempt has failed with this `symptom`, or has succeeded.
+    fn report(&self, symptom: Option<Symptom>) {
+        let Some(demand) = self.demand() else { return };
+        let outages = &self.library.outages;
+        let [began_ns, now_ns] =
+            [self.began, Instant::now()].map(|moment| outages.time_ns(moment.into_std()));
+        match symptom {
+            Some(symptom) => outages.note_trouble(demand, symptom, began_ns..now_ns),
+            None => outages.note_success(demand, now_ns),
+        }
+    }
+
     /// Counts a reply as a success or a failure, unless it is a redirection.
     fn note_reply(&self, reply: &[u8]) {
+        if !is_redirection(reply) {
+            self.report(symptom_of(reply, 1));
+        }
         if let Some(need) = self.need().filter(|_| !is_redirection(reply)) {
             self.library
                 .counters
@@ -240,6 +281,22 @@ impl<'a> Call<'a> {
             library.refresh_before_next_attempt(self.node);
         }
         Answer::Temporary(reply, delay + library.backoff(self.failures))
+    }
+}
+
+/// Tells `outages` again and again that a request is still waiting.
+async fn report_silence(outages: &OutageWatch, demand: Option<Demand>) -> Infallible {
+    let now_ns = || outages.time_ns(Instant::now().into_std());
+    let mut since_ns = now_ns();
+    loop {
+        let before_ns = now_ns();
+        sleep(Duration::from_nanos(TROUBLE_MIN_NS)).await;
+        if now_ns() > before_ns + 2 * TROUBLE_MIN_NS {
+            // The worker did not run, which is no silence of the server.
+            since_ns = now_ns();
+        } else if let Some(demand) = demand {
+            outages.note_trouble(demand, Symptom::Silence, since_ns..now_ns());
+        }
     }
 }
 

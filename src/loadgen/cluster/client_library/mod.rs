@@ -26,6 +26,7 @@ use super::topology;
 use super::topology::Shard;
 use crate::MapExt as _;
 use crate::connect::open_connection;
+use crate::outages::OutageWatch;
 use crate::resp::value::Value;
 use crate::server_address::{Access, Peer};
 use cachebench_model::plan::{ClientLibrary, LostReplies, ReadFrom, Resubscriptions};
@@ -50,6 +51,7 @@ pub struct Library {
     topology: Arc<Map>,
     /// The slot map of the run, which counts requests by node and slot. Other clients may use it too.
     counters: Arc<Map>,
+    outages: Arc<OutageWatch>,
     /// Open connections without a request, by the index of their node. They belong to one worker.
     idle: Mutex<BTreeMap<usize, Vec<NodeConnection>>>,
     refresh: Arc<Mutex<Refresh>>,
@@ -118,12 +120,20 @@ impl Library {
             access,
             topology: Arc::new(topology),
             counters,
+            outages: Arc::default(),
             idle: Mutex::default(),
             refresh: Arc::default(),
             turn: Arc::default(),
             seed,
             random_numbers: Arc::default(),
         })
+    }
+
+    pub(crate) fn reporting_to(self, outages: &Arc<OutageWatch>) -> Self {
+        Self {
+            outages: Arc::clone(outages),
+            ..self
+        }
     }
 
     /// Returns the same library with connections of its own, for one worker. Connections end with the runtime of the worker that has opened
@@ -136,6 +146,7 @@ impl Library {
             access: self.access.clone(),
             topology: Arc::clone(&self.topology),
             counters: Arc::clone(&self.counters),
+            outages: Arc::clone(&self.outages),
             idle: Mutex::default(),
             refresh: Arc::clone(&self.refresh),
             turn: Arc::clone(&self.turn),

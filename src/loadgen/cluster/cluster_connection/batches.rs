@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::task::Waker;
 use std::time::Instant;
 
-use super::ClusterConnection;
+use super::{ClusterConnection, Outcome};
 use crate::cluster::node_connection::{Before, Id, TimedReplies};
 use crate::cluster::router::Destination;
 
@@ -69,23 +69,28 @@ impl ClusterConnection {
         };
         self.unread.buffer().extend_from_slice(run.bytes);
         let (replies, during) = (run.replies, run.during);
-        self.time_replies(node, during, replies as u64);
+        if self.time_replies(node, during, replies as u64)
+            && let Some(first) = self.pending.front()
+        {
+            self.report(first, Outcome::Success);
+        }
         self.map.set_failing(node, false);
         self.watch.passed_over = 0;
-        if self.answered_by.is_some() || self.map.successes().is_active() {
-            (0..replies).for_each(|_| self.remove_oldest(false));
+        if self.answered_by.is_some() || self.reports_all() || self.map.successes().is_active() {
+            (0..replies).for_each(|_| self.remove_oldest(Outcome::Success));
         } else {
             self.forget_oldest(replies);
         }
         true
     }
 
+    /// Returns whether these are the first replies with this wait.
     #[inline]
-    pub(super) fn time_replies(&mut self, node: usize, during: Range<Instant>, count: u64) {
+    pub(super) fn time_replies(&mut self, node: usize, during: Range<Instant>, count: u64) -> bool {
         let mut recent = self.timed_replies.iter_mut().rev().take(RECENT_ENTRIES);
         if let Some(same) = recent.find(|one| one.node == node && one.during == during) {
             same.count += count;
-            return;
+            return false;
         }
         if let Some(connection) = self.connections.get_mut(node) {
             connection.note_time(during.start);
@@ -97,6 +102,7 @@ impl ClusterConnection {
                 count,
             });
         }
+        true
     }
 
     #[inline]

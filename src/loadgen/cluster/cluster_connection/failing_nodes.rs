@@ -6,6 +6,7 @@
 use std::future::poll_fn;
 use std::io;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
@@ -15,6 +16,7 @@ use super::ClusterConnection;
 use crate::cluster::node_connection::{Before, Event, LOST, NodeConnection, UNREACHABLE};
 use crate::cluster::router::Router;
 use crate::error::LoadError;
+use crate::outages::OutageWatch;
 
 /// A node is silent if it owes a reply for this many times as long as its quickest reply has taken, but at least for [`SILENT`] or
 /// [`FAILING`].
@@ -77,8 +79,9 @@ impl Watch {
 
 impl ClusterConnection {
     /// From now on, the connection notices silent nodes.
-    pub(crate) fn serve(&mut self, client: Client) {
+    pub(crate) fn serve(&mut self, client: Client, outages: &Arc<OutageWatch>) {
         self.watch.client = Some(client);
+        self.outages = Some(Arc::clone(outages));
     }
 
     /// Waits until all nodes are connected, or until only failing ones are missing. Returns the first error.
@@ -326,7 +329,7 @@ impl ClusterConnection {
         }
         if is_hanging && !has_slots && !self.readers.iter().flatten().any(|reader| *reader == node)
         {
-            self.close(node, LOST);
+            self.leave_replaced(node);
         }
     }
 }

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use super::{ClusterConnection, ForwardedRequest, is_error, return_reply};
+use super::{ClusterConnection, ForwardedRequest, Outcome, return_reply};
 use crate::cluster::node_connection::{Id, TIMEOUT};
 use crate::cluster::router::Router;
 use crate::cluster::split_by_server::ValueOrder;
@@ -110,7 +110,7 @@ impl ClusterConnection {
             let reply = self.early_replies.remove(&id)?;
             self.aside.bytes -= request.length + OVERHEAD_BYTES;
             return_reply(&reply, request.part, &mut group.joined, &mut replies);
-            self.count_reply(&request, is_error(&reply));
+            self.count_reply(&request, Outcome::of(&reply, request.commands));
         }
         self.map.successes().end_batch(&mut self.successes);
         Some((first, replies))

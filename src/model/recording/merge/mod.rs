@@ -44,11 +44,13 @@ pub fn add_repetition(
 ) -> Result<(), Damaged> {
     #[rustfmt::skip]
     let Repetition {
-        phases, cluster: their_cluster, timeline: _,
+        phases, cluster: their_cluster, timeline: _, outages: _,
         // The first part of a run has these for all. For separate runs, `add_recording` decides.
         started_s: _, maxmemory_bytes: _, capacity_keys: _, events: _, samples: _, survival: _, fates: _, read_back: _, journal: _,
-        has_shared_rss: _,
+        has_shared_rss: _, full_resyncs: _,
     } = other;
+    let mut outages = whole.outages().into_owned();
+    outages.join(&other.outages());
     let began =
         [&*whole, other].map(|one| one.phases.iter().map(|phase| phase.started_s).collect());
     let hottest = cluster::hottest(plan, whole, other);
@@ -68,6 +70,8 @@ pub fn add_repetition(
         }
     }
     whole.timeline = timeline::merged(whole, other, &began);
+    whole.outages = Some(outages);
+    whole.fill_phase_outages(plan.has_one_address());
     if let Some(mine) = &mut whole.cluster {
         if let Some(theirs) = their_cluster {
             cluster::add(mine, theirs)?;
@@ -177,9 +181,6 @@ fn add_details(mine: &mut PhaseRecord, theirs: &PhaseRecord) {
         (mine.unspecific_error.take()).or_else(|| theirs.unspecific_error.clone());
     add(&mut mine.blocked, theirs.blocked);
     mine.cpu_quota = mine.cpu_quota.or(theirs.cpu_quota);
-    if mine.outages.is_some() || theirs.outages.is_some() {
-        super::outages::merge(mine.outages.get_or_insert_default(), theirs.outages());
-    }
     mine.peak_misses = Peak::of_sum([&mine.peak_misses, &theirs.peak_misses]);
     mine.peak_errors = Peak::of_sum([&mine.peak_errors, &theirs.peak_errors]);
     // Like the other results of an application, see `leave_out`.

@@ -36,6 +36,14 @@ pub(super) fn aligned(whole: &Repetition, mut other: Repetition) -> Repetition {
         event.at_s += by_s;
         event.ended_s = event.ended_s.map(|ended_s| ended_s + by_s);
     }
+    for outage in other
+        .outages
+        .iter_mut()
+        .flat_map(|outages| &mut outages.list)
+    {
+        outage.at_s += at(outage.at_s);
+        outage.event_s = outage.event_s.map(|event_s| event_s + at(event_s));
+    }
     let slices = other.cluster.iter_mut().flat_map(|load| &mut load.slices);
     for slice in slices {
         slice.at_s += at(slice.at_s);

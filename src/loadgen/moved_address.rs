@@ -1,0 +1,102 @@
+//! Tries fresh connections while a single server is silent. If its machine has died, no connection is closed, although the address may
+//! already lead to its successor.
+
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
+
+use super::connect::open_unguarded;
+use super::info_fields::InfoFields;
+use super::resp::value::{FromReply as _, Value};
+use super::server_address::Access;
+
+/// The time between two fresh connections. It is the most that cachebench adds to such an outage.
+pub(crate) const PROBE_INTERVAL: Duration = Duration::from_millis(100);
+/// A reply that is longer is not that to INFO.
+const REPLY_BYTES_MAX: usize = 1 << 20;
+
+/// The `run_id` of the server that the address has led to last; empty if it tells none.
+pub type RunId = Arc<Mutex<String>>;
+
+/// The server to which the connections of a worker lead.
+pub(crate) struct KnownServer {
+    access: Access,
+    run_id: String,
+    for_later_phases: RunId,
+}
+
+impl KnownServer {
+    /// Returns `None` if the address cannot move, or if the server cannot be told from another one.
+    pub(crate) fn of(access: &Access, shared: &RunId) -> Option<Self> {
+        let run_id = shared
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone();
+        (access.cluster.is_none() && !access.is_ours && !run_id.is_empty()).then(|| Self {
+            access: access.clone(),
+            run_id,
+            for_later_phases: Arc::clone(shared),
+        })
+    }
+
+    /// Tries fresh connections while `is_silent`. Returns whether one has reached another server, which is then the known one.
+    pub(crate) async fn has_moved(&mut self, is_silent: impl Fn() -> bool) -> bool {
+        // A connection to the dead machine waits, so the next one must not wait for it.
+        let mut attempts = JoinSet::new();
+        while is_silent() {
+            attempts.spawn_local(timeout(self.access.timeout, identify(self.access.clone())));
+            let next = sleep(PROBE_INTERVAL);
+            tokio::pin!(next);
+            loop {
+                let answer = tokio::select! {
+                    () = &mut next => break,
+                    Some(answer) = attempts.join_next() => answer,
+                };
+                let Ok(Ok(Some(server))) = answer else {
+                    continue;
+                };
+                if server.run_id == self.run_id {
+                    // It holds the requests back, as during CLIENT PAUSE, or they are on their way.
+                    sleep(5 * PROBE_INTERVAL).await;
+                    return false;
+                }
+                self.for_later_phases
+                    .lock()
+                    .unwrap_or_else(PoisonError::into_inner)
+                    .clone_from(&server.run_id);
+                self.run_id = server.run_id;
+                // If the connections were already opened anew after a restart, this server has their requests.
+                sleep(PROBE_INTERVAL / 4).await;
+                return is_silent() && !server.has_blocked_clients;
+            }
+        }
+        false
+    }
+}
+
+struct Identity {
+    run_id: String,
+    has_blocked_clients: bool,
+}
+
+async fn identify(access: Access) -> Option<Identity> {
+    let mut stream = open_unguarded(&access).await.ok()?;
+    stream.write_all(b"*1\r\n$4\r\nINFO\r\n").await.ok()?;
+    stream.flush().await.ok()?;
+    let mut received = Vec::new();
+    while received.len() < REPLY_BYTES_MAX && stream.read_buf(&mut received).await.ok()? > 0 {
+        if let Ok(reply) = Value::parse(&received) {
+            let info = InfoFields::parse(&String::from_reply(reply)?);
+            return Some(Identity {
+                run_id: info.get("run_id")?.to_owned(),
+                has_blocked_clients: info
+                    .get("blocked_clients")
+                    .is_some_and(|count| count != "0"),
+            });
+        }
+    }
+    None
+}

@@ -1,0 +1,239 @@
+//! Reads the metric `recovery`, and the outages that deserve a word, from the record of outages.
+
+use std::borrow::Cow;
+use std::ops::Range;
+
+use super::outages::{DueRequests, Outages, ShardOutage, Symptom};
+use super::records::{
+    ClusterLoad, EventRecord, FigureKind, Interval, LongestRecovery, PhaseRecord, Recording,
+    Repetition, VariantRecord,
+};
+use super::warning::{Kind, Warning};
+
+/// An outage that no event explains.
+#[derive(Debug, Clone)]
+pub struct Unexplained<'a> {
+    /// The longest one among those that overlap.
+    pub outage: ShardOutage,
+    /// The first phase that has met it.
+    pub phase: &'a PhaseRecord,
+    pub requests: Option<DueRequests>,
+}
+
+impl PhaseRecord {
+    /// In seconds since the start of the repetition.
+    pub fn times_s(&self) -> Range<f64> {
+        self.started_s..self.started_s + self.elapsed_s
+    }
+}
+
+impl Repetition {
+    /// Returns the longest outage that `phase` has met, with its parts in other phases: 0 if there was none. `None` if there may have been
+    /// one that nobody has noticed.
+    #[must_use]
+    pub fn recovery_in(&self, phase: &PhaseRecord) -> Option<LongestRecovery> {
+        let outages = self.outages();
+        let own = || {
+            outages
+                .list
+                .iter()
+                .filter(|outage| outage.overlaps(&phase.times_s()))
+        };
+        let is_unobserved = own().next().is_none() && outages.unobserved.contains_key(&phase.name);
+        if is_unobserved
+            || self
+                .events_in(phase)
+                .any(|event| self.is_unnoticed(event, phase))
+        {
+            return None;
+        }
+        let longest = |time: fn(&ShardOutage) -> Option<f64>| {
+            own().try_fold(0.0, |longest, outage| Some(time(outage)?.max(longest)))
+        };
+        Some(LongestRecovery {
+            first_success_s: longest(|outage| outage.has_ended.then_some(outage.length_s)),
+            old_rate_s: longest(|outage| outage.old_rate_s),
+        })
+    }
+
+    /// Whether `event` stopped a master to which `phase` sent no requests, so that nobody knows when its keys were served again.
+    fn is_unnoticed(&self, event: &EventRecord, phase: &PhaseRecord) -> bool {
+        let (from_s, until_s) = (phase.started_s, phase.started_s + phase.elapsed_s);
+        let has_silent_master = |load: &ClusterLoad| {
+            let mut nodes = load.nodes.iter().enumerate();
+            nodes.any(|(node, name)| {
+                event.stopped.contains(name)
+                    && load.is_master(node, event.at_s)
+                    && !load.has_requests(node, from_s, until_s)
+            })
+        };
+        self.outages_after(event).is_empty() && self.cluster.as_ref().is_some_and(has_silent_master)
+    }
+
+    /// Returns the outages that `event` explains.
+    pub fn outages_after(&self, event: &EventRecord) -> Vec<ShardOutage> {
+        let outages = self.outages();
+        outages
+            .list
+            .iter()
+            .filter(|outage| outage.event_s == Some(event.at_s))
+            .cloned()
+            .collect()
+    }
+
+    /// Like [`Self::outages`], for an application that is too slow if its p99 is above `objective_s`.
+    pub fn application_outages(&self, objective_s: f64) -> Cow<'_, Outages> {
+        if let Some(outages) = &self.outages {
+            return Cow::Borrowed(outages);
+        }
+        let is_slow = |interval: &Interval| interval.p99_s > objective_s || interval.errors > 0;
+        let runs = self
+            .timeline
+            .chunk_by(|one, next| is_slow(one) == is_slow(next) && one.phase == next.phase);
+        let outage = |run: &[Interval]| {
+            let end_s = run.last().map_or(0.0, |last| last.at_s + last.length_s);
+            let has_ended = self
+                .timeline
+                .iter()
+                .any(|later| later.at_s + later.length_s > end_s && !is_slow(later));
+            let length_s = run.iter().map(|interval| interval.length_s).sum();
+            ShardOutage {
+                symptom: Symptom::Slow,
+                at_s: run[0].at_s,
+                length_s,
+                has_ended,
+                old_rate_s: has_ended.then_some(length_s),
+                ..ShardOutage::default()
+            }
+        };
+        Cow::Owned(Outages {
+            list: runs.filter(|run| is_slow(&run[0])).map(outage).collect(),
+            ..Outages::default()
+        })
+    }
+}
+
+impl VariantRecord {
+    /// Returns why there is no time for the recovery in the phase with the name `phase`.
+    #[must_use]
+    pub fn why_no_recovery(&self, phase: &str) -> &'static str {
+        let reason = |repetition: &Repetition| {
+            let record = repetition
+                .phases
+                .iter()
+                .find(|record| record.name == phase)?;
+            let Some(recovery) = repetition.recovery_in(record) else {
+                let unobserved = repetition
+                    .outages()
+                    .unobserved
+                    .get(phase)
+                    .map(|why| why.reason());
+                return unobserved.or(Some(
+                    "the phase sent no requests to a master that an event stopped; use more keys",
+                ));
+            };
+            match (
+                recovery.first_success_s.and(recovery.old_rate_s),
+                &repetition.cluster,
+            ) {
+                (Some(_), _) => None,
+                (None, Some(_)) => Some("the cluster did not recover while requests were sent"),
+                (None, None) => Some("the server did not recover while requests were sent"),
+            }
+        };
+        self.repetitions
+            .iter()
+            .find_map(reason)
+            .unwrap_or("the phase did not run")
+    }
+
+    /// Whether no repetition has had an outage in the phase with the name `phase`.
+    pub fn has_no_outage_in(&self, phase: &str) -> bool {
+        self.repetitions.iter().all(|repetition| {
+            let mut records = repetition
+                .phases
+                .iter()
+                .filter(|record| record.name == phase);
+            records.all(|record| {
+                !repetition
+                    .outages()
+                    .list
+                    .iter()
+                    .any(|outage| outage.overlaps(&record.times_s()))
+            })
+        })
+    }
+
+    /// Returns the requests that were due in the outages after events, in all phases and repetitions.
+    pub fn due_after_events(&self) -> Option<DueRequests> {
+        let mut counts = Vec::new();
+        for repetition in &self.repetitions {
+            let outages = repetition.outages();
+            for episode in outages.episodes().filter(|episode| episode.has_event()) {
+                counts.push(episode.requests(|_| true)?);
+            }
+        }
+        counts.into_iter().reduce(DueRequests::plus)
+    }
+}
+
+impl Recording {
+    /// Returns the notable outages of a variant that no event explains.
+    pub fn unexplained_outages<'a>(&self, variant: &'a VariantRecord) -> Vec<Unexplained<'a>> {
+        // Requests that cachebench holds back get no reply either.
+        let may_be_own = self.has_warning(Kind::HeldBack);
+        let mut all = Vec::new();
+        for repetition in &variant.repetitions {
+            let outages = repetition.outages();
+            for episode in outages.episodes().filter(|episode| !episode.has_event()) {
+                let outage = episode.longest();
+                let phase = repetition
+                    .phases
+                    .iter()
+                    .find(|phase| outage.overlaps(&phase.times_s()));
+                let is_own = may_be_own && outage.symptom == Symptom::Silence;
+                if let (Some(phase), true) = (phase, outage.is_notable() && !is_own) {
+                    all.push(Unexplained {
+                        outage: outage.clone(),
+                        phase,
+                        requests: episode.requests(|_| true),
+                    });
+                }
+            }
+        }
+        all
+    }
+
+    /// Warns of the longest such outage in each phase on external servers. Those that cachebench starts hang only if its machine does.
+    pub(super) fn outage_warnings(&self) -> Vec<Warning> {
+        let mut warnings = Vec::new();
+        for variant in &self.variants {
+            let plan = self.plan.of_label(&variant.label);
+            let outages = self.unexplained_outages(variant);
+            for (index, phase) in plan.phases.iter().enumerate() {
+                let name = phase.name.as_str();
+                let own = outages.iter().filter(|found| found.phase.name == name);
+                let longest = own.max_by(|a, b| a.outage.length_s.total_cmp(&b.outage.length_s));
+                let (Some(longest), true) = (
+                    longest,
+                    plan.target.is_external() || plan.may_have_events_in(index),
+                ) else {
+                    continue;
+                };
+                let counted = match longest.outage.symptom {
+                    Symptom::Errors | Symptom::RefusedWrites => {
+                        "A rate of errors does not tell for how long that lasts"
+                    }
+                    _ => "Requests that waited for it count as slow and not as errors",
+                };
+                let text = format!(
+                    "the {} the phase. {counted}, so judge outages with an objective such as `{name}.recovery < 5s`",
+                    longest.outage.told(longest.phase.started_s)
+                );
+                let warning = Warning::new(Kind::Outage, text).at(&variant.label, Some(name));
+                warnings.push(warning.spoiling(&[FigureKind::Errors]));
+            }
+        }
+        warnings
+    }
+}
