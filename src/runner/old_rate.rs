@@ -72,7 +72,15 @@ mod tests {
             at_s: at_s.into(),
             length_s: 1.0,
             operations,
-            ..Interval::default()
+            phase: 0,
+            hits: 0,
+            misses: 0,
+            errors: 0,
+            errors_by_kind: Default::default(),
+            p50_s: 0.0,
+            p99_s: 0.0,
+            max_s: 0.0,
+            latencies: Vec::new(),
         };
         let timeline: Vec<Interval> = (0..)
             .zip([100, 100, 0, 10, 10, 92, 92])

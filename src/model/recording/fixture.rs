@@ -105,6 +105,8 @@ pub fn zipf_read() -> Recording {
         read_back: None,
         journal: None,
         has_shared_rss: false,
+        outages: None,
+        full_resyncs: None,
     };
     let variants = vec![VariantRecord {
         label: "run".to_owned(),
@@ -623,6 +625,8 @@ fn flood_repetition(dice: &mut Dice, label: &str, fate: Fate, number: u64) -> Re
         read_back: None,
         journal: None,
         has_shared_rss: false,
+        outages: None,
+        full_resyncs: None,
     }
 }
 

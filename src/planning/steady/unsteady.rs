@@ -33,6 +33,10 @@ pub fn applies(recording: &Recording) -> bool {
     let plan: &Plan = &recording.plan;
     recording.outcome == Outcome::Complete
         && !is_about_a_change(plan)
+        && recording
+            .variants
+            .iter()
+            .all(|variant| recording.unexplained_outages(variant).is_empty())
         && plan.scaling.is_none()
         && plan.loads().all(|load| load.recorded.is_none())
 }

@@ -35,7 +35,11 @@ fn full_resyncs(run: &Run<'_>, draft: &mut Draft) {
         return;
     };
     draft.cite(run, &subject);
-    let advice = if outage::has_happened(run) {
+    let has_outage = run
+        .variants
+        .iter()
+        .any(|variant| !run.recording.unexplained_outages(variant.record).is_empty());
+    let advice = if has_outage || outage::has_happened(run) {
         ""
     } else {
         " Unless one was started meanwhile, they cannot keep up with the writes; check `client-output-buffer-limit` and `repl-backlog-size`."
