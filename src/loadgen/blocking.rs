@@ -8,7 +8,6 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::runtime::Runtime;
 use tokio::time::timeout;
 
-use crate::connect::timeout_error;
 use crate::resp::scan::{Reply, Scanner, Step};
 use crate::resp::value::{FromReply, Value};
 use crate::server_address::Peer;
@@ -45,7 +44,7 @@ impl Connection {
         let stream = runtime.block_on(async {
             tokio::select! {
                 biased;
-                () = silent_servers::given_up(&access.peer, opened_at) => Err(timeout_error(access)),
+                () = silent_servers::given_up(&access.peer, opened_at) => Err(LoadError::Slow { peer: access.peer.clone(), within: silent_servers::PATIENCE }),
                 opened = open_unguarded(access) => opened,
             }
         })?;

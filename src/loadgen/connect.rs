@@ -101,7 +101,7 @@ async fn open_in_time(access: &Access) -> Result<Stream, LoadError> {
 }
 
 /// Returns the error for a connection that was not ready within the time limit.
-pub(crate) fn timeout_error(access: &Access) -> LoadError {
+fn timeout_error(access: &Access) -> LoadError {
     let (peer, within) = (access.peer.clone(), access.timeout);
     match access.tls {
         None => LoadError::Slow { peer, within },

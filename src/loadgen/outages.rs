@@ -9,10 +9,7 @@ use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
-use super::cluster::{Map, NODES_MAX};
-use super::schedule::nanoseconds;
-use cachebench_model::plan::SLOTS;
-use cachebench_model::recording::outages::{Affected, Symptom};
+use cachebench_model::recording::outages::{Affected, REFUSALS_APART_S, Symptom};
 
 /// Trouble must go on for this long. A single lost connection is no outage.
 pub(crate) const TROUBLE_MIN_NS: u64 = 50_000_000;
@@ -20,8 +17,37 @@ pub(crate) const TROUBLE_MIN_NS: u64 = 50_000_000;
 pub const ON_THEIR_WAY_NS: u64 = 250_000_000;
 /// The precision of the time of a shard's last success.
 const RENEWAL_NS: u64 = 1_000_000;
+/// Refused writes have ended only if none is refused for this long. A script that succeeds may not have written anything.
+const SETTLING_NS: u64 = (REFUSALS_APART_S * 1e9) as u64;
 /// With more gaps, the shortest ones are forgotten.
 const GAPS_MAX: usize = 1000;
+
+/// Which master has which slots. The defaults are those of a single server.
+pub trait Topology: std::fmt::Debug + Send + Sync {
+    /// All indices of masters are below this.
+    fn nodes_max(&self) -> usize {
+        1
+    }
+
+    /// For each slot, the index of its master.
+    fn masters(&self) -> Vec<u16> {
+        vec![0]
+    }
+
+    fn is_serving(&self, _node: usize) -> bool {
+        true
+    }
+
+    /// The sharded servers that were removed, and when.
+    fn removals(&self) -> Vec<(usize, Instant)> {
+        Vec::new()
+    }
+}
+
+#[derive(Debug)]
+struct OneServer;
+
+impl Topology for OneServer {}
 
 /// What a request needs from the servers.
 #[derive(Debug, Clone, Copy)]
@@ -59,13 +85,13 @@ impl KeyAccess {
         }
     }
 
-    /// The kinds of gaps that a success ends, as a set of [`bit`]s.
+    /// The kinds of gaps that a success ends.
     #[inline]
-    fn ends(self) -> u8 {
+    fn ends(self) -> &'static [Affected] {
         match self {
-            Self::Write => bit(Affected::All) | bit(Affected::Writes),
-            Self::Read => bit(Affected::All),
-            Self::ReplicaRead => bit(Affected::Reads),
+            Self::Write => &[Affected::All, Affected::Writes],
+            Self::Read => &[Affected::All],
+            Self::ReplicaRead => &[Affected::Reads],
         }
     }
 }
@@ -100,6 +126,9 @@ struct Trouble {
     from_ns: u64,
     /// `None` until the trouble has gone on for long enough.
     symptom: Option<Symptom>,
+    has_refusals: bool,
+    /// The first success since the last sign of the trouble.
+    success_ns: Option<u64>,
     /// The end of the last phase in which there was a sign of the trouble, unless that is the present one.
     unobserved_ns: Option<u64>,
 }
@@ -109,10 +138,15 @@ impl Trouble {
         self.slots.binary_search(&slot).is_ok()
     }
 
-    /// `success_ns` is the time of the success that has ended the trouble, and `now_ns` the time of the question.
-    fn gap(&self, success_ns: Option<u64>, now_ns: u64) -> Option<Gap> {
+    fn is_over(&self, now_ns: u64) -> bool {
+        let settling_ns = if self.has_refusals { SETTLING_NS } else { 0 };
+        self.success_ns
+            .is_some_and(|success_ns| success_ns + settling_ns <= now_ns)
+    }
+
+    fn gap(&self, now_ns: u64) -> Option<Gap> {
         // Nobody knows when in a pause between two phases the shard has come back.
-        let seen_ns = success_ns.filter(|at_ns| {
+        let seen_ns = self.success_ns.filter(|at_ns| {
             self.unobserved_ns
                 .is_none_or(|since_ns| *at_ns < since_ns + ON_THEIR_WAY_NS)
         });
@@ -137,9 +171,9 @@ struct Found {
 #[derive(Debug)]
 pub struct OutageWatch {
     origin: Instant,
-    map: Option<Arc<Map>>,
-    /// For each master, the last success of a request that only it can answer, and of a read that its replicas may answer.
-    served_ns: Box<[[AtomicU64; 2]]>,
+    topology: Arc<dyn Topology>,
+    /// For each master, the last success that would have ended a gap, by its [`Affected`] requests.
+    served_ns: Box<[[AtomicU64; 3]]>,
     has_trouble: AtomicBool,
     /// For each slot, the [`bit`]s of its troubles.
     troubled: Box<[AtomicU8]>,
@@ -153,17 +187,16 @@ impl Default for OutageWatch {
 }
 
 impl OutageWatch {
-    /// `origin` is the start of the repetition. Without a `map`, there is a single server.
-    pub fn new(origin: Instant, map: Option<Arc<Map>>) -> Self {
-        let (masters, slots) = if map.is_some() {
-            (NODES_MAX, SLOTS)
-        } else {
-            (1, 1)
-        };
+    /// `origin` is the start of the repetition. Without a `topology`, there is a single server.
+    pub fn new(origin: Instant, topology: Option<Arc<dyn Topology>>) -> Self {
+        let topology = topology.unwrap_or_else(|| Arc::new(OneServer));
+        let slots = topology.masters().len();
         Self {
             origin,
-            map,
-            served_ns: (0..masters).map(|_| Default::default()).collect(),
+            served_ns: (0..topology.nodes_max())
+                .map(|_| Default::default())
+                .collect(),
+            topology,
             has_trouble: AtomicBool::new(false),
             troubled: (0..slots).map(|_| AtomicU8::new(0)).collect(),
             found: Mutex::default(),
@@ -172,7 +205,7 @@ impl OutageWatch {
 
     #[inline]
     pub(crate) fn time_ns(&self, moment: Instant) -> u64 {
-        nanoseconds(moment.saturating_duration_since(self.origin))
+        moment.saturating_duration_since(self.origin).as_nanos() as u64
     }
 
     /// If not, it is enough to tell one success of each shard in a batch.
@@ -181,40 +214,53 @@ impl OutageWatch {
         self.has_trouble.load(Relaxed)
     }
 
-    #[inline]
-    fn last_success(&self, demand: Demand) -> Option<&AtomicU64> {
-        let both = self.served_ns.get(demand.master)?;
-        Some(&both[usize::from(demand.access == KeyAccess::ReplicaRead)])
+    fn last_success_ns(&self, master: usize, affected: Affected) -> u64 {
+        self.served_ns
+            .get(master)
+            .map_or(0, |all| all[affected as usize].load(Relaxed))
     }
 
     /// Notes a reply that does not say that the server is unavailable. OOM and WRONGTYPE are successes.
     #[inline]
     pub(crate) fn note_success(&self, demand: Demand, now_ns: u64) {
-        // A store would take the cache line from the other workers.
-        if let Some(last_ns) = self.last_success(demand)
-            && now_ns >= last_ns.load(Relaxed) + RENEWAL_NS
-        {
-            last_ns.store(now_ns, Relaxed);
-        }
-        if self.has_trouble()
-            && let Some(troubled) = self.troubled.get(usize::from(demand.slot))
-            && troubled.load(Relaxed) & demand.access.ends() != 0
-        {
-            let is_ended = |trouble: &Trouble| {
-                trouble.has(demand.slot) && bit(trouble.affected) & demand.access.ends() != 0
-            };
-            self.end(is_ended, Some(now_ns), now_ns);
+        let Some(served_ns) = self.served_ns.get(demand.master) else {
+            return;
+        };
+        for affected in demand.access.ends() {
+            let last_ns = &served_ns[*affected as usize];
+            // A store would take the cache line from the other workers.
+            if now_ns >= last_ns.load(Relaxed) + RENEWAL_NS {
+                last_ns.store(now_ns, Relaxed);
+            }
+            if self.has_trouble()
+                && let Some(troubled) = self.troubled.get(usize::from(demand.slot))
+                && troubled.load(Relaxed) & bit(*affected) != 0
+            {
+                self.note_return(demand.slot, *affected, now_ns);
+            }
         }
     }
 
     #[cold]
-    fn end(&self, is_ended: impl Fn(&Trouble) -> bool, success_ns: Option<u64>, now_ns: u64) {
-        let Found { troubles, gaps } = &mut *self.found();
+    fn note_return(&self, slot: u16, affected: Affected, now_ns: u64) {
+        let mut found = self.found();
+        for trouble in found
+            .troubles
+            .iter_mut()
+            .filter(|trouble| trouble.affected == affected && trouble.has(slot))
+        {
+            trouble.success_ns.get_or_insert(now_ns);
+        }
+        self.end(&mut found, |trouble| trouble.is_over(now_ns), now_ns);
+    }
+
+    fn end(&self, found: &mut Found, is_ended: impl Fn(&Trouble) -> bool, now_ns: u64) {
+        let Found { troubles, gaps } = found;
         for trouble in troubles.extract_if(.., |trouble| is_ended(trouble)) {
             for slot in &trouble.slots {
                 self.troubled[usize::from(*slot)].fetch_and(!bit(trouble.affected), Relaxed);
             }
-            gaps.extend(trouble.gap(success_ns, now_ns));
+            gaps.extend(trouble.gap(now_ns));
         }
         self.has_trouble.store(!troubles.is_empty(), Relaxed);
         let length = |index: &usize| gaps[*index].during_ns.end - gaps[*index].during_ns.start;
@@ -228,45 +274,58 @@ impl OutageWatch {
     /// Notes that a request which was sent at the start of `during_ns` has failed at its end, or is still waiting.
     #[cold]
     pub(crate) fn note_trouble(&self, demand: Demand, symptom: Symptom, during_ns: Range<u64>) {
-        let Some(served_ns) = self
-            .last_success(demand)
-            .map(|last_ns| last_ns.load(Relaxed))
-        else {
-            return;
-        };
-        // If later requests have succeeded, the fate of this one says nothing about its shard.
-        if served_ns > during_ns.start + ON_THEIR_WAY_NS {
-            return;
+        match (demand.access, symptom) {
+            (KeyAccess::ReplicaRead, _) => {
+                self.note_sign(demand, Affected::Reads, symptom, &during_ns)
+            }
+            (_, Symptom::RefusedWrites) => {
+                self.note_sign(demand, Affected::Writes, symptom, &during_ns)
+            }
+            (KeyAccess::Write, Symptom::Errors | Symptom::Silence) => {
+                self.note_sign(demand, Affected::All, symptom, &during_ns);
+                self.note_sign(demand, Affected::Writes, symptom, &during_ns);
+            }
+            _ => self.note_sign(demand, Affected::All, symptom, &during_ns),
         }
+    }
+
+    fn note_sign(
+        &self,
+        demand: Demand,
+        affected: Affected,
+        symptom: Symptom,
+        during_ns: &Range<u64>,
+    ) {
+        let served_ns = self.last_success_ns(demand.master, affected);
         let now_ns = during_ns.end;
         let from_ns = match symptom {
             Symptom::Silence => during_ns.start.max(served_ns),
             _ => now_ns,
         };
-        if symptom == Symptom::Silence && now_ns < from_ns + TROUBLE_MIN_NS {
+        // If later requests have succeeded, the fate of this one says nothing about its shard.
+        let is_overtaken = served_ns > during_ns.start + ON_THEIR_WAY_NS;
+        if is_overtaken || symptom == Symptom::Silence && now_ns < from_ns + TROUBLE_MIN_NS {
             return;
         }
         let mut found = self.found();
-        let mut note = |affected, symptom: &dyn Fn(&Trouble) -> Option<Symptom>| {
-            let trouble = self.trouble(&mut found.troubles, demand, affected, served_ns..from_ns);
-            trouble.unobserved_ns = None;
-            if now_ns >= trouble.from_ns + TROUBLE_MIN_NS
-                && matches!(trouble.symptom, None | Some(Symptom::Silence))
-            {
-                trouble.symptom = symptom(trouble).or(trouble.symptom);
-            }
-        };
-        match (demand.access, symptom) {
-            (KeyAccess::ReplicaRead, _) => note(Affected::Reads, &|_| Some(symptom)),
-            (_, Symptom::RefusedWrites) => note(Affected::Writes, &|_| Some(symptom)),
-            (KeyAccess::Write, Symptom::Errors) => {
-                note(Affected::All, &|_| Some(symptom));
-                // A cluster that is down may still answer reads.
-                note(Affected::Writes, &|trouble| {
-                    (served_ns > trouble.from_ns + TROUBLE_MIN_NS).then_some(Symptom::RefusedWrites)
-                });
-            }
-            _ => note(Affected::All, &|_| Some(symptom)),
+        self.end(&mut found, |trouble| trouble.is_over(now_ns), now_ns);
+        let any_served_ns = self.last_success_ns(demand.master, Affected::All);
+        let trouble = self.trouble(&mut found.troubles, demand, affected, served_ns..from_ns);
+        trouble.has_refusals |= symptom == Symptom::RefusedWrites;
+        trouble.success_ns = None;
+        trouble.unobserved_ns = None;
+        // Writes that fail as all requests do have a gap of their own only while reads succeed, as during CLIENT PAUSE WRITE.
+        let is_own = affected != Affected::Writes
+            || trouble.has_refusals
+            || any_served_ns > trouble.from_ns + TROUBLE_MIN_NS;
+        if is_own
+            && now_ns >= trouble.from_ns + TROUBLE_MIN_NS
+            && matches!(trouble.symptom, None | Some(Symptom::Silence))
+        {
+            trouble.symptom = Some(match (affected, symptom) {
+                (Affected::Writes, Symptom::Errors) => Symptom::RefusedWrites,
+                _ => symptom,
+            });
         }
     }
 
@@ -282,14 +341,14 @@ impl OutageWatch {
             .iter()
             .position(|trouble| trouble.affected == affected && trouble.has(demand.slot));
         let index = known.unwrap_or_else(|| {
-            let of_master = |slot: &u16| {
-                *slot == demand.slot
-                    || self
-                        .map
-                        .as_ref()
-                        .is_some_and(|map| map.owner(*slot) == demand.master)
+            let is_its = |(slot, master): &(u16, u16)| {
+                *slot == demand.slot || usize::from(*master) == demand.master
             };
-            let slots: Vec<u16> = (0..self.troubled.len() as u16).filter(of_master).collect();
+            let slots: Vec<u16> = (0..)
+                .zip(self.topology.masters())
+                .filter(is_its)
+                .map(|(slot, _)| slot)
+                .collect();
             for slot in &slots {
                 self.troubled[usize::from(*slot)].fetch_or(bit(affected), Relaxed);
             }
@@ -301,6 +360,8 @@ impl OutageWatch {
                 served_ns: since_success_ns.start,
                 from_ns: since_success_ns.end,
                 symptom: None,
+                has_refusals: false,
+                success_ns: None,
                 unobserved_ns: None,
             });
             troubles.len() - 1
@@ -311,10 +372,7 @@ impl OutageWatch {
     /// Notes that no server has accepted a connection `during_ns`.
     #[cold]
     pub(crate) fn note_unreachable(&self, during_ns: &Range<u64>) {
-        let mut masters: Vec<(u16, u16)> = match &self.map {
-            Some(map) => (0..).zip(map.owners()).collect(),
-            None => vec![(0, 0)],
-        };
+        let mut masters: Vec<(u16, u16)> = (0..).zip(self.topology.masters()).collect();
         masters.dedup_by_key(|(_, master)| *master);
         for (slot, master) in masters {
             let demand = Demand {
@@ -327,20 +385,26 @@ impl OutageWatch {
     }
 
     /// Whether some shard has had no success for so long that it is worth looking for requests that wait.
-    pub(crate) fn may_be_silent(&self, now_ns: u64) -> bool {
-        let is_old = |last_ns: &AtomicU64| last_ns.load(Relaxed) + TROUBLE_MIN_NS <= now_ns;
-        let mut shards = self.served_ns.iter().enumerate();
-        shards.any(|(master, [own, of_replicas])| {
-            self.map.as_ref().is_none_or(|map| map.has_slots(master))
-                && (is_old(own) || of_replicas.load(Relaxed) > 0 && is_old(of_replicas))
+    pub(crate) fn may_be_silent(&self, now_ns: u64, has_writes: bool) -> bool {
+        let has_slots = |master: &usize| self.topology.is_serving(*master);
+        (0..self.served_ns.len()).filter(has_slots).any(|master| {
+            let [any_ns, write_ns, replica_ns] = [Affected::All, Affected::Writes, Affected::Reads]
+                .map(|affected| self.last_success_ns(master, affected));
+            let is_old = |last_ns: u64| last_ns + TROUBLE_MIN_NS <= now_ns;
+            is_old(any_ns) || has_writes && is_old(write_ns) || replica_ns > 0 && is_old(replica_ns)
         })
     }
 
     /// Notes that nobody sends requests from now on, until the next phase begins.
     pub fn end_phase(&self) {
         let now_ns = self.time_ns(Instant::now());
-        self.end(|trouble| trouble.symptom.is_none(), None, now_ns);
-        for trouble in &mut self.found().troubles {
+        let mut found = self.found();
+        self.end(
+            &mut found,
+            |trouble| trouble.symptom.is_none() || trouble.success_ns.is_some(),
+            now_ns,
+        );
+        for trouble in &mut found.troubles {
             trouble.unobserved_ns.get_or_insert(now_ns);
         }
     }
@@ -352,10 +416,10 @@ impl OutageWatch {
         let open = found
             .troubles
             .iter()
-            .filter_map(|trouble| trouble.gap(None, now_ns));
+            .filter_map(|trouble| trouble.gap(now_ns));
         let mut gaps: Vec<Gap> = found.gaps.iter().cloned().chain(open).collect();
         // Other servers take over the keys of a sharded one that is removed.
-        for (server, removed_at) in self.map.iter().flat_map(|map| map.removals()) {
+        for (server, removed_at) in self.topology.removals() {
             let removed_ns = self.time_ns(removed_at);
             for gap in gaps
                 .iter_mut()
@@ -386,6 +450,7 @@ impl OutageWatch {
 mod tests {
     use super::*;
     use crate::MapExt as _;
+    use crate::cluster::Map;
     use crate::server_address::Peer;
     use KeyAccess::{Read, ReplicaRead, Write};
 
@@ -394,7 +459,7 @@ mod tests {
     fn two_masters() -> (Arc<Map>, OutageWatch) {
         let node = |port| Peer::announced("127.0.0.1", port);
         let map = Arc::new(Map::new(&[(0..=99, node(1)), (100..=16_383, node(2))]).unwrap());
-        let watch = OutageWatch::new(Instant::now(), Some(Arc::clone(&map)));
+        let watch = OutageWatch::new(Instant::now(), Some(map.clone()));
         (map, watch)
     }
 
@@ -457,6 +522,40 @@ mod tests {
                 [(0, Affected::Writes, Symptom::RefusedWrites, 100..4100)]
             );
         }
+    }
+
+    #[test]
+    fn scripts_that_write_nothing_do_not_hide_refused_writes() {
+        let watch = OutageWatch::default();
+        let write = Demand::of_server(Write);
+        reply(
+            &watch,
+            &[(write, Some(Symptom::RefusedWrites)), (write, None)],
+            100..3101,
+        );
+        reply(&watch, &[(write, None)], 3110..5000);
+        reply(
+            &watch,
+            &[(write, Some(Symptom::RefusedWrites)), (write, None)],
+            5000..5501,
+        );
+        let refused = |during_ms| (0, Affected::Writes, Symptom::RefusedWrites, during_ms);
+        assert_eq!(found_ms(&watch), [refused(100..3100), refused(5000..5500)]);
+    }
+
+    #[test]
+    fn reads_do_not_hide_writes_that_hang() {
+        let watch = OutageWatch::default();
+        let write = Demand::of_server(Write);
+        for ms in (100..4000).step_by(10) {
+            watch.note_success(Demand::of_server(Read), ms * MS);
+            watch.note_trouble(write, Symptom::Silence, 100 * MS..ms * MS);
+        }
+        watch.note_success(write, 4000 * MS);
+        assert_eq!(
+            found_ms(&watch),
+            [(0, Affected::Writes, Symptom::Silence, 100..4000)]
+        );
     }
 
     #[test]

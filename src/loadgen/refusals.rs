@@ -2,7 +2,7 @@
 
 use super::counts::Counts;
 use super::outages::{Demand, KeyAccess, OutageWatch};
-use cachebench_model::recording::outages::Symptom;
+use cachebench_model::recording::outages::{Symptom, refuses_writes};
 
 /// This many general errors in a row are no chance if fewer than one in as many requests failed before.
 const GENERAL_ERRORS_MIN: u64 = 10;
@@ -21,7 +21,7 @@ impl Refusal {
     /// `code` is the first word of an error. Returns `None` if the server has served the request.
     pub(crate) fn of(code: &[u8]) -> Option<Self> {
         Some(match code {
-            b"READONLY" | b"NOREPLICAS" | b"MISCONF" => Self::NotReady(Symptom::RefusedWrites),
+            _ if refuses_writes(code) => Self::NotReady(Symptom::RefusedWrites),
             b"BUSY" | b"CLUSTERDOWN" | b"LOADING" | b"MASTERDOWN" => {
                 Self::NotReady(Symptom::Errors)
             }

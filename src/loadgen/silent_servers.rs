@@ -10,7 +10,7 @@ use tokio::time::sleep;
 use super::server_address::Peer;
 
 /// How long a command waits for a server that was silent.
-const PATIENCE: Duration = Duration::from_secs(1);
+pub(crate) const PATIENCE: Duration = Duration::from_secs(1);
 /// After a command has waited in vain, others fail at once for this long.
 const REST: Duration = Duration::from_secs(2);
 const LOOK: Duration = Duration::from_millis(100);

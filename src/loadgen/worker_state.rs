@@ -76,6 +76,8 @@ pub(super) struct State {
     outages: Arc<OutageWatch>,
     /// Otherwise the connections tell `outages` of their replies themselves, because only they know the shards.
     has_one_server: bool,
+    /// For each operation.
+    is_write: Vec<bool>,
     /// For each operation, whether it is a blocking command such as BLPOP. Empty if none is, or if the phase has no duration.
     blocking: Vec<bool>,
     /// For how long a request may wait for data; `None` without a limit.
@@ -126,6 +128,13 @@ impl State {
             coalesces: false,
             outages: Arc::clone(&job.outages),
             has_one_server: job.access.cluster.is_none(),
+            is_write: job
+                .traffic
+                .load
+                .operations
+                .iter()
+                .map(|operation| operation.is_write())
+                .collect(),
             blocking: Vec::new(),
             wait_ns: longest_wait_ns(job),
             replied_ns: began_ns,
@@ -403,39 +412,55 @@ impl State {
         let Some(wait_ns) = self.wait_ns else {
             return Duration::ZERO;
         };
-        let (outages, stalls) = (&self.outages, &self.stalls);
-        let note = |demand, since_ns: u64| {
-            // Time in which the worker did not run is no silence of the server.
-            let silent_ns = stalls.present_ns(&(since_ns.saturating_add(wait_ns)..now_ns));
-            if silent_ns >= TROUBLE_MIN_NS {
-                outages.note_trouble(demand, Symptom::Silence, now_ns - silent_ns..now_ns);
-            }
-            Duration::from_nanos(silent_ns)
-        };
-        let connections = self.connections.iter_mut().flatten();
-        if !self.has_one_server {
-            if outages.may_be_silent(now_ns) {
-                for (demand, since) in connections
-                    .filter_map(Connection::cluster)
-                    .flat_map(|cluster| cluster.waits())
-                {
-                    note(demand, outages.time_ns(since));
-                }
-            }
+        let Self {
+            outages,
+            stalls,
+            is_write,
+            ..
+        } = self;
+        if !outages.may_be_silent(now_ns, is_write.contains(&true))
+            && now_ns < self.replied_ns + TROUBLE_MIN_NS
+        {
             return Duration::ZERO;
         }
-        if now_ns < self.replied_ns + TROUBLE_MIN_NS {
-            return Duration::ZERO;
-        }
-        let oldest_ns = connections
-            .filter_map(|connection| Some(connection.pending.front()?.sent_ns))
-            .min();
-        oldest_ns.map_or(Duration::ZERO, |sent_ns| {
-            note(
-                Demand::of_server(KeyAccess::Read),
-                sent_ns.max(self.replied_ns),
+        // Time in which the worker did not run is no silence of the server.
+        let silent_ns =
+            |since_ns: u64| stalls.present_ns(&(since_ns.saturating_add(wait_ns)..now_ns));
+        let note = |demand, since_ns| {
+            outages.note_trouble(
+                demand,
+                Symptom::Silence,
+                now_ns - silent_ns(since_ns)..now_ns,
             )
-        })
+        };
+        if !self.has_one_server {
+            let clusters = self
+                .connections
+                .iter_mut()
+                .flatten()
+                .filter_map(Connection::cluster);
+            clusters
+                .flat_map(|cluster| cluster.waits())
+                .for_each(|(demand, since)| note(demand, outages.time_ns(since)));
+            return Duration::ZERO;
+        }
+        let oldest = || {
+            self.connections
+                .iter()
+                .flatten()
+                .filter_map(|connection| connection.pending.front())
+        };
+        let Some(since_ns) = oldest().map(|sent| sent.sent_ns.max(self.replied_ns)).min() else {
+            return Duration::ZERO;
+        };
+        note(Demand::of_server(KeyAccess::Read), since_ns);
+        let writes =
+            oldest().filter(|sent| is_write.get(usize::from(sent.operation)) == Some(&true));
+        // Behind a blocking command, nobody knows when the server has begun with a write.
+        if let (Some(sent_ns), 0) = (writes.map(|sent| sent.sent_ns).min(), wait_ns) {
+            note(Demand::of_server(KeyAccess::Write), sent_ns);
+        }
+        Duration::from_nanos(silent_ns(since_ns))
     }
 
     /// Closes all connections, because their server is gone although it has not closed them.
@@ -725,7 +750,7 @@ fn client(job: &Job<'_>, connections: usize, is_open_loop: bool) -> Client {
 fn longest_wait_ns(job: &Job<'_>) -> Option<u64> {
     let mut operations = job.traffic.load.operations.iter();
     operations.try_fold(0, |longest_ns: u64, operation| {
-        Some(longest_ns.max(nanoseconds(operation.longest_wait()?)))
+        Some(longest_ns.max(nanoseconds(operation.longest_silence()?)))
     })
 }
 

@@ -239,6 +239,7 @@ fn recording() -> Recording {
                 unread: 2,
                 ..ReadBackRecord::default()
             }),
+            full_resyncs: Some(2 * k),
             ..Repetition::default()
         }
     };
@@ -371,6 +372,7 @@ fn truth() -> BTreeMap<String, f64> {
         ("server.used_memory", 54_000.0),
         ("server.resident_memory", 81_000.0),
         ("server.fragmentation", 1.5),
+        ("server.full_resyncs", 6.0),
         ("read_back.lost", 6.0),
         ("survivors", 60.0),
         ("final_memory", 8000.0),

@@ -15,7 +15,11 @@ enum Weight {
 fn weight(warning: &Warning, is_about_keys: bool) -> Weight {
     let mut figures = warning.concerns.iter().flat_map(|one| &one.figures);
     match figures.clone().next() {
-        _ if matches!(warning.kind, Kind::EvictedOthers | Kind::FlushAllowed) => {
+        _ if matches!(
+            warning.kind,
+            Kind::EvictedOthers | Kind::FlushAllowed | Kind::LeftBehind
+        ) =>
+        {
             Weight::HarmsOthers
         }
         None if !warning.concerns.is_empty() => Weight::Remark,

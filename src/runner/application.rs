@@ -9,7 +9,7 @@ use cachebench_application::Application;
 use cachebench_application::ApplicationExt as _;
 use cachebench_application::OriginExt as _;
 use cachebench_application::origin::Origin;
-use cachebench_loadgen::{Access, LoadError, PhaseProgress, PhaseResult};
+use cachebench_loadgen::{Access, LoadError, PhaseProgress, PhaseResult, silent_servers};
 use cachebench_model::plan::{self, ApplicationAction, ClusterAction, ClusterNode, Load};
 use cachebench_model::recording::warning::Kind;
 use cachebench_targets::ClusterFaultsExt as _;
@@ -108,6 +108,18 @@ impl Run<'_> {
         });
         state.repetition.events.extend(done);
         state.missed_events.extend(missed);
+        // An application does not tell which server it has waited for.
+        if driven
+            .as_ref()
+            .is_ok_and(|result| result.in_flight + result.measured.counts.errors > 0)
+        {
+            state
+                .server
+                .access()
+                .nodes()
+                .iter()
+                .for_each(|node| silent_servers::note(&node.peer));
+        }
         driven
     }
 }

@@ -62,6 +62,7 @@ pub(super) fn record(
             outages.list.push(outage);
         }
     }
+    drop_repeated_silences(&mut outages.list);
     continue_with_refused_writes(&mut outages.list);
     outages.sort();
     add_times(&mut outages, repetition, seen.new_masters_s);
@@ -162,6 +163,25 @@ fn explain(candidate: &mut Candidate, events: &[EventRecord], earlier: &[ShardOu
         outage.at_s = event.at_s;
     }
     outage.event_s = Some(event.at_s);
+}
+
+/// When a server thaws, it may answer a read just before the writes that have waited as long.
+fn drop_repeated_silences(list: &mut Vec<ShardOutage>) {
+    let total: Vec<ShardOutage> = list
+        .iter()
+        .filter(|outage| outage.affected == Affected::All)
+        .cloned()
+        .collect();
+    list.retain(|outage| {
+        let covers = |other: &ShardOutage| {
+            other.shard == outage.shard
+                && other.at_s < outage.at_s + ON_THEIR_WAY_S
+                && outage.end_s() < other.end_s() + ON_THEIR_WAY_S
+        };
+        outage.affected != Affected::Writes
+            || outage.symptom != Symptom::Silence
+            || !total.iter().any(covers)
+    });
 }
 
 /// If a shard comes back and refuses writes at once, they have not been served since it went away.
@@ -268,7 +288,7 @@ fn unobserved(
         let waits_for_ever = load
             .operations
             .iter()
-            .any(|operation| operation.longest_wait().is_none());
+            .any(|operation| operation.longest_silence().is_none());
         waits_for_ever.then_some(Unobserved::BlockingCommands)
     }
 }

@@ -109,7 +109,7 @@ impl Run<'_> {
         let was_full = room(self.plan, &state.repetition).is_some();
         self.note_idle_pages(&mut state, was_full);
         self.note_written_keys(&mut state);
-        let left = state.server.leave();
+        let left = state.server.leave_with_warnings();
         self.warn(left);
         End {
             repetition: (!state.is_left_out).then_some(state.repetition),
@@ -293,7 +293,7 @@ impl Run<'_> {
             spare_cores: Vec::new(),
             start: None,
             subscribers: None,
-            outages: Arc::new(OutageWatch::new(origin, map.clone())),
+            outages: Arc::new(OutageWatch::new(origin, map.clone().map(|map| map as _))),
             due_times: Default::default(),
             run_id: Arc::new(
                 self.server

@@ -13,6 +13,7 @@ use cachebench_loadgen::server_address::Peer;
 use cachebench_loadgen::{Access, StopFlag, run_for_keys, silent_servers};
 use cachebench_model::plan::clean_up::CleanUp;
 use cachebench_model::plan::{Operation, Plan};
+use cachebench_model::recording::warning::{self, Warning};
 use cachebench_traffic::phase::encode::Encoder;
 
 /// Time between two attempts to delete the keys of a run from a cluster.
@@ -70,6 +71,10 @@ impl RunningTarget {
     /// Deletes the run's keys from an external server and restores its directives. Returns a message for each failure.
     /// Does nothing for other servers, and nothing on a second call.
     pub fn leave(&mut self) -> Vec<String> {
+        self.clean_up().iter().map(Warning::to_string).collect()
+    }
+
+    pub(super) fn clean_up(&mut self) -> Vec<Warning> {
         self.guard = None;
         if !self.shards.servers.is_empty() {
             return self.leave_shards();
@@ -106,12 +111,16 @@ impl RunningTarget {
             )
         });
         self.control.stay_at(&self.access.peer);
-        let mut failures = restore_config::restore(&self.access, &mut self.control);
-        failures.extend(failover);
-        failures.extend(loss);
-        failures.extend(lease::emptying(&self.access, &clearing.lease));
-        failures.extend(left);
-        failures
+        let mut left_behind = restore_config::restore(&self.access, &mut self.control);
+        left_behind.extend(left);
+        let others = failover
+            .into_iter()
+            .chain(loss)
+            .chain(lease::emptying(&self.access, &clearing.lease));
+        let left_behind = left_behind
+            .into_iter()
+            .map(|text| Warning::new(warning::Kind::LeftBehind, text));
+        left_behind.chain(others.map(Warning::from)).collect()
     }
 
     /// Deletes the run's keys from an external server. If a cluster has not recovered from events such as failovers
@@ -307,6 +316,11 @@ impl RunningTarget {
 
 #[easy_ext::ext(CleanUpExt)]
 pub impl RunningTarget {
+    /// Like [`RunningTarget::leave`].
+    fn leave_with_warnings(&mut self) -> Vec<Warning> {
+        self.clean_up()
+    }
+
     /// Limits the cleaning up to `keys`, because no other key of the key space was written since the start.
     fn note_written(&mut self, keys: KeyNumbers) {
         self.written = Some(keys);

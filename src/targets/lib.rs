@@ -690,15 +690,11 @@ pub impl RunningTarget {
                 (Kind::Spawned(Box::new(server)), access, control)
             }
             Target::Endpoint(endpoint) => {
-                let (lent, control) =
-                    ExternalServer::take(endpoint, &plan.timeouts_for_outages(), interrupt)?;
+                let timeouts = plan.timeouts_for_outages();
+                let (lent, control) = ExternalServer::take(endpoint, &timeouts, interrupt)?;
                 let access = lent.access().clone();
-                let lent = Box::new(lent);
-                (
-                    Kind::External(lent, Clearing::of(plan, endpoint)),
-                    access,
-                    control,
-                )
+                let kind = Kind::External(Box::new(lent), Clearing::of(plan, endpoint));
+                (kind, access, control)
             }
         };
         let mut lookout = None;

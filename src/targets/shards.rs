@@ -9,6 +9,7 @@ use cachebench_loadgen::MapExt as _;
 use cachebench_loadgen::cluster::Ring;
 use cachebench_loadgen::{Access, StopFlag};
 use cachebench_model::plan::{Directive, Plan, Target};
+use cachebench_model::recording::warning::Warning;
 use cachebench_traffic::KeyNames;
 
 /// The servers of a sharded external target.
@@ -61,7 +62,7 @@ impl Shards {
 
 impl RunningTarget {
     /// Cleans up every sharded server. Each deletes only those of the written keys that a ring has given to it.
-    pub(super) fn leave_shards(&mut self) -> Vec<String> {
+    pub(super) fn leave_shards(&mut self) -> Vec<Warning> {
         let Shards { mut servers, rings } = std::mem::take(&mut self.shards);
         if let Some(written) = self.written.take() {
             let mut by_server = vec![Vec::new(); servers.len()];
@@ -78,6 +79,6 @@ impl RunningTarget {
                 server.note_written(KeyNumbers::of(&mut keys.into_iter()));
             }
         }
-        servers.iter_mut().flat_map(Self::leave).collect()
+        servers.iter_mut().flat_map(Self::clean_up).collect()
     }
 }

@@ -579,7 +579,9 @@ fn known_measures(publishes: bool, plan: &Plan) -> Vec<String> {
                     && missing_setting(measure.topic(), plan, phase).is_none()
             })
         })
-        .filter(|measure| has_events || !measure.topic().is_of_failures());
+        .filter(|measure| {
+            has_events || measure.topic() == Topic::Recovery || !measure.topic().is_of_failures()
+        });
     known.map(PhaseMeasure::name).collect()
 }
 
@@ -741,7 +743,7 @@ survival: { groups: { read: 0..5, unread: 5..10 } }
         (
             "server.memory > 1mb",
             "memory",
-            "unknown metric of `server`: `memory`; known: evicted_keys, used_memory, resident_memory, fragmentation",
+            "unknown metric of `server`: `memory`; known: evicted_keys, used_memory, resident_memory, fragmentation, full_resyncs",
         ),
         (
             "mix.latency.p101 < 1s",

@@ -35,6 +35,5 @@ pub use ring::Ring;
 pub(super) use route::Route;
 pub(crate) use router::Destination;
 pub use router::Router;
-pub(crate) use slot_map::NODES_MAX;
 pub use slot_map::{Map, RedirectCounts};
 pub use successes::Interruption;

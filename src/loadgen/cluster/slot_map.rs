@@ -15,12 +15,13 @@ use super::ring::Ring;
 use super::router::Router;
 use super::successes::{Interruption, Need, Successes};
 use super::topology::Shard;
+use crate::outages::Topology;
 use crate::server_address::Peer;
 use cachebench_model::plan::Resize;
 use cachebench_traffic::slot;
 
 /// Maximum number of cluster nodes in the map.
-pub(crate) const NODES_MAX: usize = 1024;
+const NODES_MAX: usize = 1024;
 /// Minimum time between two queries for the topology by any client. While slots are migrated one by one, nearly every
 /// MOVED contains new information. It is also the most that cachebench adds to a measured recovery.
 const ASK_EVERY_MS: u64 = 100;
@@ -191,7 +192,7 @@ impl Map {
     }
 
     /// Whether the node with the index `node` is the master of any hash slot.
-    pub(crate) fn has_slots(&self, node: usize) -> bool {
+    pub(super) fn has_slots(&self, node: usize) -> bool {
         let count = self.slot_counts.get(node);
         count.is_some_and(|count| count.load(Relaxed) > 0)
     }
@@ -313,10 +314,6 @@ impl Map {
     /// Stops counting successful requests, and returns the times of at least 50 ms without any.
     pub fn end_counting_successes(&self) -> Vec<Interruption> {
         self.successes.end()
-    }
-
-    pub(crate) fn removals(&self) -> Vec<(usize, Instant)> {
-        locked(&self.removals).clone()
     }
 
     pub(super) fn count_moved(&self) {
@@ -479,6 +476,24 @@ pub impl Map {
         self.nodes
             .iter()
             .position(|node| node.get_or_init(new).peer == *peer)
+    }
+}
+
+impl Topology for Map {
+    fn nodes_max(&self) -> usize {
+        NODES_MAX
+    }
+
+    fn masters(&self) -> Vec<u16> {
+        self.owners()
+    }
+
+    fn is_serving(&self, node: usize) -> bool {
+        self.has_slots(node)
+    }
+
+    fn removals(&self) -> Vec<(usize, Instant)> {
+        locked(&self.removals).clone()
     }
 }
 

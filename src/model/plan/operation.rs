@@ -460,6 +460,21 @@ pub impl Operation {
         self.longest_wait() != Some(Duration::ZERO)
     }
 
+    /// Like [`Self::longest_wait`], and also for the commands that wait for replicas.
+    fn longest_silence(&self) -> Option<Duration> {
+        let is_wait = ["wait", "waitaof"]
+            .iter()
+            .any(|name| self.command().eq_ignore_ascii_case(name));
+        if !is_wait {
+            return self.longest_wait();
+        }
+        let arguments = command_keys::known_arguments(&self.words);
+        let command_keys::KnownArgument::Text(timeout_ms) = arguments.last()? else {
+            return None;
+        };
+        Some(Duration::from_millis(timeout_ms.parse().ok()?)).filter(|timeout| !timeout.is_zero())
+    }
+
     /// For how long the command may wait for data; `None` without a known limit.
     fn longest_wait(&self) -> Option<Duration> {
         let arguments = command_keys::known_arguments(&self.words);

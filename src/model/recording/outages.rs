@@ -12,6 +12,14 @@ use cachebench_support::words::counted;
 /// A shorter silence is an outage only for the metric `recovery`. Answers tell it as a stall, and gates do not ask for an objective.
 const NOTABLE_SILENCE_S: f64 = 1.0;
 
+/// Refused writes that are less far apart belong to one outage.
+pub const REFUSALS_APART_S: f64 = 1.0;
+
+/// Whether the error with this `code` says that the server is not ready for any write.
+pub fn refuses_writes(code: &[u8]) -> bool {
+    matches!(code, b"READONLY" | b"NOREPLICAS" | b"MISCONF")
+}
+
 /// What the clients of a repetition have seen of outages.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Outages {
@@ -147,6 +155,7 @@ impl ShardOutage {
             (Symptom::RefusedWrites, _) => "refused writes",
             (Symptom::Slow, _) => "was slow or failed",
             (_, Affected::Reads) => "had no replica that served reads",
+            (Symptom::Silence, Affected::Writes) => "did not answer writes",
             (Symptom::Unreachable, _) => "could not be reached",
             (Symptom::Errors, _) => "answered only with errors",
             (Symptom::Silence, _) => "did not answer",

@@ -11,7 +11,7 @@ use cachebench_support::mask;
 
 /// The behaviour of this program. Raise it when the same workload and seed give other exact results by design, and say in
 /// `gate::behaviour` which.
-pub const BEHAVIOUR: u32 = 8;
+pub const BEHAVIOUR: u32 = 9;
 
 /// The number of digits of a commit in reports.
 const SHORT_COMMIT: usize = 12;

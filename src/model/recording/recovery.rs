@@ -9,6 +9,7 @@ use super::records::{
     Repetition, VariantRecord,
 };
 use super::warning::{Kind, Warning};
+use crate::ClusterLoadExt as _;
 
 /// An outage that no event explains.
 #[derive(Debug, Clone)]
@@ -32,7 +33,7 @@ impl Repetition {
     /// one that nobody has noticed.
     #[must_use]
     pub fn recovery_in(&self, phase: &PhaseRecord) -> Option<LongestRecovery> {
-        let outages = self.outages();
+        let outages = self.outages_for(std::slice::from_ref(phase));
         let own = || {
             outages
                 .list
@@ -117,34 +118,34 @@ impl VariantRecord {
     /// Returns why there is no time for the recovery in the phase with the name `phase`.
     #[must_use]
     pub fn why_no_recovery(&self, phase: &str) -> &'static str {
-        let reason = |repetition: &Repetition| {
-            let record = repetition
-                .phases
-                .iter()
-                .find(|record| record.name == phase)?;
-            let Some(recovery) = repetition.recovery_in(record) else {
-                let unobserved = repetition
-                    .outages()
-                    .unobserved
-                    .get(phase)
-                    .map(|why| why.reason());
-                return unobserved.or(Some(
-                    "the phase sent no requests to a master that an event stopped; use more keys",
-                ));
-            };
-            match (
-                recovery.first_success_s.and(recovery.old_rate_s),
-                &repetition.cluster,
-            ) {
-                (Some(_), _) => None,
-                (None, Some(_)) => Some("the cluster did not recover while requests were sent"),
-                (None, None) => Some("the server did not recover while requests were sent"),
+        let mut records = self.repetitions.iter().filter_map(|repetition| {
+            Some((
+                repetition,
+                repetition
+                    .phases
+                    .iter()
+                    .find(|record| record.name == phase)?,
+            ))
+        });
+        let unmeasured = records
+            .clone()
+            .find(|(repetition, record)| repetition.recovery_in(record).is_none());
+        if let Some((repetition, _)) = unmeasured {
+            let unnoticed =
+                "the phase sent no requests to a master that an event stopped; use more keys";
+            return repetition
+                .outages()
+                .unobserved
+                .get(phase)
+                .map_or(unnoticed, |why| why.reason());
+        }
+        match records.next().map(|(repetition, _)| &repetition.cluster) {
+            None => "the phase did not run",
+            Some(Some(load)) if load.has_hash_slots() => {
+                "the cluster did not recover while requests were sent"
             }
-        };
-        self.repetitions
-            .iter()
-            .find_map(reason)
-            .unwrap_or("the phase did not run")
+            Some(_) => "the server did not recover while requests were sent",
+        }
     }
 
     /// Whether no repetition has had an outage in the phase with the name `phase`.

@@ -4,22 +4,30 @@
 use std::borrow::Cow;
 
 use super::outages::{
-    Affected, Episode, Outage, OutageKind, Outages, ShardOutage, Symptom, Unobserved,
+    Affected, Episode, Outage, OutageKind, Outages, REFUSALS_APART_S, ShardOutage, Symptom,
+    Unobserved, refuses_writes,
 };
-use super::records::{EventRecord, PhaseRecord, RecoveryRecord, Repetition};
+use super::records::{EventRecord, Interval, PhaseRecord, RecoveryRecord, Repetition};
 
 impl Repetition {
     pub fn outages(&self) -> Cow<'_, Outages> {
-        self.outages
-            .as_ref()
-            .map_or_else(|| Cow::Owned(self.of_released_fields()), Cow::Borrowed)
+        self.outages_for(&self.phases)
     }
 
-    fn of_released_fields(&self) -> Outages {
+    /// Of an earlier release's record, only what is about these `phases` is sure to be converted.
+    pub(super) fn outages_for(&self, phases: &[PhaseRecord]) -> Cow<'_, Outages> {
+        self.outages.as_ref().map_or_else(
+            || Cow::Owned(self.of_released_fields(phases)),
+            Cow::Borrowed,
+        )
+    }
+
+    fn of_released_fields(&self, phases: &[PhaseRecord]) -> Outages {
         let mut outages = Outages::default();
         for event in &self.events {
-            let phases = self.phases.iter().map(PhaseRecord::times_s);
             let phase_end_s = phases
+                .iter()
+                .map(PhaseRecord::times_s)
                 .filter(|times_s| times_s.start <= event.at_s)
                 .map(|times_s| times_s.end)
                 .fold(event.at_s, f64::max);
@@ -44,7 +52,7 @@ impl Repetition {
                 }
             }
         }
-        for phase in &self.phases {
+        for phase in phases {
             phase
                 .outages
                 .iter()
@@ -64,8 +72,43 @@ impl Repetition {
                 .unobserved
                 .extend(unobserved.map(|why| (phase.name.clone(), why)));
         }
+        if self.events.is_empty() {
+            outages.list.extend(self.refused_writes());
+        }
         outages.sort();
         outages
+    }
+
+    /// Earlier releases saw no outage while reads succeeded, but their timeline has the errors.
+    fn refused_writes(&self) -> Vec<ShardOutage> {
+        let end_s = |interval: &Interval| interval.at_s + interval.length_s;
+        let has_refusals = |interval: &&Interval| {
+            interval
+                .errors_by_kind
+                .keys()
+                .any(|code| refuses_writes(code.as_bytes()))
+        };
+        let mut intervals: Vec<&Interval> = self.timeline.iter().filter(has_refusals).collect();
+        intervals.sort_by(|a, b| a.at_s.total_cmp(&b.at_s));
+        let last_s = self.timeline.iter().map(end_s).fold(0.0, f64::max);
+        let outage = |run: &[&Interval]| {
+            let [first, .., last] = run else { return None };
+            let length_s = end_s(last) - first.at_s;
+            let has_ended = end_s(last) + REFUSALS_APART_S <= last_s;
+            Some(ShardOutage {
+                affected: Affected::Writes,
+                symptom: Symptom::RefusedWrites,
+                at_s: first.at_s,
+                length_s,
+                has_ended,
+                old_rate_s: has_ended.then_some(length_s),
+                ..ShardOutage::default()
+            })
+        };
+        intervals
+            .chunk_by(|one, next| next.at_s - end_s(one) < REFUSALS_APART_S)
+            .filter_map(outage)
+            .collect()
     }
 
     /// Writes `recoveries` of the events from the record of outages.
@@ -184,4 +227,35 @@ fn in_phase(episode: Episode<'_>, phase: &PhaseRecord) -> Option<Outage> {
             .map(|time_s| (time_s - before_phase_s).max(0.0)),
         requests: episode.requests(|name| name == phase.name),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::recording::fixture;
+
+    #[test]
+    fn refused_writes_in_an_old_timeline_are_an_outage() {
+        let mut repetition = fixture::failover().variants.remove(0).repetitions.remove(0);
+        repetition.events.clear();
+        let model = repetition.timeline[0].clone();
+        let interval = |second: u8| Interval {
+            at_s: second.into(),
+            length_s: 1.0,
+            errors_by_kind: (2..6)
+                .contains(&second)
+                .then(|| ("NOREPLICAS".to_owned(), 9))
+                .into_iter()
+                .collect(),
+            ..model.clone()
+        };
+        repetition.timeline = (0..10).map(interval).collect();
+        let found: Vec<_> = repetition
+            .outages()
+            .list
+            .iter()
+            .map(|outage| (outage.affected, outage.at_s, outage.recovery_s()))
+            .collect();
+        assert_eq!(found, [(Affected::Writes, 2.0, 4.0)]);
+    }
 }

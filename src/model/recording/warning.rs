@@ -63,6 +63,7 @@ pub enum Kind {
     LateRequests,
     LateStart,
     LazyEviction,
+    LeftBehind,
     LfuDecay,
     LimitCrossed,
     LittleMemoryForKeys,

@@ -107,6 +107,7 @@ fn voided(warning: &Warning, recording: &Recording) -> Option<String> {
         | Of::EvictedByReads
         | Of::FlushAllowed
         | Of::LazyEviction
+        | Of::LeftBehind
         | Of::LfuDecay
         | Of::LittleMemoryForKeys
         | Of::SavedMeanwhile

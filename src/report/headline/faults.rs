@@ -81,6 +81,9 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
     } else if draft.is_empty() {
         draft.say("The measured phases have no result.".to_owned());
     }
+    if run.recording.has_warning(warning::Kind::LeftBehind) {
+        draft.say("The run could not clean up, so its keys or settings may remain on a server; see below.".to_owned());
+    }
     if run.recording.has_warning(warning::Kind::EvictedOthers) {
         draft.begin_with(EVICTED_OTHERS.to_owned());
     }

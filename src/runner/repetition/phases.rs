@@ -412,10 +412,7 @@ impl Run<'_> {
                 node_name(hand.as_ref(), node)
             });
         }
-        let replayed = jobs
-            .iter()
-            .filter(|job| job.replay.is_some_and(TraceReplay::has_unscaled_ttls));
-        untimed.extend(replayed.filter_map(|job| warnings::unscaled(job.traffic.load)));
+        untimed.extend(unscaled_ttls(&jobs));
         state.slot_load = slot_load;
         state.start = start.or(state.start);
         state.repetition.events.extend(done);
@@ -515,6 +512,15 @@ pub(super) fn record_slot_load(state: &mut RepetitionState) {
         .slot_load
         .take()
         .map(|slot_load| slot_load.record(|node| node_name(hand.as_ref(), node)));
+}
+
+fn unscaled_ttls(jobs: &[Job<'_>]) -> Vec<Warning> {
+    let replayed = jobs
+        .iter()
+        .filter(|job| job.replay.is_some_and(TraceReplay::has_unscaled_ttls));
+    replayed
+        .filter_map(|job| warnings::unscaled(job.traffic.load))
+        .collect()
 }
 
 /// Lets `jobs` replay the traces `replays`. Returns warnings about traces without times.

@@ -12,12 +12,12 @@ use cachebench_application::Application;
 use cachebench_loadgen::TraceReplayExt as _;
 use cachebench_loadgen::by_due_time::ByDueTime;
 use cachebench_loadgen::moved_address::RunId;
-use cachebench_loadgen::outages::{Gap, OutageWatch};
+use cachebench_loadgen::outages::{ON_THEIR_WAY_NS, OutageWatch};
 use cachebench_loadgen::replay::{Batching, Databases, TraceReplay};
 use cachebench_loadgen::server_address::Peer;
+use cachebench_loadgen::{AccessExt as _, MapExt as _, silent_servers};
 use cachebench_loadgen::{KeyHistory, Share, SubscriberShare};
-use cachebench_loadgen::{MapExt as _, silent_servers};
-use cachebench_model::recording::outages::Symptom;
+use cachebench_model::recording::outages::{Affected, Symptom};
 use cachebench_model::recording::records::Repetition;
 use cachebench_targets::{ClusterControl, RunningTarget};
 use cachebench_traffic::Births;
@@ -104,17 +104,22 @@ impl RepetitionState {
     /// Notes that no requests are sent until the next phase, and which servers administrative commands should hardly wait for.
     pub(super) fn end_observation(&self) {
         self.outages.end_phase();
+        let nodes = self.nodes();
         let access = self.server.access();
-        let is_away = |gap: &Gap| {
-            !gap.has_ended && matches!(gap.symptom, Symptom::Silence | Symptom::Unreachable)
-        };
-        match &access.cluster {
-            Some(map) => map.failing_peers().iter().for_each(silent_servers::note),
-            None if self.outages.is_in_gap() && self.outages.gaps().iter().any(is_away) => {
-                silent_servers::note(&access.peer)
+        for gap in self.outages.gaps() {
+            // A master that was replaced may still be frozen.
+            let may_be_frozen = matches!(gap.symptom, Symptom::Silence | Symptom::Unreachable)
+                && gap.affected == Affected::All;
+            let is_long = gap.during_ns.end - gap.during_ns.start > ON_THEIR_WAY_NS;
+            if may_be_frozen && is_long && (!gap.has_ended || access.is_cluster()) {
+                silent_servers::note(nodes.get(gap.master).unwrap_or(&access.peer));
             }
-            None => {}
         }
+        access
+            .cluster
+            .iter()
+            .flat_map(|map| map.failing_peers())
+            .for_each(|peer| silent_servers::note(&peer));
     }
 
     /// Tells a replay what it must know about this repetition.

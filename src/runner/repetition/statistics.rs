@@ -3,7 +3,7 @@
 use crate::Run;
 use cachebench_loadgen::key_statistics::{RequestAnalysis, UNKNOWN_KEYS, has_other_keys};
 use cachebench_loadgen::optimum::{self, NoOptimum};
-use cachebench_model::plan::{Action, Capacity, KeySpace, Operation, Phase, Plan};
+use cachebench_model::plan::{Action, Capacity, KeySpace, Load, Operation, Phase, Plan};
 use cachebench_model::recording::records::{Census, Drawn, PhaseRecord, Repetition, Sample};
 use cachebench_traffic::optimum::Budget;
 use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
@@ -116,26 +116,11 @@ fn analyse(
             .load()
             .filter(|load| load.fan_out.is_none() && !is_stopped());
         let Some(load) = load else { continue };
-        // A search counts the requests of one trial, the keys of a sequence depend on more than its first command, and bound clients
-        // do not send all keys that were drawn.
-        if plan.search(&phase.name).is_some()
-            || load.has_sequences()
-            || load.has_bound_clients()
-            || has_other_keys(load)
-        {
+        if has_unknown_keys(plan, &phase.name, load) {
             if !load.operations.iter().all(Operation::only_reads) {
                 analysis.optimum.lose_track(UNKNOWN_KEYS);
             }
-            if load.has_bound_clients()
-                && let Some(record) = repetition.phases.get_mut(index)
-            {
-                record.drawn = Some(Drawn {
-                    requests: record.operations,
-                    census: None,
-                    ideal: None,
-                    left_out: Some(BOUND_CLIENTS.to_owned()),
-                });
-            }
+            note_bound_clients(load, repetition.phases.get_mut(index));
             continue;
         }
         let (Some(taken), Some(record)) = (sent.taken.get(index), repetition.phases.get(index))
@@ -173,6 +158,28 @@ fn analyse(
         repetition.phases[index].drawn = Some(drawn);
     }
     is_left_out
+}
+
+/// A search counts the requests of one trial, the keys of a sequence depend on more than its first command, and bound clients do not
+/// send all keys that were drawn.
+fn has_unknown_keys(plan: &Plan, phase: &str, load: &Load) -> bool {
+    plan.search(phase).is_some()
+        || load.has_sequences()
+        || load.has_bound_clients()
+        || has_other_keys(load)
+}
+
+fn note_bound_clients(load: &Load, record: Option<&mut PhaseRecord>) {
+    if let Some(record) = record
+        && load.has_bound_clients()
+    {
+        record.drawn = Some(Drawn {
+            requests: record.operations,
+            census: None,
+            ideal: None,
+            left_out: Some(BOUND_CLIENTS.to_owned()),
+        });
+    }
 }
 
 /// Returns why keys may have left the server, by the end of a phase, in a way that no eviction policy decides.

@@ -5,6 +5,7 @@ use super::comparable::matching_variants;
 use super::exact::SIMULATED;
 use super::figures::{self, Figure};
 use super::{changes, same_templates};
+use cachebench_model::ClusterLoadExt as _;
 use cachebench_model::OperationLookupExt as _;
 use cachebench_model::plan::elements;
 use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
@@ -13,7 +14,7 @@ use cachebench_model::plan::{
 };
 use cachebench_model::recording::metric::{Scope, Selector};
 use cachebench_model::recording::provenance::{BEHAVIOUR, Provenance};
-use cachebench_model::recording::records::{Recording, Repetition, VariantRecord};
+use cachebench_model::recording::records::{ClusterLoad, Recording, Repetition, VariantRecord};
 use cachebench_workload::nominal_rate;
 
 /// A variant of a recording.
@@ -308,7 +309,56 @@ static CHANGES: &[Change] = &[
             })
         },
     },
+    Change {
+        since: 9,
+        before: "its simulations guessed what other commands than GET and SET do to a key",
+        is_only_memory: false,
+        reach: |_, _| 0.0,
+        concerns: |old, _| {
+            let mut generated = old
+                .recording
+                .plan
+                .loads()
+                .filter(|load| load.recorded.is_none())
+                .flat_map(|load| &load.operations);
+            let is_plain = |operation: &Operation| {
+                ["get", "set"]
+                    .iter()
+                    .any(|name| operation.command().eq_ignore_ascii_case(name))
+            };
+            old.recording.server.target == SIMULATED && !generated.all(is_plain)
+        },
+    },
+    Change {
+        since: 9,
+        before: "it left out the memory and the evictions of a node that became a master during the run",
+        is_only_memory: false,
+        reach: |_, _| 0.0,
+        concerns: |old, _| {
+            let has_new_master = |load: &ClusterLoad| {
+                load.has_hash_slots()
+                    && load
+                        .owners
+                        .iter()
+                        .any(|slots| slots.node >= first_masters(load))
+            };
+            old.variant
+                .repetitions
+                .iter()
+                .filter_map(|repetition| repetition.cluster.as_ref())
+                .any(has_new_master)
+        },
+    },
 ];
+
+/// The number of masters at the start, which are the first nodes.
+fn first_masters(load: &ClusterLoad) -> usize {
+    let at_start = load
+        .owners
+        .iter()
+        .take_while(|slots| slots.at_s == load.owners[0].at_s);
+    at_start.map(|slots| slots.node + 1).max().unwrap_or(0)
+}
 
 /// Stands for the changes of releases after this one.
 static UNKNOWN: Change = Change {
