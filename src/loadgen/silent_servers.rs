@@ -27,7 +27,7 @@ fn all() -> MutexGuard<'static, BTreeMap<Peer, Silence>> {
     ALL.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Notes that `peer` does not answer on its connections. A new one may still reach a server at that address.
+/// Notes that `peer` may not answer on its connections. A new one may still reach a server at that address.
 pub fn note(peer: &Peer) {
     let mut all = all();
     let ongoing = all.get(peer).filter(|silence| !silence.has_ended);

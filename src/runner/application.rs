@@ -108,17 +108,9 @@ impl Run<'_> {
         });
         state.repetition.events.extend(done);
         state.missed_events.extend(missed);
-        // An application does not tell which server it has waited for.
-        if driven
-            .as_ref()
-            .is_ok_and(|result| result.in_flight + result.measured.counts.errors > 0)
-        {
-            state
-                .server
-                .access()
-                .nodes()
-                .iter()
-                .for_each(|node| silent_servers::note(&node.peer));
+        // An application goes on without a cache that is frozen, and does not tell that.
+        for node in state.server.access().nodes() {
+            silent_servers::note(&node.peer);
         }
         driven
     }

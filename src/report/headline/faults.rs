@@ -82,7 +82,7 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
         draft.say("The measured phases have no result.".to_owned());
     }
     if run.recording.has_warning(warning::Kind::LeftBehind) {
-        draft.say("The run could not clean up, so its keys or settings may remain on a server; see below.".to_owned());
+        draft.say("The run could not clean up, so its keys or settings may remain on a server. A warning says which.".to_owned());
     }
     if run.recording.has_warning(warning::Kind::EvictedOthers) {
         draft.begin_with(EVICTED_OTHERS.to_owned());
