@@ -14,7 +14,7 @@ use super::resp::value::{FromReply as _, Value};
 use super::server_address::Access;
 
 /// The time between two fresh connections. It is the most that cachebench adds to such an outage.
-pub(crate) const PROBE_INTERVAL: Duration = Duration::from_millis(100);
+const PROBE_INTERVAL: Duration = Duration::from_millis(100);
 /// A reply that is longer is not that to INFO.
 const REPLY_BYTES_MAX: usize = 1 << 20;
 

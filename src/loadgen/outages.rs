@@ -251,7 +251,24 @@ impl OutageWatch {
         {
             trouble.success_ns.get_or_insert(now_ns);
         }
-        self.end(&mut found, |trouble| trouble.is_over(now_ns), now_ns);
+        let has_recovered = found.troubles.iter().any(|trouble| {
+            trouble.affected == Affected::All
+                && trouble.success_ns.is_some()
+                && trouble.symptom.is_some()
+        });
+        // Writes that have only failed together with all other requests need not wait for a success of their own.
+        let is_moot = |trouble: &Trouble| {
+            has_recovered
+                && trouble.affected == Affected::Writes
+                && trouble.symptom.is_none()
+                && !trouble.has_refusals
+                && trouble.has(slot)
+        };
+        self.end(
+            &mut found,
+            |trouble| trouble.is_over(now_ns) || is_moot(trouble),
+            now_ns,
+        );
     }
 
     fn end(&self, found: &mut Found, is_ended: impl Fn(&Trouble) -> bool, now_ns: u64) {
@@ -603,11 +620,20 @@ mod tests {
             )],
             3000..3001,
         );
-        // A request that the old master still owes is no new gap.
+        // Neither a request that the old master still owes nor a single error much later is a gap.
         watch.note_trouble(
-            Demand { master, ..write },
+            Demand {
+                master,
+                slot: 7,
+                access: Read,
+            },
             Symptom::Silence,
             90 * MS..3500 * MS,
+        );
+        reply(
+            &watch,
+            &[(Demand { master, ..write }, Some(Symptom::Errors))],
+            9000..9001,
         );
         assert_eq!(
             found_ms(&watch),

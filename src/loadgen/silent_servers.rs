@@ -2,12 +2,11 @@
 //! a node stays frozen. Many parts of a run have connections of their own, so the list belongs to the process.
 
 use std::collections::BTreeMap;
+use std::fmt::Display;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use tokio::time::sleep;
-
-use super::server_address::Peer;
 
 /// How long a command waits for a server that was silent.
 pub(crate) const PATIENCE: Duration = Duration::from_secs(1);
@@ -22,48 +21,51 @@ struct Silence {
     given_up_at: Option<Instant>,
 }
 
-fn all() -> MutexGuard<'static, BTreeMap<Peer, Silence>> {
-    static ALL: Mutex<BTreeMap<Peer, Silence>> = Mutex::new(BTreeMap::new());
+/// By the address of the server.
+fn all() -> MutexGuard<'static, BTreeMap<String, Silence>> {
+    static ALL: Mutex<BTreeMap<String, Silence>> = Mutex::new(BTreeMap::new());
     ALL.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Notes that `peer` may not answer on its connections. A new one may still reach a server at that address.
-pub fn note(peer: &Peer) {
+pub fn note(peer: &dyn Display) {
     let mut all = all();
-    let ongoing = all.get(peer).filter(|silence| !silence.has_ended);
+    let ongoing = all
+        .get(&peer.to_string())
+        .filter(|silence| !silence.has_ended);
     let silence = Silence {
         found_at: Instant::now(),
         has_ended: false,
         given_up_at: ongoing.and_then(|silence| silence.given_up_at),
     };
-    all.insert(peer.clone(), silence);
+    all.insert(peer.to_string(), silence);
 }
 
 /// Whether `peer` was found silent after a connection to it was `opened_at`.
-pub(crate) fn has_outlived(peer: &Peer, opened_at: Instant) -> bool {
+pub(crate) fn has_outlived(peer: &dyn Display, opened_at: Instant) -> bool {
     all()
-        .get(peer)
+        .get(&peer.to_string())
         .is_some_and(|silence| silence.found_at > opened_at)
 }
 
 /// Whether `peer` has also left an administrative command unanswered, and has not answered since.
-pub fn is_given_up(peer: &Peer) -> bool {
+pub fn is_given_up(peer: &dyn Display) -> bool {
     all()
-        .get(peer)
+        .get(&peer.to_string())
         .is_some_and(|silence| !silence.has_ended && silence.given_up_at.is_some())
 }
 
-pub(crate) fn note_reply(peer: &Peer) {
-    if let Some(silence) = all().get_mut(peer) {
+pub(crate) fn note_reply(peer: &dyn Display) {
+    if let Some(silence) = all().get_mut(&peer.to_string()) {
         silence.has_ended = true;
     }
 }
 
 /// Returns when it is no longer worth waiting for `peer` on a connection that was `opened_at`.
-pub(crate) async fn given_up(peer: &Peer, opened_at: Instant) {
+pub(crate) async fn given_up(peer: &dyn Display, opened_at: Instant) {
     let began = Instant::now();
     loop {
-        if let Some(silence) = all().get_mut(peer) {
+        if let Some(silence) = all().get_mut(&peer.to_string()) {
             let is_resting =
                 !silence.has_ended && silence.given_up_at.is_some_and(|at| at.elapsed() < REST);
             let is_outlived = silence.found_at > opened_at;

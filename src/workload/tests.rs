@@ -138,7 +138,7 @@ fn the_plan_names_the_eviction_policy() {
 fn what_has_no_effect_gets_one_warning() {
     for (phase, rest, told) in [
         (
-            "on_miss: set, operations: { get: { then: exists } }",
+            "on_miss: set, operations: { get: { then: persist } }",
             "",
             "`on_miss` has no effect, because `get` has `then`",
         ),

@@ -56,7 +56,7 @@ fn a_recording_holds_the_commit_and_the_branch() {
     let copy = place.json("copy/recording.json");
     assert_eq!(
         json!([copy["commit"], copy["branch"], copy["behaviour"]]),
-        json!([head, null, 8])
+        json!([head, null, 9])
     );
 
     if program_or_skip("git", "the commit of a recording").is_some() {
