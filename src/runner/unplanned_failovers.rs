@@ -71,7 +71,6 @@ impl UnplannedFailovers {
             new,
             after,
             seen,
-            ..
         } in watch.take()
         {
             self.new_masters_s.push(phase.seconds(seen));

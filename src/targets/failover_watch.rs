@@ -24,8 +24,6 @@ const NODES_TRIED: u32 = 5;
 pub struct Failover {
     pub old: Peer,
     pub new: Peer,
-    /// One of the hash slots that were taken over.
-    pub slot: u16,
     /// The last time at which the cluster named the old master.
     pub after: Instant,
     /// The first time at which the cluster named the new master.
@@ -159,7 +157,6 @@ impl Roles {
                 failovers.push(Failover {
                     old,
                     new: shard.master.clone(),
-                    slot: *shard.slots.start(),
                     after: self.seen,
                     seen,
                 });

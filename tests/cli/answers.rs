@@ -640,7 +640,7 @@ fn the_outage_of_an_application() {
             .filter(|one| one.phase == 1 && one.at_s + one.length_s > killed_s);
         after
             .filter(|one| one.p99_s > 1e-6 || one.errors > 0)
-            .map(|one| one.length_s)
+            .map(|one| one.length_s.min(one.at_s + one.length_s - killed_s))
             .sum()
     };
     let mut times: Vec<f64> = outage.each().map(|(_, one)| slow_s(one)).collect();
