@@ -17,7 +17,7 @@ pub(crate) const TROUBLE_MIN_NS: u64 = 50_000_000;
 pub const ON_THEIR_WAY_NS: u64 = 250_000_000;
 /// The precision of the time of a shard's last success.
 const RENEWAL_NS: u64 = 1_000_000;
-/// Refused writes have ended only if none is refused for this long. A script that succeeds may not have written anything.
+/// A script that succeeds may not have written anything. With scripts, refused writes have ended only if none is refused for this long.
 const SETTLING_NS: u64 = (REFUSALS_APART_S * 1e9) as u64;
 /// With more gaps, the shortest ones are forgotten.
 const GAPS_MAX: usize = 1000;
@@ -138,8 +138,12 @@ impl Trouble {
         self.slots.binary_search(&slot).is_ok()
     }
 
-    fn is_over(&self, now_ns: u64) -> bool {
-        let settling_ns = if self.has_refusals { SETTLING_NS } else { 0 };
+    fn is_over(&self, now_ns: u64, has_scripts: bool) -> bool {
+        let settling_ns = if self.has_refusals && has_scripts {
+            SETTLING_NS
+        } else {
+            0
+        };
         self.success_ns
             .is_some_and(|success_ns| success_ns + settling_ns <= now_ns)
     }
@@ -172,6 +176,7 @@ struct Found {
 pub struct OutageWatch {
     origin: Instant,
     topology: Arc<dyn Topology>,
+    has_scripts: bool,
     /// For each master, the last success that would have ended a gap, by its [`Affected`] requests.
     served_ns: Box<[[AtomicU64; 3]]>,
     has_trouble: AtomicBool,
@@ -197,9 +202,19 @@ impl OutageWatch {
                 .map(|_| Default::default())
                 .collect(),
             topology,
+            has_scripts: false,
             has_trouble: AtomicBool::new(false),
             troubled: (0..slots).map(|_| AtomicU8::new(0)).collect(),
             found: Mutex::default(),
+        }
+    }
+
+    /// `has_scripts` says that some requests which count as writes may only read.
+    #[must_use]
+    pub fn with_scripts(self, has_scripts: bool) -> Self {
+        Self {
+            has_scripts,
+            ..self
         }
     }
 
@@ -266,7 +281,7 @@ impl OutageWatch {
         };
         self.end(
             &mut found,
-            |trouble| trouble.is_over(now_ns) || is_moot(trouble),
+            |trouble| trouble.is_over(now_ns, self.has_scripts) || is_moot(trouble),
             now_ns,
         );
     }
@@ -325,7 +340,11 @@ impl OutageWatch {
             return;
         }
         let mut found = self.found();
-        self.end(&mut found, |trouble| trouble.is_over(now_ns), now_ns);
+        self.end(
+            &mut found,
+            |trouble| trouble.is_over(now_ns, self.has_scripts),
+            now_ns,
+        );
         let any_served_ns = self.last_success_ns(demand.master, Affected::All);
         let trouble = self.trouble(&mut found.troubles, demand, affected, served_ns..from_ns);
         trouble.has_refusals |= symptom == Symptom::RefusedWrites;
@@ -543,7 +562,7 @@ mod tests {
 
     #[test]
     fn scripts_that_write_nothing_do_not_hide_refused_writes() {
-        let watch = OutageWatch::default();
+        let watch = OutageWatch::default().with_scripts(true);
         let write = Demand::of_server(Write);
         reply(
             &watch,
@@ -558,6 +577,22 @@ mod tests {
         );
         let refused = |during_ms| (0, Affected::Writes, Symptom::RefusedWrites, during_ms);
         assert_eq!(found_ms(&watch), [refused(100..3100), refused(5000..5500)]);
+    }
+
+    #[test]
+    fn one_connection_that_still_leads_to_the_old_master_does_not_prolong_a_gap() {
+        let watch = OutageWatch::default();
+        let write = Demand::of_server(Write);
+        reply(&watch, &[(write, Some(Symptom::RefusedWrites))], 100..3000);
+        reply(
+            &watch,
+            &[(write, Some(Symptom::RefusedWrites)), (write, None)],
+            3000..3600,
+        );
+        assert_eq!(
+            found_ms(&watch),
+            [(0, Affected::Writes, Symptom::RefusedWrites, 100..3000)]
+        );
     }
 
     #[test]

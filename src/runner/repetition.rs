@@ -43,7 +43,8 @@ use cachebench_loadgen::outages::OutageWatch;
 use cachebench_loadgen::written_keys::written_keys;
 use cachebench_loadgen::{KeyHistory, LoadError};
 use cachebench_model::OperationExt as _;
-use cachebench_model::plan::{Directive, Load, Plan, Target};
+use cachebench_model::command_table::{Command, Flag};
+use cachebench_model::plan::{Directive, Load, Operation, Plan, Target};
 use cachebench_model::recording::records::{PhaseRecord, Repetition};
 use cachebench_model::recording::warning::Kind;
 use cachebench_targets::calibrate_maxmemory::directives;
@@ -271,6 +272,7 @@ impl Run<'_> {
             .map_or(1, cachebench_loadgen::MapExt::master_count);
         let threads = threads_for(self.plan, masters as u64);
         let parts = self.parts.as_ref();
+        let outages = OutageWatch::new(origin, map.clone().map(|map| map as _));
         RepetitionState {
             variant,
             number,
@@ -293,7 +295,7 @@ impl Run<'_> {
             spare_cores: Vec::new(),
             start: None,
             subscribers: None,
-            outages: Arc::new(OutageWatch::new(origin, map.clone().map(|map| map as _))),
+            outages: Arc::new(outages.with_scripts(may_run_scripts(self.plan))),
             due_times: Default::default(),
             run_id: Arc::new(
                 self.server
@@ -465,6 +467,14 @@ impl Run<'_> {
             .map(|variant| variant.label.clone())
             .unwrap_or_default()
     }
+}
+
+fn may_run_scripts(plan: &Plan) -> bool {
+    let is_script = |operation: &Operation| {
+        Command::named(operation.command()).is_some_and(|command| command.has(Flag::Scripting))
+    };
+    let is_log = |load: &Load| load.recorded.as_ref().is_some_and(|trace| trace.is_log());
+    plan.operations().any(is_script) || plan.loads().any(is_log)
 }
 
 /// Whether the run finds out how often the server applied increments and list appends.
