@@ -108,9 +108,17 @@ impl Run<'_> {
         });
         state.repetition.events.extend(done);
         state.missed_events.extend(missed);
-        // An application goes on without a cache that is frozen, and does not tell that.
-        for node in state.server.access().nodes() {
-            silent_servers::note(&node.peer);
+        // An application counts a request to a frozen cache as an error of the cache and goes on, so it has no outage to show.
+        let has_cache_errors = |result: &PhaseResult| {
+            result
+                .application
+                .as_ref()
+                .is_some_and(|record| record.cache_errors > 0)
+        };
+        if driven.as_ref().is_ok_and(has_cache_errors) {
+            for node in state.server.access().nodes() {
+                silent_servers::note(&node.peer);
+            }
         }
         driven
     }

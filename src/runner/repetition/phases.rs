@@ -401,10 +401,11 @@ impl Run<'_> {
             .as_ref()
             .map(|control| of_cluster(self.plan, control, events));
         let events = events.unwrap_or_default();
+        let began = Instant::now();
         let (driven, mut done, missed) = with_events(events, state.origin, |started| {
             run_share(&jobs, known, share, self.interrupt, started, &mut progress)
         });
-        state.end_observation();
+        state.end_observation(began);
         let start = others.as_ref().and_then(OtherParts::start);
         if let Some(slot_load) = &mut slot_load {
             let phase = (index, driven.iter().flatten().next());

@@ -101,17 +101,19 @@ impl RepetitionState {
         }
     }
 
-    /// Notes that no requests are sent until the next phase, and which servers administrative commands should hardly wait for.
-    pub(super) fn end_observation(&self) {
+    /// Notes that no requests are sent until the next phase, and which servers have been silent since the phase `began`.
+    pub(super) fn end_observation(&self, began: Instant) {
+        let began_ns = began.saturating_duration_since(self.origin).as_nanos() as u64;
         self.outages.end_phase();
         let nodes = self.nodes();
         let access = self.server.access();
         for gap in self.outages.gaps() {
-            // A master that was replaced may still be frozen.
             let may_be_frozen = matches!(gap.symptom, Symptom::Silence | Symptom::Unreachable)
                 && gap.affected == Affected::All;
             let is_long = gap.during_ns.end - gap.during_ns.start > ON_THEIR_WAY_NS;
-            if may_be_frozen && is_long && (!gap.has_ended || access.is_cluster()) {
+            // The outage of a shard also ends when a replica takes over, and its old master may still be frozen.
+            let may_be_replaced = access.is_cluster() && gap.during_ns.end > began_ns;
+            if may_be_frozen && is_long && (!gap.has_ended || may_be_replaced) {
                 silent_servers::note(nodes.get(gap.master).unwrap_or(&access.peer));
             }
         }
