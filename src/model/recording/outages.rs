@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::ops::Range;
+use std::time::Duration;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -14,6 +15,8 @@ const NOTABLE_SILENCE_S: f64 = 1.0;
 
 /// Refused writes that are less far apart belong to one outage.
 pub const REFUSALS_APART_S: f64 = 1.0;
+/// How long clients may take to notice a timeout and to get a reply on a new connection.
+const RECONNECT_S: f64 = 0.5;
 
 /// Whether the error with this `code` says that the server is not ready for any write.
 pub fn refuses_writes(code: &[u8]) -> bool {
@@ -166,6 +169,14 @@ impl ShardOutage {
     pub fn length(&self) -> String {
         let bound = if self.has_ended { "" } else { "at least " };
         format!("{bound}{}", format::seconds(self.length_s))
+    }
+
+    /// Whether it is a silence that ended just after the clients had given up their connections, because of a request `timeout`.
+    pub(super) fn ends_with_timeout(&self, timeout: Duration) -> bool {
+        let after_timeout_s = self.length_s - timeout.as_secs_f64();
+        self.symptom == Symptom::Silence
+            && self.has_ended
+            && (0.0..RECONNECT_S).contains(&after_timeout_s)
     }
 
     /// Returns text such as `server could not be reached for 3 s, starting 1.2 s into`. The phase that began at `phase_s` must follow.
@@ -419,6 +430,20 @@ mod tests {
             joined,
             [(1.0..2.5, Some(11)), (4.0..5.0, None), (7.0..8.0, None)]
         );
+    }
+
+    #[test]
+    fn only_a_silence_that_ends_just_after_the_request_timeout_ends_with_it() {
+        let ends_with_timeout = |length_s| {
+            let outage = ShardOutage {
+                symptom: Symptom::Silence,
+                length_s,
+                has_ended: true,
+                ..ShardOutage::default()
+            };
+            outage.ends_with_timeout(Duration::from_secs(2))
+        };
+        assert_eq!([1.5, 2.1, 3.0].map(ends_with_timeout), [false, true, false]);
     }
 
     #[test]

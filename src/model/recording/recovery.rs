@@ -59,13 +59,13 @@ impl Repetition {
 
     /// Whether `event` stopped a master to which `phase` sent no requests, so that nobody knows when its keys were served again.
     fn is_unnoticed(&self, event: &EventRecord, phase: &PhaseRecord) -> bool {
-        let (from_s, until_s) = (phase.started_s, phase.started_s + phase.elapsed_s);
+        let times_s = phase.times_s();
         let has_silent_master = |load: &ClusterLoad| {
             let mut nodes = load.nodes.iter().enumerate();
             nodes.any(|(node, name)| {
                 event.stopped.contains(name)
                     && load.is_master(node, event.at_s)
-                    && !load.has_requests(node, from_s, until_s)
+                    && !load.has_requests(node, times_s.start, times_s.end)
             })
         };
         self.outages_after(event).is_empty() && self.cluster.as_ref().is_some_and(has_silent_master)
@@ -193,7 +193,10 @@ impl Recording {
                     .iter()
                     .find(|phase| outage.overlaps(&phase.times_s()));
                 let is_own = may_be_own && outage.symptom == Symptom::Silence;
-                if let (Some(phase), true) = (phase, outage.is_notable() && !is_own) {
+                if let Some(phase) = phase
+                    && outage.is_notable()
+                    && !is_own
+                {
                     all.push(Unexplained {
                         outage: outage.clone(),
                         phase,
@@ -212,18 +215,20 @@ impl Recording {
             let plan = self.plan.of_label(&variant.label);
             let outages = self.unexplained_outages(variant);
             for (index, phase) in plan.phases.iter().enumerate() {
+                if !plan.target.is_external() && !plan.may_have_events_in(index) {
+                    continue;
+                }
                 let name = phase.name.as_str();
                 let own = outages.iter().filter(|found| found.phase.name == name);
                 let longest = own.max_by(|a, b| a.outage.length_s.total_cmp(&b.outage.length_s));
-                let (Some(longest), true) = (
-                    longest,
-                    plan.target.is_external() || plan.may_have_events_in(index),
-                ) else {
-                    continue;
-                };
+                let Some(longest) = longest else { continue };
                 let counted = match longest.outage.symptom {
                     Symptom::Errors | Symptom::RefusedWrites => {
                         "A rate of errors does not tell for how long that lasts"
+                    }
+                    _ if longest.outage.ends_with_timeout(plan.timeouts.request) => {
+                        "It ended when `timeouts.request` made the clients reconnect, so a lower timeout may shorten it. Few requests fail \
+                         in such a silence"
                     }
                     _ => "Requests that waited for it count as slow and not as errors",
                 };
