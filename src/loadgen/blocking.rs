@@ -74,7 +74,8 @@ impl Connection {
         count: usize,
         wanted: Wanted,
     ) -> io::Result<Vec<Value>> {
-        let (peer, opened_at) = (self.peer.clone(), self.opened_at);
+        let peer = self.peer.clone();
+        let opened_at = self.opened_at;
         let replies = runtime.block_on(async {
             tokio::select! {
                 biased;

@@ -4,7 +4,6 @@
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
@@ -15,8 +14,6 @@ use super::server_address::Access;
 
 /// The time between two fresh connections. It is the most that cachebench adds to such an outage.
 const PROBE_INTERVAL: Duration = Duration::from_millis(100);
-/// A reply that is longer is not that to INFO.
-const REPLY_BYTES_MAX: usize = 1 << 20;
 
 /// The `run_id` of the server that the address has led to last; empty if it tells none.
 pub type RunId = Arc<Mutex<String>>;
@@ -68,7 +65,8 @@ impl KnownServer {
                     .unwrap_or_else(PoisonError::into_inner)
                     .clone_from(&server.run_id);
                 self.run_id = server.run_id;
-                // If the connections were already opened anew after a restart, this server has their requests.
+                // If the connections were already opened anew after a restart, this server has their requests: it answers them now, or
+                // counts them as blocked clients.
                 sleep(PROBE_INTERVAL / 4).await;
                 return is_silent() && !server.has_blocked_clients;
             }
@@ -83,20 +81,13 @@ struct Identity {
 }
 
 async fn identify(access: Access) -> Option<Identity> {
-    let mut stream = open_unguarded(&access).await.ok()?;
-    stream.write_all(b"*1\r\n$4\r\nINFO\r\n").await.ok()?;
-    stream.flush().await.ok()?;
-    let mut received = Vec::new();
-    while received.len() < REPLY_BYTES_MAX && stream.read_buf(&mut received).await.ok()? > 0 {
-        if let Ok(reply) = Value::parse(&received) {
-            let info = InfoFields::parse(&String::from_reply(reply)?);
-            return Some(Identity {
-                run_id: info.get("run_id")?.to_owned(),
-                has_blocked_clients: info
-                    .get("blocked_clients")
-                    .is_some_and(|count| count != "0"),
-            });
-        }
-    }
-    None
+    let stream = open_unguarded(&access).await.ok()?;
+    let reply = stream.ask_once(b"*1\r\n$4\r\nINFO\r\n").await?;
+    let info = InfoFields::parse(&String::from_reply(Value::parse(&reply).ok()?)?);
+    Some(Identity {
+        run_id: info.get("run_id")?.to_owned(),
+        has_blocked_clients: info
+            .get("blocked_clients")
+            .is_some_and(|count| count != "0"),
+    })
 }

@@ -1,5 +1,5 @@
-//! Remembers the servers that the load has found silent. Administrative commands hardly wait for them, so that a run ends soon although
-//! a node stays frozen. Many parts of a run have connections of their own, so the list belongs to the process.
+//! Remembers the servers that the load has found silent. An administrative command waits only a second for such a server, so that a
+//! run ends soon although a node stays frozen. Many parts of a run have connections of their own, so the list belongs to the process.
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
@@ -12,12 +12,15 @@ use tokio::time::sleep;
 pub(crate) const PATIENCE: Duration = Duration::from_secs(1);
 /// After a command has waited in vain, others fail at once for this long.
 const REST: Duration = Duration::from_secs(2);
+/// How often a waiting command looks at the list.
 const LOOK: Duration = Duration::from_millis(100);
 
 #[derive(Debug, Clone, Copy)]
 struct Silence {
     found_at: Instant,
+    /// Whether the server has answered an administrative command since.
     has_ended: bool,
+    /// When a command has last waited for it in vain.
     given_up_at: Option<Instant>,
 }
 

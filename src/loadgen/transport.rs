@@ -5,14 +5,18 @@ use std::pin::Pin;
 use std::task::{Context, Poll, Waker};
 use std::time::Instant;
 
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _, ReadBuf};
 use tokio::net::{TcpStream, UnixStream};
 
 use super::cluster::{ClusterConnection, LibraryConnection};
 use super::name_lookup;
+use super::resp::scan::{Scanner, Step};
 use super::server_address::{Access, Peer};
 use super::socket_counters;
 use super::tls::Encrypted;
+
+/// More than any reply to INFO or CLUSTER SLOTS has.
+const REPLY_BYTES_MAX: usize = 16 << 20;
 
 /// An open connection to a server or to a cluster.
 #[derive(Debug)]
@@ -51,6 +55,22 @@ impl Stream {
                 Ok(Self::Tls(Box::new(encrypted)))
             }
         }
+    }
+
+    /// Sends one encoded command, and returns the bytes of its reply, or `None` after any failure.
+    pub(super) async fn ask_once(mut self, command: &[u8]) -> Option<Vec<u8>> {
+        self.write_all(command).await.ok()?;
+        self.flush().await.ok()?;
+        let mut scanner = Scanner::default();
+        let mut reply = Vec::new();
+        let mut scanned = 0;
+        while reply.len() < REPLY_BYTES_MAX && self.read_buf(&mut reply).await.ok()? > 0 {
+            match scanner.next(reply.get(scanned..)?).ok()? {
+                Step::Reply(..) => return Some(reply),
+                Step::More(used) => scanned += used,
+            }
+        }
+        None
     }
 
     /// Writes as many bytes as possible without waiting, and returns their number, which may be 0. For TLS and

@@ -457,7 +457,9 @@ impl State {
         let writes =
             oldest().filter(|sent| is_write.get(usize::from(sent.operation)) == Some(&true));
         // Behind a blocking command, nobody knows when the server has begun with a write.
-        if let (Some(sent_ns), 0) = (writes.map(|sent| sent.sent_ns).min(), wait_ns) {
+        if wait_ns == 0
+            && let Some(sent_ns) = writes.map(|sent| sent.sent_ns).min()
+        {
             note(Demand::of_server(KeyAccess::Write), sent_ns);
         }
         Duration::from_nanos(silent_ns(since_ns))

@@ -32,7 +32,7 @@ struct Candidate {
     outage: ShardOutage,
     /// The last success of its shard before it.
     served_s: f64,
-    /// Whether it is a silence that a busy machine or the load's own commands may have caused.
+    /// Whether it is a silence so short that a busy machine or a slow command explains it. It counts only at the start of an event.
     is_brief: bool,
 }
 
@@ -217,7 +217,9 @@ fn add_times(outages: &mut Outages, repetition: &Repetition, new_masters_s: &[f6
             .phases
             .iter()
             .find(|phase| outage.overlaps(&phase.times_s()));
-        if let (Some(phase), true) = (phase, outage.has_ended) {
+        if let Some(phase) = phase
+            && outage.has_ended
+        {
             outage.old_rate_s =
                 old_rate::after(&successes, phase.started_s, outage.at_s, outage.length_s);
         }

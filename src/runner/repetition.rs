@@ -110,7 +110,7 @@ impl Run<'_> {
         let was_full = room(self.plan, &state.repetition).is_some();
         self.note_idle_pages(&mut state, was_full);
         self.note_written_keys(&mut state);
-        let left = state.server.leave_with_warnings();
+        let left = state.server.clean_up();
         self.warn(left);
         End {
             repetition: (!state.is_left_out).then_some(state.repetition),

@@ -74,55 +74,6 @@ impl RunningTarget {
         self.clean_up().iter().map(Warning::to_string).collect()
     }
 
-    pub(super) fn clean_up(&mut self) -> Vec<Warning> {
-        self.guard = None;
-        if !self.shards.servers.is_empty() {
-            return self.leave_shards();
-        }
-        let Kind::External(_, clearing) = &self.kind else {
-            return Vec::new();
-        };
-        if replace(&mut self.has_left, true) {
-            return Vec::new();
-        }
-        let clearing = clearing.clone();
-        // If another run has taken the lease, the keys belong to that run and are not deleted.
-        let loss = lease::loss(&self.access, &clearing.lease);
-        let (mut left, mut failover) = (Vec::new(), None);
-        if self.is_refused {
-            if lease::keys(&self.access, &clearing.lease) == Keys::Ours {
-                lease::note_keys(&self.access, &clearing.lease, Keys::Removed);
-            }
-        } else if loss.is_none() && clearing.when != CleanUp::Never {
-            // If the keys of a killed run could not be deleted before this run, they are still there.
-            if lease::keys(&self.access, &clearing.lease) == Keys::Unknown {
-                self.written = None;
-            }
-            left = self.clear_after_run(&clearing);
-            failover = self.clear_other_masters(&clearing, &mut left);
-            if left.is_empty() {
-                lease::note_keys(&self.access, &clearing.lease, Keys::Removed);
-            }
-        }
-        self.return_pages();
-        let left = left.iter().map(|(peer, error)| {
-            format!(
-                "keys of this run may remain on {peer}: {error}; the next run of this workload deletes them"
-            )
-        });
-        self.control.stay_at(&self.access.peer);
-        let mut left_behind = restore_config::restore(&self.access, &mut self.control);
-        left_behind.extend(left);
-        let others = failover
-            .into_iter()
-            .chain(loss)
-            .chain(lease::emptying(&self.access, &clearing.lease));
-        let left_behind = left_behind
-            .into_iter()
-            .map(|text| Warning::new(warning::Kind::LeftBehind, text));
-        left_behind.chain(others.map(Warning::from)).collect()
-    }
-
     /// Deletes the run's keys from an external server. If a cluster has not recovered from events such as failovers
     /// yet, the keys are deleted from each node separately. Returns the failed servers with their errors.
     fn clear_after_run(&mut self, clearing: &Clearing) -> Vec<(Peer, TargetError)> {
@@ -316,9 +267,54 @@ impl RunningTarget {
 
 #[easy_ext::ext(CleanUpExt)]
 pub impl RunningTarget {
-    /// Like [`RunningTarget::leave`].
-    fn leave_with_warnings(&mut self) -> Vec<Warning> {
-        self.clean_up()
+    /// Like [`RunningTarget::leave`], but each warning keeps its kind.
+    fn clean_up(&mut self) -> Vec<Warning> {
+        self.guard = None;
+        if !self.shards.servers.is_empty() {
+            return self.leave_shards();
+        }
+        let Kind::External(_, clearing) = &self.kind else {
+            return Vec::new();
+        };
+        if replace(&mut self.has_left, true) {
+            return Vec::new();
+        }
+        let clearing = clearing.clone();
+        // If another run has taken the lease, the keys belong to that run and are not deleted.
+        let loss = lease::loss(&self.access, &clearing.lease);
+        let (mut left, mut failover) = (Vec::new(), None);
+        if self.is_refused {
+            if lease::keys(&self.access, &clearing.lease) == Keys::Ours {
+                lease::note_keys(&self.access, &clearing.lease, Keys::Removed);
+            }
+        } else if loss.is_none() && clearing.when != CleanUp::Never {
+            // If the keys of a killed run could not be deleted before this run, they are still there.
+            if lease::keys(&self.access, &clearing.lease) == Keys::Unknown {
+                self.written = None;
+            }
+            left = self.clear_after_run(&clearing);
+            failover = self.clear_other_masters(&clearing, &mut left);
+            if left.is_empty() {
+                lease::note_keys(&self.access, &clearing.lease, Keys::Removed);
+            }
+        }
+        self.return_pages();
+        let left = left.iter().map(|(peer, error)| {
+            format!(
+                "keys of this run may remain on {peer}: {error}; the next run of this workload deletes them"
+            )
+        });
+        self.control.stay_at(&self.access.peer);
+        let mut left_behind = restore_config::restore(&self.access, &mut self.control);
+        left_behind.extend(left);
+        let others = failover
+            .into_iter()
+            .chain(loss)
+            .chain(lease::emptying(&self.access, &clearing.lease));
+        let left_behind = left_behind
+            .into_iter()
+            .map(|text| Warning::new(warning::Kind::LeftBehind, text));
+        left_behind.chain(others.map(Warning::from)).collect()
     }
 
     /// Limits the cleaning up to `keys`, because no other key of the key space was written since the start.

@@ -314,7 +314,7 @@ impl Watcher {
         }
     }
 
-    /// Samples the nodes that clients have found to be masters, and no longer those that they have left.
+    /// Starts to sample a node once the clients use it as a master, and stops when it fails and another one has its slots.
     fn follow_topology(&mut self) {
         let Some((access, map)) = self
             .cluster

@@ -637,10 +637,14 @@ fn the_outage_of_an_application() {
         let after = repetition
             .timeline
             .iter()
-            .filter(|one| one.phase == 1 && one.at_s + one.length_s > killed_s);
+            .filter(|interval| interval.phase == 1 && interval.at_s + interval.length_s > killed_s);
         after
-            .filter(|one| one.p99_s > 1e-6 || one.errors > 0)
-            .map(|one| one.length_s.min(one.at_s + one.length_s - killed_s))
+            .filter(|interval| interval.p99_s > 1e-6 || interval.errors > 0)
+            .map(|interval| {
+                interval
+                    .length_s
+                    .min(interval.at_s + interval.length_s - killed_s)
+            })
             .sum()
     };
     let mut times: Vec<f64> = outage.each().map(|(_, one)| slow_s(one)).collect();

@@ -8,7 +8,7 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
-use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _, ReadBuf};
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Sleep, sleep};
 
 use crate::AccessExt as _;
@@ -581,23 +581,10 @@ impl NodeConnection {
     }
 }
 
-/// A longer reply is not that of a cluster, which has at most 16,384 ranges of slots.
-const REPLY_BYTES_MAX: usize = 16 << 20;
-
 /// Returns the reply to CLUSTER SLOTS of the node that the host name of `seed` stands for now.
 pub(super) async fn slots_of_seed(seed: &Access) -> Option<Vec<u8>> {
     if !seed.is_cluster() || !matches!(seed.peer, Peer::Named { .. }) {
         return None;
     }
-    let mut stream = connecting(seed.alone()).await.ok()?;
-    stream.write_all(SLOTS).await.ok()?;
-    stream.flush().await.ok()?;
-    let (mut scanner, mut reply, mut scanned) = (Scanner::default(), Vec::new(), 0);
-    while reply.len() < REPLY_BYTES_MAX && stream.read_buf(&mut reply).await.ok()? > 0 {
-        match scanner.next(reply.get(scanned..)?).ok()? {
-            Step::Reply(..) => return Some(reply),
-            Step::More(used) => scanned += used,
-        }
-    }
-    None
+    connecting(seed.alone()).await.ok()?.ask_once(SLOTS).await
 }

@@ -81,7 +81,8 @@ fn sample(part: &ArgumentPart) -> Vec<u8> {
 /// Remembers the slots of the keys that one template names.
 #[derive(Debug, Default)]
 struct Table {
-    /// By key or, if there are `last_digits`, by the first key of each block: the slot plus 1, or 0 if it is not known yet.
+    /// Each entry is a slot plus 1, or 0 until the slot is computed. Without `last_digits`, each key has an entry. With them, only the
+    /// keys of the first block and the first key of each later block have one.
     known: Vec<u16>,
     /// CRC16 is linear, so the last three digits of a number change the same bits of the hash slot in all names of the same length. These
     /// are the bits for each value of the digits, for numbers with 4, 5 and more digits. A few small tables stay in the processor's cache,

@@ -176,9 +176,10 @@ fn recoveries(outages: &Outages, event: &EventRecord) -> Vec<RecoveryRecord> {
     for outage in &outages.list {
         let is_own = outage.event_s == Some(event.at_s)
             || (outage.at_s..outage.end_s()).contains(&event.at_s);
-        let (true, Some(node)) = (is_own, &outage.shard) else {
+        if !is_own {
             continue;
-        };
+        }
+        let Some(node) = &outage.shard else { continue };
         let delay_s = outage.at_s - event.at_s;
         let record = RecoveryRecord {
             node: node.clone(),
@@ -197,7 +198,8 @@ fn recoveries(outages: &Outages, event: &EventRecord) -> Vec<RecoveryRecord> {
 
 /// Without an event, only an outage of all requests to a single server belongs there.
 fn in_phase(episode: Episode<'_>, phase: &PhaseRecord) -> Option<Outage> {
-    let (times_s, phase_s) = (episode.times_s(), phase.times_s());
+    let times_s = episode.times_s();
+    let phase_s = phase.times_s();
     let longest = episode.longest();
     let is_total =
         longest.shard.is_none() && longest.affected == Affected::All && longest.is_notable();
@@ -216,10 +218,11 @@ fn in_phase(episode: Episode<'_>, phase: &PhaseRecord) -> Option<Outage> {
         length_s: times_s.end.min(phase_s.end) - at_s,
         has_ended,
         kind,
-        old_rate_s: longest
-            .old_rate_s
-            .filter(|_| has_ended && kind != OutageKind::Event)
-            .map(|time_s| time_s - before_phase_s),
+        old_rate_s: if has_ended && kind != OutageKind::Event {
+            longest.old_rate_s.map(|time_s| time_s - before_phase_s)
+        } else {
+            None
+        },
         new_master_s: episode
             .0
             .iter()

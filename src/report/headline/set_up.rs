@@ -26,12 +26,16 @@ pub(super) fn tell(run: &Run<'_>, has_goal: bool, draft: &mut Draft) {
     }
     // A node that fails or is replaced takes its count of evictions with it.
     let had_room = run.plan.events.is_empty()
-        && run.variants.iter().all(|one| {
-            one.refused() == 0.0 && one.figures.evicted_keys.is_some_and(|keys| keys.max == 0.0)
+        && run.variants.iter().all(|variant| {
+            variant.refused() == 0.0
+                && variant
+                    .figures
+                    .evicted_keys
+                    .is_some_and(|keys| keys.max == 0.0)
         });
     let tests_eviction =
         run.varies(|name| name.starts_with("maxmemory")) || run.matrix.varies(Dimension::CAPACITY);
-    let cause = draft.series.iter().find_map(|one| match one.metric? {
+    let cause = draft.series.iter().find_map(|series| match series.metric? {
         AnyMetric::Phase(
             index,
             _,
@@ -76,13 +80,14 @@ fn cause_of_misses(run: &Run<'_>, index: usize, had_room: bool) -> Option<String
     let phase = run.plan.phases.get(index)?;
     let load = phase.load()?;
     let matters = |most: fn(&Variant<'_>) -> f64| {
-        run.variants.iter().any(|one| {
+        run.variants.iter().any(|variant| {
             let count = |measure| {
-                one.value(Scope::phase(&phase.name).metric(measure))
+                variant
+                    .value(Scope::phase(&phase.name).metric(measure))
                     .unwrap_or(0.0)
             };
             let misses = count(PhaseMeasure::Misses);
-            misses.min(most(one)) > SHARE_MIN * (misses + count(PhaseMeasure::Hits))
+            misses.min(most(variant)) > SHARE_MIN * (misses + count(PhaseMeasure::Hits))
         })
     };
     (matters(|_| f64::INFINITY)
@@ -107,7 +112,7 @@ fn cause_of_misses(run: &Run<'_>, index: usize, had_room: bool) -> Option<String
         || load
             .operations
             .iter()
-            .filter_map(|one| one.follow)
+            .filter_map(|operation| operation.follow)
             .any(is_refill);
     let place = run.in_phase(&phase.name);
     let room = if had_room { " and never filled" } else { "" };
@@ -141,9 +146,9 @@ fn most_keys(variant: &Variant<'_>) -> f64 {
         .record
         .repetitions
         .iter()
-        .flat_map(|one| &one.samples);
+        .flat_map(|repetition| &repetition.samples);
     samples
-        .map(|one| one.keys)
+        .map(|sample| sample.keys)
         .max()
         .filter(|keys| *keys > 0)
         .or_else(|| variant.record.repetitions.first()?.capacity_keys)
