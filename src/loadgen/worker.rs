@@ -413,7 +413,12 @@ async fn run_until_done(shared: &Shared, job: &Job<'_>, line: &Line<'_>) {
                 running = false;
                 shared.end();
             }
-            _ = look.tick() => shared.with(State::drop_stalled),
+            _ = look.tick() => {
+                // Administrative connections may lead to the same dead machine, although new ones reach its successor.
+                if shared.with(State::drop_stalled) && job.access.cluster.is_none() {
+                    silent_servers::note(&job.access.peer);
+                }
+            }
             _ = tick.tick() => {
                 if !running && has_only_blocked(shared, job).await {
                     return;

@@ -383,8 +383,9 @@ impl State {
         left == 0
     }
 
-    /// Fails the requests whose replies have taken longer than the time limit.
-    pub(super) fn drop_stalled(&mut self) {
+    /// Fails the requests whose replies have taken longer than the time limit. Returns whether that has closed a connection.
+    pub(super) fn drop_stalled(&mut self) -> bool {
+        let mut has_closed = false;
         let now_ns = self.note_turn();
         let is_overdue = {
             let limit_ns = nanoseconds(self.limits.reply);
@@ -401,8 +402,10 @@ impl State {
             };
             if is_overdue(sent_ns) && !is_blocked(&self.blocking, connection) {
                 self.fail_pending(index, LoadError::Timeout(self.limits.reply));
+                has_closed = true;
             }
         }
+        has_closed
     }
 
     /// Tells the watch for outages of the requests that wait for a silent shard. Returns for how long a single server has been silent.
