@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use super::events::MissedEvent;
 use super::old_rate;
 use cachebench_loadgen::by_due_time::ByDueTime;
 use cachebench_loadgen::outages::{Gap, ON_THEIR_WAY_NS};
@@ -23,6 +24,7 @@ pub(super) struct Sightings<'a> {
     pub(super) nodes: &'a [String],
     /// When the target has named a new master.
     pub(super) new_masters_s: &'a [f64],
+    pub(super) missed_events: &'a [MissedEvent],
     /// By the name of the phase.
     pub(super) due_times: &'a BTreeMap<String, ByDueTime>,
 }
@@ -68,7 +70,7 @@ pub(super) fn record(
     add_times(&mut outages, repetition, seen.new_masters_s);
     add_requests(&mut outages, &repetition.phases, seen.due_times);
     for (index, record) in repetition.phases.iter().enumerate() {
-        let why = unobserved(plan, repetition, index, !seen.nodes.is_empty(), has_events);
+        let why = unobserved(plan, repetition, index, seen, has_events);
         outages
             .unobserved
             .extend(why.map(|why| (record.name.clone(), why)));
@@ -269,7 +271,7 @@ fn unobserved(
     plan: &Plan,
     repetition: &Repetition,
     index: usize,
-    has_shards: bool,
+    seen: &Sightings<'_>,
     has_events: bool,
 ) -> Option<Unobserved> {
     let load = plan.phases.get(index)?.load()?;
@@ -277,10 +279,11 @@ fn unobserved(
         .events_in(repetition.phases.get(index)?)
         .next()
         .is_some();
-    if has_shards && load.fan_out.is_some() {
+    if !seen.nodes.is_empty() && load.fan_out.is_some() {
         Some(Unobserved::NoKeys)
     } else if has_happened {
-        None
+        let has_skipped = seen.missed_events.iter().any(|event| event.phase == index);
+        has_skipped.then_some(Unobserved::SkippedEvent)
     } else if has_events && plan.events.iter().any(|event| event.phase == index) {
         Some(Unobserved::NoEvent)
     } else if load.lost_replies != LostReplies::None {
@@ -326,12 +329,16 @@ mod tests {
         }
     }
 
-    /// Two phases of 10 s on the masters `a` and `b`.
-    fn recorded(settings: &str, gaps: &[Gap], events: &[EventRecord]) -> Repetition {
-        let plan = cachebench_workload::parse(&format!(
+    fn two_phases(settings: &str) -> Plan {
+        cachebench_workload::parse(&format!(
             "target: embedded-cluster\nkeys: 10\nphases: [ read: {{ name: first, for: 10s }}, read: {{ name: second, for: 10s }} ]\n{settings}"
         ))
-        .unwrap();
+        .unwrap()
+    }
+
+    /// Two phases of 10 s on the masters `a` and `b`.
+    fn recorded(settings: &str, gaps: &[Gap], events: &[EventRecord]) -> Repetition {
+        let plan = two_phases(settings);
         let phase = |(name, started_s): (&str, f64)| PhaseRecord {
             name: name.to_owned(),
             started_s,
@@ -348,6 +355,7 @@ mod tests {
             gaps,
             nodes: &["a", "b"].map(str::to_owned),
             new_masters_s: &[],
+            missed_events: &[],
             due_times: &BTreeMap::new(),
         };
         repetition.outages = Some(record(&plan, &repetition, &seen, true));
@@ -370,6 +378,38 @@ mod tests {
             .iter()
             .map(|phase| repetition.recovery_in(phase)?.first_success_s)
             .collect()
+    }
+
+    #[test]
+    fn overlapping_outages_after_one_event_are_one_recovery() {
+        let gaps = [
+            gap(0, Symptom::Unreachable, 1000..4000),
+            gap(1, Symptom::Errors, 3500..7000),
+        ];
+        assert_eq!(
+            recoveries_s(&recorded("", &gaps, &[event(1.0, &["a"])]))[0],
+            Some(6.0)
+        );
+        assert_eq!(recoveries_s(&recorded("", &gaps, &[]))[0], Some(3.5));
+    }
+
+    #[test]
+    fn a_phase_without_an_outage_has_no_recovery_if_one_of_its_events_was_skipped() {
+        let mut repetition = recorded("", &[], &[event(1.0, &[])]);
+        assert_eq!(recoveries_s(&repetition), [Some(0.0), Some(0.0)]);
+        let seen = Sightings {
+            gaps: &[],
+            nodes: &[],
+            new_masters_s: &[],
+            missed_events: &[MissedEvent {
+                phase: 0,
+                what: String::new(),
+                at: std::time::Duration::from_secs(20),
+            }],
+            due_times: &BTreeMap::new(),
+        };
+        repetition.outages = Some(record(&two_phases(""), &repetition, &seen, true));
+        assert_eq!(recoveries_s(&repetition), [None, Some(0.0)]);
     }
 
     #[test]

@@ -634,18 +634,14 @@ fn the_outage_of_an_application() {
     let outage = run("shop_outage", 10, &set);
     let slow_s = |repetition: &Repetition| -> f64 {
         let killed_s = phase(repetition, "peak").started_s + 0.5;
-        let after = repetition
+        // No reply meets that objective, so the application is slow until its last one.
+        let last = repetition
             .timeline
             .iter()
-            .filter(|interval| interval.phase == 1 && interval.at_s + interval.length_s > killed_s);
-        after
-            .filter(|interval| interval.p99_s > 1e-6 || interval.errors > 0)
-            .map(|interval| {
-                interval
-                    .length_s
-                    .min(interval.at_s + interval.length_s - killed_s)
-            })
-            .sum()
+            .rfind(|interval| interval.operations + interval.errors > 0)
+            .unwrap();
+        let end_s = phase(repetition, "peak").times_s().end;
+        end_s.min(last.at_s + last.length_s) - killed_s
     };
     let mut times: Vec<f64> = outage.each().map(|(_, one)| slow_s(one)).collect();
     times.sort_by(|a, b| b.total_cmp(a));

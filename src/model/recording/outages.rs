@@ -100,6 +100,8 @@ pub enum Symptom {
 pub enum Unobserved {
     /// Its planned events did not happen, or it was recorded by a release that looked for outages only after events.
     NoEvent,
+    /// It ended before one of its planned events, although others have happened.
+    SkippedEvent,
     /// It has blocking commands without a timeout.
     BlockingCommands,
     /// cachebench itself dropped replies.
@@ -112,6 +114,7 @@ impl Unobserved {
     pub fn reason(self) -> &'static str {
         match self {
             Self::NoEvent => "no event happened during the phase",
+            Self::SkippedEvent => "the phase ended before one of its events; make it longer",
             Self::BlockingCommands => {
                 "a blocking command without a timeout cannot show that the server hangs; give it a timeout"
             }
@@ -171,10 +174,11 @@ impl ShardOutage {
         format!("{bound}{}", format::seconds(self.length_s))
     }
 
-    /// Whether it is a silence that ended just after the clients had given up their connections, because of a request `timeout`.
-    pub(super) fn ends_with_timeout(&self, timeout: Duration) -> bool {
+    /// Whether it ended just after the clients had given up their connections, because of a request `timeout`. A timeout turns a
+    /// silence into a lost connection.
+    pub fn ends_with_timeout(&self, timeout: Duration) -> bool {
         let after_timeout_s = self.length_s - timeout.as_secs_f64();
-        self.symptom == Symptom::Silence
+        self.symptom == Symptom::Unreachable
             && self.has_ended
             && (0.0..RECONNECT_S).contains(&after_timeout_s)
     }
@@ -200,6 +204,32 @@ impl ShardOutage {
 pub struct Episode<'a>(pub &'a [ShardOutage]);
 
 impl<'a> Episode<'a> {
+    /// Divides `outages`, which are in the order of their starts.
+    pub fn all_of(outages: &'a [ShardOutage]) -> impl Iterator<Item = Self> {
+        let mut rest = outages;
+        std::iter::from_fn(move || {
+            let mut end_s = rest.first()?.end_s();
+            let joined = rest.iter().take_while(|outage| {
+                let overlaps = outage.at_s <= end_s;
+                end_s = end_s.max(outage.end_s());
+                overlaps
+            });
+            let (episode, later) = rest.split_at(joined.count().max(1));
+            rest = later;
+            Some(Episode(episode))
+        })
+    }
+
+    /// For how long the event of `outage` had already kept other keys from being served when it began.
+    pub fn lead_s(self, outage: &ShardOutage) -> f64 {
+        let has_same_event =
+            |other: &&ShardOutage| other.event_s.is_some() && other.event_s == outage.event_s;
+        self.0
+            .iter()
+            .find(has_same_event)
+            .map_or(0.0, |first| outage.at_s - first.at_s)
+    }
+
     pub fn times_s(self) -> Range<f64> {
         self.0[0].at_s..self.0.iter().map(ShardOutage::end_s).fold(0.0, f64::max)
     }
@@ -231,18 +261,7 @@ impl<'a> Episode<'a> {
 
 impl Outages {
     pub fn episodes(&self) -> impl Iterator<Item = Episode<'_>> {
-        let mut rest = self.list.as_slice();
-        std::iter::from_fn(move || {
-            let mut end_s = rest.first()?.end_s();
-            let joined = rest.iter().take_while(|outage| {
-                let overlaps = outage.at_s <= end_s;
-                end_s = end_s.max(outage.end_s());
-                overlaps
-            });
-            let (episode, later) = rest.split_at(joined.count().max(1));
-            rest = later;
-            Some(Episode(episode))
-        })
+        Episode::all_of(&self.list)
     }
 
     pub fn sort(&mut self) {
@@ -433,10 +452,10 @@ mod tests {
     }
 
     #[test]
-    fn only_a_silence_that_ends_just_after_the_request_timeout_ends_with_it() {
+    fn only_an_outage_that_ends_just_after_the_request_timeout_ends_with_it() {
         let ends_with_timeout = |length_s| {
             let outage = ShardOutage {
-                symptom: Symptom::Silence,
+                symptom: Symptom::Unreachable,
                 length_s,
                 has_ended: true,
                 ..ShardOutage::default()

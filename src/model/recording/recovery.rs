@@ -30,15 +30,19 @@ impl PhaseRecord {
 
 impl Repetition {
     /// Returns the longest outage that `phase` has met, with its parts in other phases: 0 if there was none. `None` if there may have been
-    /// one that nobody has noticed.
+    /// one that nobody has noticed. Outages that overlap count from the first of them if one event explains them all.
     #[must_use]
     pub fn recovery_in(&self, phase: &PhaseRecord) -> Option<LongestRecovery> {
         let outages = self.outages_for(std::slice::from_ref(phase));
+        let times_s = phase.times_s();
         let own = || {
-            outages
-                .list
-                .iter()
-                .filter(|outage| outage.overlaps(&phase.times_s()))
+            let all = outages.episodes().flat_map(|episode| {
+                episode
+                    .0
+                    .iter()
+                    .map(move |outage| (episode.lead_s(outage), outage))
+            });
+            all.filter(|(_, outage)| outage.overlaps(&times_s))
         };
         let is_unobserved = own().next().is_none() && outages.unobserved.contains_key(&phase.name);
         if is_unobserved
@@ -49,7 +53,9 @@ impl Repetition {
             return None;
         }
         let longest = |time: fn(&ShardOutage) -> Option<f64>| {
-            own().try_fold(0.0, |longest, outage| Some(time(outage)?.max(longest)))
+            own().try_fold(0.0, |longest, (lead_s, outage)| {
+                Some((lead_s + time(outage)?).max(longest))
+            })
         };
         Some(LongestRecovery {
             first_success_s: longest(|outage| outage.has_ended.then_some(outage.length_s)),
@@ -88,16 +94,17 @@ impl Repetition {
             return Cow::Borrowed(outages);
         }
         let is_slow = |interval: &Interval| interval.p99_s > objective_s || interval.errors > 0;
-        let runs = self
-            .timeline
+        // An interval without a reply says nothing about the application.
+        let has_replies = |interval: &&Interval| interval.operations + interval.errors > 0;
+        let intervals: Vec<&Interval> = self.timeline.iter().filter(has_replies).collect();
+        let runs = intervals
             .chunk_by(|one, next| is_slow(one) == is_slow(next) && one.phase == next.phase);
-        let outage = |run: &[Interval]| {
+        let outage = |run: &[&Interval]| {
             let end_s = run.last().map_or(0.0, |last| last.at_s + last.length_s);
-            let has_ended = self
-                .timeline
+            let has_ended = intervals
                 .iter()
                 .any(|later| later.at_s + later.length_s > end_s && !is_slow(later));
-            let length_s = run.iter().map(|interval| interval.length_s).sum();
+            let length_s = end_s - run[0].at_s;
             ShardOutage {
                 symptom: Symptom::Slow,
                 at_s: run[0].at_s,
@@ -108,7 +115,7 @@ impl Repetition {
             }
         };
         Cow::Owned(Outages {
-            list: runs.filter(|run| is_slow(&run[0])).map(outage).collect(),
+            list: runs.filter(|run| is_slow(run[0])).map(outage).collect(),
             ..Outages::default()
         })
     }
@@ -226,10 +233,6 @@ impl Recording {
                     Symptom::Errors | Symptom::RefusedWrites => {
                         "A rate of errors does not tell for how long that lasts"
                     }
-                    _ if longest.outage.ends_with_timeout(plan.timeouts.request) => {
-                        "It ended when `timeouts.request` made the clients reconnect, so a lower timeout may shorten it. Few requests fail \
-                         in such a silence"
-                    }
                     _ => "Requests that waited for it count as slow and not as errors",
                 };
                 let text = format!(
@@ -241,5 +244,41 @@ impl Recording {
             }
         }
         warnings
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_time_without_requests_does_not_end_the_outage_of_an_application() {
+        let outages_s = |p99s_s: &[Option<f64>]| {
+            let interval = |(at_s, p99_s): (u32, &Option<f64>)| Interval {
+                at_s: at_s.into(),
+                length_s: 1.0,
+                operations: p99_s.is_some().into(),
+                p99_s: p99_s.unwrap_or_default(),
+                ..Interval::default()
+            };
+            let repetition = Repetition {
+                timeline: (0..).zip(p99s_s).map(interval).collect(),
+                ..Repetition::default()
+            };
+            let outages = repetition.application_outages(0.1);
+            outages
+                .list
+                .iter()
+                .map(ShardOutage::recovery_s)
+                .collect::<Vec<_>>()
+        };
+        assert_eq!(
+            outages_s(&[Some(0.5), None, Some(0.5), None]),
+            [f64::INFINITY]
+        );
+        assert_eq!(
+            outages_s(&[Some(0.5), None, Some(0.5), None, Some(0.01)]),
+            [3.0]
+        );
     }
 }

@@ -11,7 +11,7 @@ use cachebench_model::ClusterLoadExt as _;
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure};
 use cachebench_model::plan::{ClusterAction, ClusterNode, Phase};
 use cachebench_model::recording::metric::Scope;
-use cachebench_model::recording::outages::{ShardOutage, Symptom};
+use cachebench_model::recording::outages::{Episode, ShardOutage, Symptom, Unobserved};
 use cachebench_model::recording::records::{EventRecord, Repetition};
 use cachebench_model::stats::{Summary, format};
 
@@ -79,10 +79,13 @@ struct Cause<'a> {
 
 impl Cause<'_> {
     fn longest_s(&self) -> f64 {
-        self.outages
-            .iter()
-            .map(ShardOutage::recovery_s)
-            .fold(0.0, f64::max)
+        let times_s = Episode::all_of(&self.outages).flat_map(|episode| {
+            episode
+                .0
+                .iter()
+                .map(move |outage| episode.lead_s(outage) + outage.recovery_s())
+        });
+        times_s.fold(0.0, f64::max)
     }
 }
 
@@ -220,7 +223,21 @@ fn due_requests(run: &Run<'_>, draft: &mut Draft) -> Option<String> {
     if failed.round() as u64 != due.failed || due.failed == 0 || repetitions > 1 {
         cite("failed", due.failed as f64, count);
     }
+    let count_after_events = |repetition: &Repetition| {
+        repetition
+            .outages()
+            .episodes()
+            .filter(|episode| episode.has_event())
+            .count()
+    };
+    let outages: usize = variant
+        .record
+        .repetitions
+        .iter()
+        .map(count_after_events)
+        .sum();
     let when = match repetitions {
+        _ if outages > repetitions => format!("during the {outages} outages"),
         1 => "meanwhile".to_owned(),
         all => format!("meanwhile in all {all} repetitions"),
     };
@@ -303,6 +320,9 @@ pub(super) fn tell_unexplained(run: &Run<'_>, draft: &mut Draft) {
     {
         draft.has_due_requests = true;
         draft.begin_with(format!("{}.", due.told("meanwhile")));
+    }
+    if longest.ends_with_timeout(run.plan.timeouts.request) {
+        draft.begin_with("That outage ended when `timeouts.request` made the clients reconnect, so a lower timeout may shorten it.".to_owned());
     }
     draft.begin_with(format!(
         "The {} {place}{}{others}.",
@@ -492,9 +512,25 @@ fn undisturbed(run: &Run<'_>, recoveries: &[Entry<'_>], draft: &mut Draft) -> St
         return "No event succeeded, so the run shows no outage.".to_owned();
     }
     if recoveries.is_empty() {
-        return format!(
-            "The outage after {names} is unknown, because no request went to the affected keys."
-        );
+        let has_skipped = |repetition: &Repetition| {
+            repetition
+                .outages()
+                .unobserved
+                .values()
+                .any(|why| *why == Unobserved::SkippedEvent)
+        };
+        return if run
+            .variants
+            .iter()
+            .flat_map(|variant| &variant.record.repetitions)
+            .any(has_skipped)
+        {
+            format!("No outage followed {names}.")
+        } else {
+            format!(
+                "The outage after {names} is unknown, because no request went to the affected keys."
+            )
+        };
     }
     let mut slowest = longest(run, PhaseMeasure::LatencyMax);
     slowest.reverse();
@@ -628,6 +664,27 @@ mod tests {
             told.contains("After “kill master 1”, it took 1.9 s until"),
             "{told}"
         );
+    }
+
+    #[test]
+    fn an_outage_that_ends_with_the_request_timeout_says_so() {
+        let names_timeout = |length_s| {
+            let mut recording = failover("", 1.0);
+            let phases = &mut recording.variants[0].repetitions[0].phases;
+            phases[0].outages = Some(vec![Outage {
+                at_s: 1.0,
+                length_s,
+                kind: OutageKind::Unreachable,
+                ..phases[1].outages.clone().unwrap().remove(0)
+            }]);
+            phases[0].started_s = -30.0;
+            phases[0].elapsed_s = 29.0;
+            crate::headline::of(&recording)
+                .sentences
+                .join(" ")
+                .contains("ended when `timeouts.request` made")
+        };
+        assert_eq!([10.1, 4.0].map(names_timeout), [true, false]);
     }
 
     #[test]

@@ -340,6 +340,7 @@ impl Run<'_> {
                     .slot_load
                     .as_ref()
                     .map_or(&[], SlotLoad::new_masters_s),
+                missed_events: &state.missed_events,
                 due_times: &state.due_times,
             };
             outages::record(self.plan, &state.repetition, &seen, self.is_first())
