@@ -6,7 +6,7 @@ use super::text_width;
 use super::theme;
 use super::theme::Ink;
 use super::time_axis::LoadTime;
-use cachebench_model::recording::outages::{Episode, ShardOutage, Symptom};
+use cachebench_model::recording::outages::{Episode, ShardOutage, Symptom, longest_recovery_s};
 use cachebench_model::recording::records::{EventRecord, Repetition};
 use cachebench_model::stats::format;
 
@@ -132,8 +132,7 @@ fn name_of(event: &EventRecord, outages: &[ShardOutage]) -> String {
         let took = format::seconds(ended_s - event.at_s);
         name = format!("{name} ({took})");
     }
-    let longest_s = outages.iter().map(ShardOutage::recovery_s).reduce(f64::max);
-    if let Some(recovery_s) = longest_s.filter(|time_s| time_s.is_finite()) {
+    if let Some(recovery_s) = longest_recovery_s(outages).filter(|time_s| time_s.is_finite()) {
         name.push_str(&format!(", recovery {}", format::seconds(recovery_s)));
     }
     if event.failure.is_some() {

@@ -199,13 +199,24 @@ impl ShardOutage {
     }
 }
 
+/// Returns the longest time for which the `outages` of one event kept some keys from being served: infinity if an end was not seen.
+pub fn longest_recovery_s(outages: &[ShardOutage]) -> Option<f64> {
+    let times_s = Episode::all_of(outages).flat_map(|episode| {
+        episode
+            .0
+            .iter()
+            .map(move |outage| episode.lead_s(outage) + outage.recovery_s())
+    });
+    times_s.reduce(f64::max)
+}
+
 /// Outages that overlap, such as those of all shards of a cluster that is down. There is at least one.
 #[derive(Debug, Clone, Copy)]
 pub struct Episode<'a>(pub &'a [ShardOutage]);
 
 impl<'a> Episode<'a> {
     /// Divides `outages`, which are in the order of their starts.
-    pub fn all_of(outages: &'a [ShardOutage]) -> impl Iterator<Item = Self> {
+    fn all_of(outages: &'a [ShardOutage]) -> impl Iterator<Item = Self> {
         let mut rest = outages;
         std::iter::from_fn(move || {
             let mut end_s = rest.first()?.end_s();
@@ -221,7 +232,7 @@ impl<'a> Episode<'a> {
     }
 
     /// For how long the event of `outage` had already kept other keys from being served when it began.
-    pub fn lead_s(self, outage: &ShardOutage) -> f64 {
+    pub(super) fn lead_s(self, outage: &ShardOutage) -> f64 {
         let has_same_event =
             |other: &&ShardOutage| other.event_s.is_some() && other.event_s == outage.event_s;
         self.0

@@ -11,7 +11,7 @@ use cachebench_model::ClusterLoadExt as _;
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure};
 use cachebench_model::plan::{ClusterAction, ClusterNode, Phase};
 use cachebench_model::recording::metric::Scope;
-use cachebench_model::recording::outages::{Episode, ShardOutage, Symptom, Unobserved};
+use cachebench_model::recording::outages::{ShardOutage, Symptom, Unobserved, longest_recovery_s};
 use cachebench_model::recording::records::{EventRecord, Repetition};
 use cachebench_model::stats::{Summary, format};
 
@@ -79,13 +79,7 @@ struct Cause<'a> {
 
 impl Cause<'_> {
     fn longest_s(&self) -> f64 {
-        let times_s = Episode::all_of(&self.outages).flat_map(|episode| {
-            episode
-                .0
-                .iter()
-                .map(move |outage| episode.lead_s(outage) + outage.recovery_s())
-        });
-        times_s.fold(0.0, f64::max)
+        longest_recovery_s(&self.outages).unwrap_or(0.0)
     }
 }
 
