@@ -259,7 +259,14 @@ mod tests {
                 length_s: 1.0,
                 operations: p99_s.is_some().into(),
                 p99_s: p99_s.unwrap_or_default(),
-                ..Interval::default()
+                phase: 0,
+                hits: 0,
+                misses: 0,
+                errors: 0,
+                errors_by_kind: Default::default(),
+                p50_s: 0.0,
+                max_s: 0.0,
+                latencies: Vec::new(),
             };
             let repetition = Repetition {
                 timeline: (0..).zip(p99s_s).map(interval).collect(),
