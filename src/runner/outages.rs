@@ -506,6 +506,7 @@ mod tests {
             gap(0, Symptom::Unreachable, 5000..7000),
         ];
         let seen = Sightings {
+            missed_events: &[],
             gaps: &gaps,
             nodes: &["a".to_owned()],
             new_masters_s: &[],
