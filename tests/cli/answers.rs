@@ -640,7 +640,8 @@ fn the_outage_of_an_application() {
             .iter()
             .rfind(|interval| interval.operations + interval.errors > 0)
             .unwrap();
-        let end_s = phase(repetition, "peak").times_s().end;
+        let peak = phase(repetition, "peak");
+        let end_s = peak.started_s + peak.elapsed_s;
         end_s.min(last.at_s + last.length_s) - killed_s
     };
     let mut times: Vec<f64> = outage.each().map(|(_, one)| slow_s(one)).collect();
