@@ -400,8 +400,7 @@ impl Run<'_> {
         };
         let events = hand
             .as_ref()
-            .map(|control| of_cluster(self.plan, control, events));
-        let events = events.unwrap_or_default();
+            .map_or_else(Vec::new, |control| of_cluster(self.plan, control, events));
         let began = Instant::now();
         let (driven, mut done, missed) = with_events(events, state.origin, |started| {
             run_share(&jobs, known, share, self.interrupt, started, &mut progress)
