@@ -140,6 +140,8 @@ pub(super) struct ByteCosts {
     unknown_replies: Vec<(&'static str, Guess)>,
     first_free_bytes: u64,
     unknown_growth: Guess,
+    /// `own_bytes` at the last renewal without an unbounded request in flight, and how many of those have been answered since.
+    settled: (u64, u64),
     /// The number of renewals.
     period: u64,
     own_bytes: u64,
@@ -157,20 +159,33 @@ impl ByteCosts {
         }
     }
 
-    /// Begins a period with `free_bytes`, after so many `unbounded` requests were answered in the last one.
-    pub(super) fn renew(&mut self, free_bytes: u64, own_bytes: u64, unbounded: u64) {
+    /// Begins a period with `free_bytes`, after so many `unbounded` requests were answered in the last one. `is_settled` says that
+    /// no other one has been sent.
+    pub(super) fn renew(
+        &mut self,
+        free_bytes: u64,
+        own_bytes: u64,
+        unbounded: u64,
+        is_settled: bool,
+    ) {
         if self.period == 0 {
             self.first_free_bytes = free_bytes;
             self.unknown_growth.bytes = free_bytes;
         }
-        if let Some(each) = own_bytes
-            .saturating_sub(self.own_bytes)
-            .checked_div(unbounded)
-        {
+        let (settled_bytes, answered) = (self.settled.0, self.settled.1 + unbounded);
+        if unbounded > 0 {
+            let in_period = own_bytes.saturating_sub(self.own_bytes) / unbounded;
+            // A server can show the effect of a request a period before its reply is read.
+            let since_settled = own_bytes.saturating_sub(settled_bytes) / answered;
             // Other writes count here too, so an old observation must not last.
             self.unknown_growth.largest /= 2;
-            self.unknown_growth.observe(each);
+            self.unknown_growth.observe(in_period.max(since_settled));
         }
+        self.settled = if is_settled {
+            (own_bytes, 0)
+        } else {
+            (settled_bytes, answered)
+        };
         self.period += 1;
         (self.own_bytes, self.doubling_bytes) = (own_bytes, own_bytes / 2 * 3);
     }

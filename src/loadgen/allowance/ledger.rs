@@ -143,7 +143,9 @@ impl Ledger {
                 self.answered[account] -= amount;
             }
             if let Free::Bytes { bytes, own_bytes } = free {
-                self.bytes.renew(bytes, own_bytes, seen[UNBOUNDED]);
+                let is_settled = self.spent[UNBOUNDED] == 0;
+                self.bytes
+                    .renew(bytes, own_bytes, seen[UNBOUNDED], is_settled);
             }
             self.has_answers = self.answered != NOTHING;
             (self.free, self.asked) = (Some(free), asked);

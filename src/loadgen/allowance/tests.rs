@@ -56,6 +56,27 @@ fn a_write_counts_until_figures_from_after_its_reply_have_come() {
 }
 
 #[test]
+fn the_growth_by_a_script_counts_although_the_server_shows_it_before_the_reply_is_read() {
+    let (mut ledger, mut debts) = (Ledger::new(true), Debts::default());
+    let script = encoded(&["EVAL script 1 key"]);
+    let after = |scripts: u64| {
+        Some(Free::Bytes {
+            bytes: 8_000_000 - scripts * 100_000,
+            own_bytes: scripts * 100_000,
+        })
+    };
+    renew(&mut ledger, after(0), Duration::ZERO);
+    for scripts in 1..=20 {
+        assert_eq!(admit(&mut ledger, &mut debts, &script, 1), 1);
+        renew(&mut ledger, after(scripts), Duration::ZERO);
+        ledger.settle(&mut debts, scripts, &[]);
+        renew(&mut ledger, after(scripts), Duration::ZERO);
+    }
+    // Each counts twice its 100 kB, and 6 MB are free.
+    assert_eq!(admit(&mut ledger, &mut debts, &script, 400), 29);
+}
+
+#[test]
 fn small_requests_wait_behind_a_large_one_that_then_ends_the_run() {
     let (mut ledger, [mut large, mut small]) = (Ledger::new(true), <[Debts; 2]>::default());
     renew(&mut ledger, bytes(100_000), Duration::ZERO);
@@ -88,7 +109,7 @@ fn the_fast_path_costs_the_same() {
     let total = |is_fast: bool| {
         let (mut costs, mut client, mut words) =
             (ByteCosts::new(true), Client::default(), Places::default());
-        costs.renew(1 << 30, 1 << 20, 0);
+        costs.renew(1 << 30, 1 << 20, 0, true);
         let mut batch = Batch::new(&mut costs, &mut client, Instant::now(), 1 << 30);
         let mut at = if is_fast {
             batch.add_plain(&requests)
