@@ -20,7 +20,7 @@ struct Silence {
     found_at: Instant,
     /// Whether the server has answered an administrative command since.
     has_ended: bool,
-    /// When a command has last waited for it in vain.
+    /// When an administrative command last got no reply from it within [`PATIENCE`].
     given_up_at: Option<Instant>,
 }
 

@@ -7,6 +7,7 @@ use std::time::Duration;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::records::PhaseRecord;
 use crate::stats::format;
 use cachebench_support::words::counted;
 
@@ -174,13 +175,17 @@ impl ShardOutage {
         format!("{bound}{}", format::seconds(self.length_s))
     }
 
-    /// Whether it ended just after the clients had given up their connections, because of a request `timeout`. A timeout turns a
-    /// silence into a lost connection.
-    pub fn ends_with_timeout(&self, timeout: Duration) -> bool {
+    /// Whether a request `timeout` may have ended it. That closes the connections to a silent server, and new ones may reach its
+    /// successor. `phases` are those of the repetition.
+    pub fn ends_with_timeout(&self, timeout: Duration, phases: &[PhaseRecord]) -> bool {
         let after_timeout_s = self.length_s - timeout.as_secs_f64();
+        let has_timeouts = |phase: &PhaseRecord| {
+            self.overlaps(&phase.times_s()) && phase.errors.contains_key("timeout")
+        };
         self.symptom == Symptom::Unreachable
             && self.has_ended
             && (0.0..RECONNECT_S).contains(&after_timeout_s)
+            && phases.iter().any(has_timeouts)
     }
 
     /// Returns text such as `server could not be reached for 3 s, starting 1.2 s into`. The phase that began at `phase_s` must follow.
@@ -201,13 +206,22 @@ impl ShardOutage {
 
 /// Returns the longest time for which the `outages` of one event kept some keys from being served: infinity if an end was not seen.
 pub fn longest_recovery_s(outages: &[ShardOutage]) -> Option<f64> {
-    let times_s = Episode::all_of(outages).flat_map(|episode| {
-        episode
-            .0
-            .iter()
-            .map(move |outage| episode.lead_s(outage) + outage.recovery_s())
-    });
-    times_s.reduce(f64::max)
+    with_leads(outages)
+        .map(|(lead_s, outage)| lead_s + outage.recovery_s())
+        .reduce(f64::max)
+}
+
+/// Returns each outage with its lead: the time since the first outage that overlaps it and has the same event. For example, a cluster
+/// stops serving its other shards only some time after it has lost a master, but its recovery counts from that loss.
+pub(super) fn with_leads(outages: &[ShardOutage]) -> impl Iterator<Item = (f64, &ShardOutage)> {
+    Episode::all_of(outages).flat_map(|Episode(overlapping)| {
+        overlapping.iter().map(move |outage| {
+            let has_same_event =
+                |other: &&ShardOutage| other.event_s.is_some() && other.event_s == outage.event_s;
+            let first = overlapping.iter().find(has_same_event).unwrap_or(outage);
+            (outage.at_s - first.at_s, outage)
+        })
+    })
 }
 
 /// Outages that overlap, such as those of all shards of a cluster that is down. There is at least one.
@@ -229,16 +243,6 @@ impl<'a> Episode<'a> {
             rest = later;
             Some(Episode(episode))
         })
-    }
-
-    /// For how long the event of `outage` had already kept other keys from being served when it began.
-    pub(super) fn lead_s(self, outage: &ShardOutage) -> f64 {
-        let has_same_event =
-            |other: &&ShardOutage| other.event_s.is_some() && other.event_s == outage.event_s;
-        self.0
-            .iter()
-            .find(has_same_event)
-            .map_or(0.0, |first| outage.at_s - first.at_s)
     }
 
     pub fn times_s(self) -> Range<f64> {
@@ -464,16 +468,25 @@ mod tests {
 
     #[test]
     fn only_an_outage_that_ends_just_after_the_request_timeout_ends_with_it() {
-        let ends_with_timeout = |length_s| {
+        let ends_with_timeout = |length_s, error: &str| {
             let outage = ShardOutage {
                 symptom: Symptom::Unreachable,
                 length_s,
                 has_ended: true,
                 ..ShardOutage::default()
             };
-            outage.ends_with_timeout(Duration::from_secs(2))
+            let phase = PhaseRecord {
+                elapsed_s: 5.0,
+                errors: [(error.to_owned(), 1)].into(),
+                ..PhaseRecord::default()
+            };
+            outage.ends_with_timeout(Duration::from_secs(2), &[phase])
         };
-        assert_eq!([1.5, 2.1, 3.0].map(ends_with_timeout), [false, true, false]);
+        assert_eq!(
+            [1.5, 2.1, 3.0].map(|length_s| ends_with_timeout(length_s, "timeout")),
+            [false, true, false]
+        );
+        assert!(!ends_with_timeout(2.1, "disconnected"));
     }
 
     #[test]

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::ops::Range;
 
-use super::outages::{DueRequests, Outages, ShardOutage, Symptom};
+use super::outages::{DueRequests, Outages, ShardOutage, Symptom, with_leads};
 use super::records::{
     ClusterLoad, EventRecord, FigureKind, Interval, LongestRecovery, PhaseRecord, Recording,
     Repetition, VariantRecord,
@@ -19,6 +19,8 @@ pub struct Unexplained<'a> {
     /// The first phase that has met it.
     pub phase: &'a PhaseRecord,
     pub requests: Option<DueRequests>,
+    /// See [`ShardOutage::ends_with_timeout`].
+    pub ends_with_timeout: bool,
 }
 
 impl PhaseRecord {
@@ -35,15 +37,7 @@ impl Repetition {
     pub fn recovery_in(&self, phase: &PhaseRecord) -> Option<LongestRecovery> {
         let outages = self.outages_for(std::slice::from_ref(phase));
         let times_s = phase.times_s();
-        let own = || {
-            let all = outages.episodes().flat_map(|episode| {
-                episode
-                    .0
-                    .iter()
-                    .map(move |outage| (episode.lead_s(outage), outage))
-            });
-            all.filter(|(_, outage)| outage.overlaps(&times_s))
-        };
+        let own = || with_leads(&outages.list).filter(|(_, outage)| outage.overlaps(&times_s));
         let is_unobserved = own().next().is_none() && outages.unobserved.contains_key(&phase.name);
         if is_unobserved
             || self
@@ -208,6 +202,8 @@ impl Recording {
                         outage: outage.clone(),
                         phase,
                         requests: episode.requests(|_| true),
+                        ends_with_timeout: outage
+                            .ends_with_timeout(self.plan.timeouts.request, &repetition.phases),
                     });
                 }
             }

@@ -131,8 +131,8 @@ impl SteadyTraffic {
         })
     }
 
-    /// Returns the standard error of the `hit_ratio` of a full cache with this number of `keys`, from the chance that gives some keys
-    /// large values. A miniature gives the mean over all such draws, and a run has only one of them.
+    /// Returns by how much the `hit_ratio` of a full cache with this number of `keys` varies with the seed, as a standard error. The
+    /// seed decides which keys get large values, and so how many keys fit. A miniature gives the mean over all seeds.
     pub(crate) fn chance_of_sizes(&self, keys: f64, hit_ratio: f64) -> f64 {
         // The relative standard error of the mean size is also that of the number of keys that fit. The smaller of the shares of hits and
         // misses changes at most in proportion to that number.

@@ -315,7 +315,7 @@ pub(super) fn tell_unexplained(run: &Run<'_>, draft: &mut Draft) {
         draft.has_due_requests = true;
         draft.begin_with(format!("{}.", due.told("meanwhile")));
     }
-    if longest.ends_with_timeout(run.plan.timeouts.request) {
+    if found.ends_with_timeout {
         draft.begin_with("That outage ended when `timeouts.request` made the clients reconnect, so a lower timeout may shorten it.".to_owned());
     }
     draft.begin_with(format!(
