@@ -28,7 +28,7 @@
 # `scripts/bench.sh replay` instead measures the errors of replays against applications on three real servers, for docs/methods.md.
 # `plan` and `start` measure those of plans on Redis, in the steady state and at the start of a sale, for docs/methods.md.
 # `warm`, `half`, `watch` and `ranking` measure those of `simulate` for a capture, for docs/methods.md.
-# `stalls` measures how often the cause of a stall is named, for docs/methods.md.
+# `stalls` measures how often the cause of a stall is named, and the limit across a network, for docs/methods.md.
 #
 # Further peers are taken from PATH, or from CACHEBENCH_MEMTIER (memtier_benchmark), CACHEBENCH_CACHECANNON (its program valkey-lab),
 # CACHEBENCH_REDIS_BENCHMARK, CACHEBENCH_VALKEY_BENCHMARK, CACHEBENCH_CACHESIM and CACHEBENCH_MRC_PROFILER.
@@ -43,6 +43,8 @@ if [[ ${1-} == stalls ]]; then
         # shellcheck disable=SC2086 # An option and its value are two words.
         CB=target/release/cachebench tests/applications/score_stalls.py $options || [[ $? == 1 ]]
     done
+    echo "== across a network"
+    CB=target/release/cachebench tests/applications/score_network.py || [[ $? == 1 ]]
     exit
 fi
 case ${1-} in

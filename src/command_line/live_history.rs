@@ -94,9 +94,10 @@ impl History {
             .filter(|_| is_silent);
         let seconds = |ns: Option<u64>| ns.unwrap_or(0) as f64 / 1e9;
         let longest_s = seconds(now.latencies.since(&self.before.latencies).quantile_ns(1.0));
-        if longest_s
-            < SlowLimit::above(seconds(now.latencies.quantile_ns(USUAL_QUANTILE))).seconds()
-        {
+        // The quickest request stands in for the idle round trip.
+        let [round_trip_s, usual_s] =
+            [0.0, USUAL_QUANTILE].map(|quantile| seconds(now.latencies.quantile_ns(quantile)));
+        if longest_s - round_trip_s < SlowLimit::above(usual_s - round_trip_s).seconds() {
             return;
         }
         let until_s = progress.elapsed_s;

@@ -24,6 +24,9 @@ pub(super) const REDRAW_INTERVAL: Duration = Duration::from_millis(200);
 /// Time between two progress lines in a log while a phase runs.
 pub(super) const LOG_INTERVAL: Duration = Duration::from_secs(30);
 
+/// A shorter run needs no estimate of its length.
+const LONG_RUN_S: f64 = 10.0;
+
 /// Prints the events of a run, such as the start of a phase.
 pub(super) struct Progress {
     style: Style,
@@ -303,6 +306,16 @@ impl Progress {
 }
 
 impl Observer for Progress {
+    fn on_distance(&mut self, round_trip_s: f64, length_s: f64) {
+        if length_s >= LONG_RUN_S && !matches!(self.style, Style::Silent) {
+            terminal::note(&format!(
+                "the round trip to the server is {}, so the run will take at least {}",
+                format::seconds(round_trip_s),
+                format::long_seconds(length_s.floor())
+            ));
+        }
+    }
+
     fn on_step(&mut self, name: &str) {
         // The step before must have erased its line before the next one draws.
         self.step = None;

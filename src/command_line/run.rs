@@ -168,6 +168,10 @@ impl Observer for Observers {
         self.metrics.is_some()
     }
 
+    fn on_distance(&mut self, round_trip_s: f64, length_s: f64) {
+        self.progress.on_distance(round_trip_s, length_s);
+    }
+
     fn on_step(&mut self, name: &str) {
         self.progress.on_step(name);
     }

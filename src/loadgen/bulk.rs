@@ -1,9 +1,13 @@
 //! Sends one command for every key, pipelined and without measuring, for example to look up or delete keys.
 
+use std::future::poll_fn;
+use std::io;
 use std::ops::Range;
-use std::time::Duration;
+use std::pin::Pin;
+use std::task::{Poll, ready};
+use std::time::{Duration, Instant};
 
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::io::{AsyncRead as _, AsyncWrite as _, ReadBuf};
 use tokio::runtime::Builder;
 use tokio::time::timeout;
 
@@ -17,13 +21,14 @@ use cachebench_traffic as traffic;
 use cachebench_traffic::phase::encode::{Encoder, append_command};
 use cachebench_traffic::value_checksum::Verifier;
 
-/// Number of requests that are sent before their replies are read. It is so small that no socket buffer fills up, which
-/// would block the client and the server forever.
+/// Number of requests that are sent together. Their replies fit into the buffer that a server has for each connection anyway.
 pub(super) const WINDOW: u64 = 500;
+/// Across a network, the window grows up to so many bytes of requests. A link of 1 Mbit/s carries them within the default timeout.
+pub const IN_FLIGHT_BYTES: u64 = 512 << 10;
 /// Number of bytes of a value that are kept. It is larger than the number of digits of any integer, so that a longer value is not
 /// mistaken for one.
 const DIGITS_MAX: usize = 32;
-/// Minimum free space in the buffer for replies before each read, in bytes.
+/// The most bytes that one read takes.
 const INPUT_BYTES: usize = 64 * 1024;
 
 /// Sends the first operation of `encoder` for each of `keys`. Returns for each key whether it exists (for `DEL` and
@@ -103,13 +108,14 @@ fn run_for_all<K>(
         let mut pipe = PipelinedConnection::open(access).await?;
         let (mut found, mut requests) = (Vec::new(), Vec::new());
         let mut keys = keys.peekable();
+        let mut window = Window::default();
         while keys.peek().is_some() {
             if interrupt.is_stopped() {
                 return Err(LoadError::Cancelled);
             }
             let mut count = 0;
             requests.clear();
-            for first in keys.by_ref().take(WINDOW as usize) {
+            for first in keys.by_ref().take(window.requests as usize) {
                 append(first, &mut requests);
                 count += 1;
             }
@@ -122,12 +128,39 @@ fn run_for_all<K>(
                     Ok(())
                 }
             };
+            let began = Instant::now();
             timeout(limit, pipe.exchange(&requests, count, &mut take))
                 .await
                 .map_err(|_| LoadError::Timeout(limit))??;
+            window.adapt(requests.len() as u64, began.elapsed());
         }
         Ok(found)
     })
+}
+
+/// The number of requests that are sent together. It doubles as long as that hardly makes them take longer, as when the round trip
+/// takes most of the time.
+struct Window {
+    requests: u64,
+    quickest: Duration,
+}
+
+impl Default for Window {
+    fn default() -> Self {
+        Self {
+            requests: WINDOW,
+            quickest: Duration::MAX,
+        }
+    }
+}
+
+impl Window {
+    fn adapt(&mut self, sent_bytes: u64, took: Duration) {
+        self.quickest = self.quickest.min(took);
+        if took < self.quickest.mul_f64(1.5) && 2 * sent_bytes <= IN_FLIGHT_BYTES {
+            self.requests *= 2;
+        }
+    }
 }
 
 /// A connection that sends many requests at once and then reads their replies.
@@ -139,6 +172,7 @@ pub(super) struct PipelinedConnection {
     text: Vec<u8>,
     pub(super) text_max: usize,
     kept: Vec<u8>,
+    input: Vec<u8>,
 }
 
 /// A reply to one of the pipelined requests.
@@ -169,6 +203,7 @@ impl PipelinedConnection {
             text: Vec::new(),
             text_max: DIGITS_MAX,
             kept: Vec::new(),
+            input: vec![0; INPUT_BYTES],
         })
     }
 
@@ -179,25 +214,40 @@ impl PipelinedConnection {
         count: u64,
         take: &mut impl FnMut(Answer<'_>) -> Result<(), LoadError>,
     ) -> Result<(), LoadError> {
-        self.stream
-            .write_all(requests)
-            .await
-            .map_err(LoadError::Disconnected)?;
-        self.stream.flush().await.map_err(LoadError::Disconnected)?;
-        let mut left = count;
+        let (mut unsent, mut left) = (requests, count);
         while left > 0 {
-            self.kept.reserve(INPUT_BYTES);
-            let come = self.stream.read_buf(&mut self.kept).await;
-            if come.map_err(LoadError::Disconnected)? == 0 {
-                return Err(LoadError::Disconnected(
-                    std::io::ErrorKind::UnexpectedEof.into(),
-                ));
-            }
+            self.transfer(&mut unsent)
+                .await
+                .map_err(LoadError::Disconnected)?;
             left = left
                 .checked_sub(self.replies(take)?)
                 .ok_or(LoadError::UnexpectedReply)?;
         }
         Ok(())
+    }
+
+    /// Sends from `unsent` until some replies have arrived. A server may stop reading while nobody takes its replies.
+    async fn transfer(&mut self, unsent: &mut &[u8]) -> io::Result<()> {
+        poll_fn(|cx| {
+            while !unsent.is_empty()
+                && let Poll::Ready(sent) = Pin::new(&mut self.stream).poll_write(cx, unsent)?
+            {
+                if sent == 0 {
+                    return Poll::Ready(Err(io::ErrorKind::WriteZero.into()));
+                }
+                *unsent = unsent.get(sent..).unwrap_or_default();
+            }
+            // What TLS cannot send yet follows at the next poll.
+            let _ = Pin::new(&mut self.stream).poll_flush(cx)?;
+            let mut input = ReadBuf::new(&mut self.input);
+            ready!(Pin::new(&mut self.stream).poll_read(cx, &mut input))?;
+            self.kept.extend_from_slice(input.filled());
+            Poll::Ready(match input.filled() {
+                [] => Err(io::ErrorKind::UnexpectedEof.into()),
+                _ => Ok(()),
+            })
+        })
+        .await
     }
 
     /// Calls `take` for each reply that has been received completely. Returns the number of these replies.
@@ -245,5 +295,24 @@ impl PipelinedConnection {
                 }
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_window_grows_only_as_far_as_the_round_trip_needs() {
+        // A request has 50 bytes, and takes the server a microsecond.
+        let reached = |round_trip_us: u64| {
+            let mut window = Window::default();
+            for _ in 0..20 {
+                let took = Duration::from_micros(round_trip_us + window.requests);
+                window.adapt(50 * window.requests, took);
+            }
+            window.requests
+        };
+        assert_eq!([50, 2000, 20_000].map(reached), [1000, 2000, 8000]);
     }
 }

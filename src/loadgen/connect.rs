@@ -126,15 +126,22 @@ async fn open(access: &Access) -> Result<Stream, LoadError> {
     if access.wire().is_memcached() {
         return open_memcached(access).await;
     }
+    let has_optional = access.login_commands.iter().any(|login| !login.is_needed);
     match greeted(access, &|_| true).await {
         // Some proxies close the connection after an unknown command, so optional login commands are left out in the
         // next attempt.
-        Err((LoadError::Connect { .. }, Some(login_commands))) if !login_commands.is_needed => {
+        Err((LoadError::Connect { .. }, Stage::Login)) if has_optional => {
             let again = greeted(access, &|login_commands| login_commands.is_needed).await;
             again.map_err(|(fault, _)| fault)
         }
         result => result.map_err(|(fault, _)| fault),
     }
+}
+
+/// What a connection was doing when it failed.
+enum Stage {
+    Handshake,
+    Login,
 }
 
 /// Opens a connection that translates between RESP and the protocol of memcached.
@@ -168,64 +175,77 @@ fn refused(access: &Access, refusal: &Refusal) -> LoadError {
     }
 }
 
-/// Opens a connection and sends those login commands, such as HELLO or AUTH, for which `wanted` is true. If a login
-/// command fails, it is returned with the error.
-async fn greeted<'a>(
-    access: &'a Access,
+/// Opens a connection and sends those login commands, such as HELLO or AUTH, for which `wanted` is true.
+async fn greeted(
+    access: &Access,
     wanted: &(dyn Fn(&LoginCommand) -> bool + Sync),
-) -> Result<Stream, (LoadError, Option<&'a LoginCommand>)> {
+) -> Result<Stream, (LoadError, Stage)> {
     let began = Instant::now();
     let stream = Stream::connect(access).await;
-    let mut stream = stream.map_err(|error| (failure(access, error), None))?;
-    for login_commands in access.login_commands.iter().filter(|one| wanted(one)) {
-        let answered = greet(&mut stream, login_commands, access).await;
-        answered.map_err(|fault| (fault, Some(login_commands)))?;
+    let mut stream = stream.map_err(|error| (failure(access, error), Stage::Handshake))?;
+    let logins: Vec<_> = access
+        .login_commands
+        .iter()
+        .filter(|login| wanted(login))
+        .collect();
+    if !logins.is_empty() {
+        let greeted = greet(&mut stream, &logins, access).await;
+        greeted.map_err(|fault| (fault, Stage::Login))?;
     }
     socket_counters::connected(began.elapsed());
     Ok(stream)
 }
 
+/// Sends all `logins` together, so that they take one round trip.
 async fn greet(
     stream: &mut Stream,
-    login_commands: &LoginCommand,
+    logins: &[&LoginCommand],
     access: &Access,
 ) -> Result<(), LoadError> {
     let failed = |error| failure(access, error);
-    stream
-        .write_all(&renewed_password::with_newest(&login_commands.command))
-        .await
-        .map_err(failed)?;
+    let mut requests = Vec::new();
+    for login in logins {
+        requests.extend_from_slice(&renewed_password::with_newest(&login.command));
+    }
+    stream.write_all(&requests).await.map_err(failed)?;
     stream.flush().await.map_err(failed)?;
-    answer(stream, login_commands, access).await
+    let mut received = Vec::with_capacity(PIECE);
+    for login in logins {
+        answer(stream, &mut received, login, access).await?;
+    }
+    Ok(())
 }
 
-/// Waits for the reply to a login command.
+/// Waits for the reply to a login command, and removes it from the received `bytes`.
 async fn answer(
     stream: &mut Stream,
+    bytes: &mut Vec<u8>,
     login_commands: &LoginCommand,
     access: &Access,
 ) -> Result<(), LoadError> {
     let failed = |error| failure(access, error);
-    let (mut scanner, mut bytes) = (Scanner::default(), Vec::with_capacity(PIECE));
+    let mut scanner = Scanner::default();
     loop {
-        if stream.read_buf(&mut bytes).await.map_err(failed)? == 0 {
-            return Err(failed(io::ErrorKind::ConnectionReset.into()));
-        }
         let step =
             scanner
-                .next(&bytes)
-                .map_err(|malformed| match memcached::is_memcached_error(&bytes) {
+                .next(bytes)
+                .map_err(|malformed| match memcached::is_memcached_error(bytes) {
                     true => refused(access, &Refusal::IsMemcached),
                     false => malformed.into(),
                 });
         match step? {
-            Step::Reply(used, Reply::Error) => {
-                let line = bytes.get(..used).unwrap_or_default();
-                return refusal(line, login_commands, access);
+            Step::Reply(used, reply) => {
+                let line = bytes.drain(..used);
+                return match reply {
+                    Reply::Error => refusal(line.as_slice(), login_commands, access),
+                    _ => Ok(()),
+                };
             }
-            Step::Reply(..) => return Ok(()),
             Step::More(used) if bytes.len() - used < LINE_LIMIT => drop(bytes.drain(..used)),
             Step::More(_) => return Err(Malformed.into()),
+        }
+        if stream.read_buf(bytes).await.map_err(failed)? == 0 {
+            return Err(failed(io::ErrorKind::ConnectionReset.into()));
         }
     }
 }

@@ -152,13 +152,29 @@ impl Connection {
                 watch.note_replies(replies.node, during_ns, replies.count);
             }
         } else if let Some(oldest) = self.pending.front() {
+            watch.note_answer(Place::Server, oldest.sent_ns..now_ns);
+        }
+    }
+
+    /// Like [`Self::note_replies`], for requests whose replies will never be read.
+    pub(super) fn note_waits(&mut self, watch: &mut StallWatch, origin: Instant, now_ns: u64) {
+        if self.cluster().is_some() {
+            self.note_waits_for_nodes(watch, origin, now_ns);
+        } else if let Some(oldest) = self.pending.front() {
             watch.note_wait(Place::Server, oldest.sent_ns..now_ns);
         }
     }
 
-    /// Like [`Self::note_replies`], also for requests whose replies may never arrive.
-    pub(super) fn note_waits(&mut self, watch: &mut StallWatch, origin: Instant, now_ns: u64) {
-        self.note_replies(watch, origin, now_ns);
+    /// Tells `watch` of the requests that wait for the nodes of a cluster. A node can fail them without a reply.
+    pub(super) fn note_waits_for_nodes(
+        &mut self,
+        watch: &mut StallWatch,
+        origin: Instant,
+        now_ns: u64,
+    ) {
+        if self.cluster().is_some() {
+            self.note_replies(watch, origin, now_ns);
+        }
         for (node, sent_at) in self
             .cluster()
             .iter()

@@ -71,6 +71,10 @@ pub struct Job<'a> {
     /// Has the same `origin`.
     pub outages: Arc<OutageWatch>,
     pub run_id: RunId,
+    /// The idle round trip to the server, which is no part of a stall; zero if it is unknown.
+    pub round_trip: Duration,
+    /// A pipeline depth that replaces a lower one of the load.
+    pub batch: Option<u32>,
 }
 
 impl Job<'_> {

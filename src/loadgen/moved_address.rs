@@ -80,7 +80,9 @@ struct Identity {
     has_blocked_clients: bool,
 }
 
-async fn identify(access: Access) -> Option<Identity> {
+async fn identify(mut access: Access) -> Option<Identity> {
+    // Redis 6 counts CLIENT SETNAME together with CLIENT PAUSE, which may be the cause of the silence.
+    access.login_commands.retain(|login| login.is_needed);
     let stream = open_unguarded(&access).await.ok()?;
     let reply = stream.ask_once(b"*1\r\n$4\r\nINFO\r\n").await?;
     let info = InfoFields::parse(&String::from_reply(Value::parse(&reply).ok()?)?);

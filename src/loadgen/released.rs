@@ -72,6 +72,8 @@ impl<'a> Job<'a> {
             follower: None,
             outages: Default::default(),
             run_id: Default::default(),
+            round_trip: Default::default(),
+            batch: None,
         }
     }
 }

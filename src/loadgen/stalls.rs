@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use hdrhistogram::Histogram;
 
+use super::lost_packets::LostPackets;
 use cachebench_model::recording::stalls::{OCTAVES, SLOW_MIN_NS, SlowLimit, octave_of};
 
 /// A worker takes a turn at least this often, so that it can tell a silent server from its own absence.
@@ -17,6 +18,10 @@ const ABSENT_MIN_NS: u64 = 2 * HEARTBEAT.as_nanos() as u64;
 const ABSENCES_MAX: usize = 4096;
 /// With this many spans for one limit, the closest neighbours are joined.
 const SPANS_MAX: usize = 100_000;
+/// One answer in this time is remembered, to show that a node has served others while a request was waiting.
+const ANSWERS_APART_NS: u64 = 1_000_000;
+/// Enough for any request that does not time out.
+const ANSWERS_MAX: usize = 16_384;
 
 /// What a request has waited for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -28,12 +33,14 @@ pub enum Place {
     Node(usize),
 }
 
-/// A time in which at least one slow request was waiting.
+/// A time in which at least one slow request was waiting, without the idle round trip.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Span {
     pub from_ns: u64,
     pub to_ns: u64,
     pub longest_wait_ns: u64,
+    /// The number of waits in it.
+    pub waits: u64,
 }
 
 impl Span {
@@ -42,6 +49,7 @@ impl Span {
             from_ns: self.from_ns.min(other.from_ns),
             to_ns: self.to_ns.max(other.to_ns),
             longest_wait_ns: self.longest_wait_ns.max(other.longest_wait_ns),
+            waits: self.waits + other.waits,
         }
     }
 }
@@ -70,6 +78,9 @@ fn insert(spans: &mut Vec<Span>, new: Span) {
 pub struct Waits {
     /// For each of the possible limits.
     spans: BTreeMap<Place, [Vec<Span>; OCTAVES]>,
+    /// The waits during which their node has served later requests, by the time of their sending and their place.
+    separate: BTreeMap<(Place, u64), Span>,
+    pub lost_packets: LostPackets,
     /// In nanoseconds, by the index of the node.
     pub by_node: Vec<Option<Histogram<u64>>>,
 }
@@ -84,6 +95,31 @@ impl Waits {
         spans.map_or(&[], Vec::as_slice)
     }
 
+    /// The separate waits, in the order of their starts.
+    pub fn separate(&self, place: Place, limit: SlowLimit) -> Vec<Span> {
+        let spans = self.separate.range((place, 0)..=(place, u64::MAX));
+        spans
+            .map(|(_, span)| *span)
+            .filter(|span| octave_of(span.longest_wait_ns) >= limit.octave)
+            .collect()
+    }
+
+    /// A wait that is noted again replaces its earlier length. Beyond [`SPANS_MAX`] waits, the shorter half is forgotten.
+    fn add_separate(&mut self, place: Place, span: Span) {
+        self.spans.entry(place).or_default();
+        self.separate.insert((place, span.from_ns), span);
+        if self.separate.len() > SPANS_MAX {
+            let mut waits_ns: Vec<u64> = self
+                .separate
+                .values()
+                .map(|span| span.longest_wait_ns)
+                .collect();
+            let (_, median_ns, _) = waits_ns.select_nth_unstable(SPANS_MAX / 2);
+            self.separate
+                .retain(|_, span| span.longest_wait_ns > *median_ns);
+        }
+    }
+
     fn add(&mut self, place: Place, span: Span) {
         let all = self.spans.entry(place).or_default();
         for spans in all.iter_mut().take(octave_of(span.longest_wait_ns) + 1) {
@@ -92,6 +128,10 @@ impl Waits {
     }
 
     pub(super) fn merge(&mut self, other: Self) {
+        self.lost_packets.merge(other.lost_packets);
+        for ((place, _), span) in other.separate {
+            self.add_separate(place, span);
+        }
         for (place, all) in other.spans {
             for (mine, theirs) in self.spans.entry(place).or_default().iter_mut().zip(all) {
                 theirs.into_iter().for_each(|span| insert(mine, span));
@@ -121,6 +161,10 @@ impl Waits {
 /// Watches the waits of one worker.
 #[derive(Debug)]
 pub(super) struct StallWatch {
+    round_trip_ns: u64,
+    /// Some of the latest answered requests, oldest first, each from its send to its reply.
+    answers: VecDeque<(Place, Range<u64>)>,
+    next_answer_ns: u64,
     turned_ns: u64,
     /// No wait for a core can have been longer.
     pub(super) longest_turn_ns: u64,
@@ -134,8 +178,11 @@ pub(super) struct StallWatch {
 }
 
 impl StallWatch {
-    pub(super) fn new(now_ns: u64) -> Self {
+    pub(super) fn new(now_ns: u64, round_trip_ns: u64) -> Self {
         Self {
+            round_trip_ns,
+            answers: VecDeque::new(),
+            next_answer_ns: now_ns,
             turned_ns: now_ns,
             longest_turn_ns: 0,
             absences: VecDeque::new(),
@@ -167,6 +214,7 @@ impl StallWatch {
             from_ns: during_ns.start,
             to_ns: during_ns.end,
             longest_wait_ns: during_ns.end - during_ns.start,
+            waits: 1,
         };
         if span.longest_wait_ns >= SLOW_MIN_NS {
             self.waits.add(Place::Cachebench, span);
@@ -193,9 +241,42 @@ impl StallWatch {
     /// Notes a request that has waited `during_ns`. It may be noted again if it goes on waiting.
     #[inline]
     pub(super) fn note_wait(&mut self, place: Place, during_ns: Range<u64>) {
-        if during_ns.end.saturating_sub(during_ns.start) > self.longest_wait_ns.min(SLOW_MIN_NS) {
+        let slow_ns = self.round_trip_ns + SLOW_MIN_NS;
+        if during_ns.end.saturating_sub(during_ns.start) > self.longest_wait_ns.min(slow_ns) {
             self.note_long_wait(place, during_ns);
         }
+    }
+
+    /// Like [`Self::note_wait`], for a request that has got its reply.
+    #[inline]
+    pub(super) fn note_answer(&mut self, place: Place, during_ns: Range<u64>) {
+        if during_ns.end >= self.next_answer_ns {
+            self.remember_answer(place, during_ns.clone());
+        }
+        self.note_wait(place, during_ns);
+    }
+
+    #[cold]
+    fn remember_answer(&mut self, place: Place, during_ns: Range<u64>) {
+        if self.answers.len() == ANSWERS_MAX {
+            self.answers.pop_front();
+        }
+        self.next_answer_ns = during_ns.end + ANSWERS_APART_NS;
+        self.answers.push_back((place, during_ns));
+    }
+
+    /// Whether the node has served a whole request in the middle of a wait. Near its ends, the order of replies is chance.
+    fn was_overtaken(&self, place: Place, during_ns: &Range<u64>) -> bool {
+        let margin_ns = (during_ns.end - during_ns.start) / 4;
+        let (from_ns, to_ns) = (during_ns.start + margin_ns, during_ns.end - margin_ns);
+        let end = self
+            .answers
+            .partition_point(|(_, answer)| answer.end < to_ns);
+        self.answers
+            .range(..end)
+            .rev()
+            .take_while(|(_, answer)| answer.end > from_ns)
+            .any(|(other, answer)| *other == place && answer.start > from_ns)
     }
 
     /// Notes that a request was given up, with no reply from its server since `since_ns`. The stall goes on until [`Self::end_silence`].
@@ -216,26 +297,34 @@ impl StallWatch {
         if let Some(latencies) = self.waits.of_node(node) {
             latencies.saturating_record_n(during_ns.end.saturating_sub(during_ns.start), count);
         }
-        self.note_wait(Place::Node(node), during_ns);
+        self.note_answer(Place::Node(node), during_ns);
     }
 
     #[cold]
     fn note_long_wait(&mut self, place: Place, during_ns: Range<u64>) {
         let wait_ns = self.present_ns(&during_ns);
         self.longest_wait_ns = self.longest_wait_ns.max(wait_ns);
-        if wait_ns < SLOW_MIN_NS {
+        if wait_ns < self.round_trip_ns + SLOW_MIN_NS {
             return;
         }
         // The reply may have arrived at any time during an absence that has just ended.
         let just_ended = self.absences.back().filter(|absence| {
             absence.start < during_ns.end && during_ns.end < absence.end + ABSENT_MIN_NS
         });
+        // The first and the last part of the wait are the ways to the server and back.
+        let from_ns = during_ns.start + self.round_trip_ns / 2;
+        let to_ns = just_ended.map_or(during_ns.end, |absence| absence.start);
         let span = Span {
-            from_ns: during_ns.start,
-            to_ns: just_ended.map_or(during_ns.end, |absence| absence.start.max(during_ns.start)),
-            longest_wait_ns: wait_ns,
+            from_ns,
+            to_ns: to_ns.saturating_sub(self.round_trip_ns / 2).max(from_ns),
+            longest_wait_ns: wait_ns - self.round_trip_ns,
+            waits: 1,
         };
-        self.waits.add(place, span);
+        if self.was_overtaken(place, &during_ns) {
+            self.waits.add_separate(place, span);
+        } else {
+            self.waits.add(place, span);
+        }
     }
 }
 
@@ -247,11 +336,19 @@ mod tests {
 
     /// A worker that takes a turn in each millisecond outside `absent_ms`, and gets the replies to requests that have waited `waits_ms`.
     fn watched(absent_ms: Range<u64>, waits_ms: &[Range<u64>]) -> StallWatch {
-        let mut watch = StallWatch::new(0);
+        watched_from(0, absent_ms, waits_ms)
+    }
+
+    fn watched_from(
+        round_trip_ms: u64,
+        absent_ms: Range<u64>,
+        waits_ms: &[Range<u64>],
+    ) -> StallWatch {
+        let mut watch = StallWatch::new(0, round_trip_ms * MS);
         for ms in (0..4000).filter(|ms| !absent_ms.contains(ms)) {
             watch.turn(ms * MS);
             for wait in waits_ms.iter().filter(|wait| wait.end == ms) {
-                watch.note_wait(Place::Server, wait.start * MS..wait.end * MS);
+                watch.note_answer(Place::Server, wait.start * MS..wait.end * MS);
             }
         }
         watch
@@ -272,6 +369,30 @@ mod tests {
             [(100, 150), (500, 900)]
         );
         assert_eq!(spans_ms(&waits, Place::Server, 0.03), [(500, 900)]);
+    }
+
+    #[test]
+    fn the_round_trip_is_no_part_of_a_stall() {
+        let waits = watched_from(20, 0..0, &[0..35, 100..230]).waits;
+        assert_eq!(spans_ms(&waits, Place::Server, 0.0), [(110, 220)]);
+    }
+
+    #[test]
+    fn a_wait_is_separate_if_the_server_has_answered_others_in_its_middle() {
+        // Two requests are lost. Later the server stops, and then answers a late request first.
+        let waits = [
+            100..300,
+            200..201,
+            250..450,
+            350..351,
+            1000..1200,
+            1190..1199,
+        ];
+        let waits = watched(0..0, &waits).waits;
+        assert_eq!(spans_ms(&waits, Place::Server, 0.0), [(1000, 1200)]);
+        let separate = waits.separate(Place::Server, SlowLimit::above(0.0));
+        let starts_ms: Vec<u64> = separate.iter().map(|span| span.from_ns / MS).collect();
+        assert_eq!(starts_ms, [100, 250]);
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! The transport of a connection: TCP, a Unix socket, TLS, a cluster, or an emulated client library.
 
 use std::io;
+use std::os::fd::AsRawFd as _;
 use std::pin::Pin;
 use std::task::{Context, Poll, Waker};
 use std::time::Instant;
@@ -9,6 +10,7 @@ use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _, Re
 use tokio::net::{TcpStream, UnixStream};
 
 use super::cluster::{ClusterConnection, LibraryConnection};
+use super::lost_packets;
 use super::name_lookup;
 use super::resp::scan::{Scanner, Step};
 use super::server_address::{Access, Peer};
@@ -46,6 +48,7 @@ impl Stream {
             Peer::Named { host, port } => name_lookup::connect(host, *port).await?,
         };
         stream.set_nodelay(true)?;
+        lost_packets::watch(stream.as_raw_fd());
         match &access.tls {
             None => Ok(Self::Tcp(stream)),
             Some(connector) => {

@@ -111,7 +111,7 @@ impl State {
             open: connections.len(),
             origin: job.origin,
             began_ns,
-            stalls: StallWatch::new(began_ns),
+            stalls: StallWatch::new(began_ns, nanoseconds(job.round_trip)),
             connections: connections.into_iter().map(Some).collect(),
             engine,
             input: vec![0; INPUT_BYTES],
@@ -196,6 +196,7 @@ impl State {
 
     pub(super) fn advance(&mut self) -> PhaseProgress {
         let now_ns = self.note_turn();
+        self.stalls.waits.lost_packets.look(now_ns);
         let engine = &mut self.engine;
         if let Some(slots) = &mut engine.slots {
             slots.report();
@@ -395,7 +396,7 @@ impl State {
             let Some(Some(connection)) = self.connections.get_mut(index) else {
                 continue;
             };
-            connection.note_waits(&mut self.stalls, self.origin, now_ns);
+            connection.note_waits_for_nodes(&mut self.stalls, self.origin, now_ns);
             connection.time_out_aside(is_overdue);
             let Some(sent_ns) = connection.pending.front().map(|sent| sent.sent_ns) else {
                 continue;
@@ -712,7 +713,7 @@ fn engine(
         recorder: known.journal().map(|_| Recorder::new(job)),
         follower: WorkerFollower::of(job.follower.as_ref(), &job.traffic.load.operations),
         known,
-        pipeline: job.traffic.load.pipeline.max(1) as usize,
+        pipeline: job.traffic.load.pipeline.max(job.batch.unwrap_or(1)) as usize,
         verifies,
         number: 0,
         rules: job.traffic.rules(),

@@ -22,6 +22,8 @@ pub enum Counter {
     AofBytes,
     AofDelays,
     Connections,
+    /// The allocations that active defragmentation has looked at. Its timer in INFO also runs between its slices.
+    DefragSteps,
     /// With the name of a command, such as `client|pause`.
     Calls(String),
     CommandTime(String),
@@ -57,6 +59,7 @@ fn counter_of(field: &str) -> Option<(Counter, f64)> {
         "aof_current_size" => (Counter::AofBytes, 1.0),
         "aof_delayed_fsync" => (Counter::AofDelays, 1.0),
         "total_connections_received" => (Counter::Connections, 1.0),
+        "active_defrag_hits" | "active_defrag_misses" => (Counter::DefragSteps, 1.0),
         _ => return None,
     })
 }

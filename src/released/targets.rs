@@ -66,6 +66,7 @@ pub mod calibrate_maxmemory {
             (plan.variants.first(), None),
             wanted,
             own,
+            None,
             interrupt,
         )
     }

@@ -1,10 +1,10 @@
 //! The first screen of `cachebench bench`: the server, the load, each command, a histogram, and what limited the throughput.
 
+use super::bottleneck;
 use super::document::{Block, Cell, Column, Document, Section, TableOf, Text};
 use super::figures::{Figures, LatencyFigures, LoadFigures};
 use cachebench_model::plan::{GeneratedValues, Load, SizeDistribution, Values};
 use cachebench_model::recording::records::{PhaseRecord, Recording};
-use cachebench_model::recording::starved::BUSY;
 use cachebench_model::stats::format;
 use cachebench_support::words::counted;
 
@@ -12,8 +12,6 @@ use cachebench_support::words::counted;
 const BARS_PER_DECADE: usize = 10;
 /// From empty to full; the histogram is two characters high.
 const LEVELS: [char; 9] = [' ', '▁', '▂', '▃', '▄', '▅', '▆', '▇', '█'];
-/// A process with one busy thread shows a little more than one core, because of its background threads.
-const ONE_CORE_MAX: f64 = 1.1;
 
 type Percentile = fn(LatencyFigures) -> f64;
 
@@ -47,7 +45,7 @@ pub(super) fn added_to(mut report: Document, recording: &Recording, figures: &Fi
             })
             .on_screen(2),
         Section::default()
-            .with(Text::from(cpu(recording, record)))
+            .with(Text::from(bottleneck::of_bench(recording, load, record)))
             .on_screen(1),
     ];
     report.sections.splice(..0, sections);
@@ -143,51 +141,5 @@ fn histogram(record: &PhaseRecord) -> Option<String> {
         [line(8), line(0), axis]
             .map(|line| line.trim_end().to_owned())
             .join("\n"),
-    )
-}
-
-/// Says how busy the server and cachebench were, and what follows from that.
-fn cpu(recording: &Recording, record: &PhaseRecord) -> String {
-    let own = record.client_busy_share();
-    let server = record.server_cpu_s.map(|cpu_s| cpu_s / record.elapsed_s);
-    let has_one_core = recording.plan.has_one_address()
-        && record.cluster.is_none()
-        && !recording.plan.is_on_memcached();
-    let core = server.filter(|cores| has_one_core && *cores <= ONE_CORE_MAX);
-    let of_server = match (core, server) {
-        (Some(share), _) => format!("The server's core was {:.0}% busy", 100.0 * share.min(1.0)),
-        (None, Some(cores)) => format!("The server used {cores:.2} cores"),
-        (None, None) => "The server does not report its CPU time".to_owned(),
-    };
-    let variant = recording.variants.first();
-    let is_starved =
-        variant.is_some_and(|variant| recording.starved(variant, Some(&record.name)).is_some());
-    let stalled_s = record
-        .stalls
-        .as_ref()
-        .map_or(0.0, |stalls| stalls.total().length_s);
-    // Stalls and a busy machine lower both shares, and other clients raise that of the server.
-    let limit = match (core.map(|share| share > BUSY), own > BUSY) {
-        _ if record.offered_rate.is_some()
-            || is_starved
-            || stalled_s > (1.0 - BUSY) * record.elapsed_s =>
-        {
-            ""
-        }
-        (Some(true), true) => " Both were at their limit.",
-        (Some(true), false) => " The server was the limit.",
-        (_, true) => " cachebench was the limit; try --threads.",
-        _ if own
-            + record.client_delayed_s / record.elapsed_s / record.client_threads.max(1) as f64
-            > BUSY =>
-        {
-            " cachebench waited for a core; give it one of its own."
-        }
-        (Some(false), false) => " Neither was the limit; try more clients (-c) or a pipeline (-P).",
-        (None, false) => "",
-    };
-    format!(
-        "{of_server}, and cachebench was {:.0}% busy.{limit}",
-        100.0 * own.min(1.0)
     )
 }

@@ -73,7 +73,7 @@ fn method(recording: &Recording) -> Option<String> {
         "TCP"
     };
     if recording.is_batched() {
-        return Some("of whole batches of the log's commands".to_owned());
+        return Some("of whole batches of commands".to_owned());
     }
     if recording.any_phase(|phase| phase.concurrent) {
         let cores = if recording.shares_core() {

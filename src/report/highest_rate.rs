@@ -1,8 +1,11 @@
 //! The results of searches for the highest rate within an objective, and their trials.
 
 use super::document::{Column, Section, TableOf};
+use cachebench_model::recording::bottleneck::Bottleneck;
+use cachebench_model::recording::network::DISTANT_S;
+use cachebench_model::recording::records::PhaseRecord;
 use cachebench_model::recording::records::Recording;
-use cachebench_model::recording::search::{Found, Purpose, Trial};
+use cachebench_model::recording::search::{Found, Limit, Purpose, Trial};
 use cachebench_model::stats::format;
 
 const CAPTION: &str = "The highest rate met the objective in a long trial, whose results are those of the phase. The upper end of the interval \
@@ -33,7 +36,10 @@ pub(super) fn section(recording: &Recording) -> Section {
             false => "none".to_owned(),
         })
         .column("interval", interval)
-        .column(Column::words("limit"), |one| one.limit.name());
+        .column(Column::words("limit"), |one| match one.limit {
+            Limit::Server if recording.any_phase(has_network) => "the server or the network",
+            limit => limit.name(),
+        });
     let section = Section::new("Highest rate").caption(CAPTION).with(results);
     let rows = trials(recording);
     if rows.is_empty() {
@@ -59,6 +65,11 @@ pub(super) fn section(recording: &Recording) -> Section {
             outcome(&row.trial).to_owned()
         });
     section.folded("All trials", table)
+}
+
+fn has_network(phase: &PhaseRecord) -> bool {
+    let bottleneck = phase.search.as_ref().and_then(|search| search.bottleneck);
+    phase.round_trip_s() >= DISTANT_S || bottleneck == Some(Bottleneck::Link)
 }
 
 fn trials(recording: &Recording) -> Vec<TrialRow<'_>> {

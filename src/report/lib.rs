@@ -8,6 +8,7 @@
 mod answer_table;
 mod application;
 mod bench;
+mod bottleneck;
 mod cells;
 mod clients;
 mod cluster_balance;
@@ -68,6 +69,7 @@ pub use comparison::ComparisonFiguresExt;
 pub use comparison::sections::ComparisonFiguresSectionsExt;
 pub use gate::sections::GateFiguresExt;
 pub use simulation::SimulationExt;
+pub use stalls::stalls_text;
 pub use summary::FiguresExt;
 pub use trend::TrendFiguresExt;
 

@@ -214,6 +214,7 @@ fn recording() -> Recording {
         };
         let mut phase = phase(k);
         phase.search = Some(cachebench_model::recording::search::SearchRecord {
+            bottleneck: None,
             objective: "p99 < 1ms".to_owned(),
             highest_rate: Some(700.0 * k as f64),
             missed_rate: None,

@@ -6,7 +6,7 @@ mod tests;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::document::{Block, Column, Notice, Section, TableOf, Tone, prose};
+use super::document::{Block, Column, Document, Notice, Section, TableOf, Tone, prose, terminal};
 use super::headline::phases;
 use cachebench_model::recording::metric::{Scope, Times};
 use cachebench_model::recording::records::{PhaseRecord, Recording, VariantRecord};
@@ -16,8 +16,8 @@ use cachebench_model::stats::format;
 /// The terminal has this many rows, and a page this many before its folded table.
 const ROWS_MAX: usize = 4;
 
-const CAPTION: &str = "A stall is a time in which requests waited for at least 20 ms, and for ten times the usual latency. Times count from the start \
-    of the phase. The causes come from the server's INFO and SLOWLOG.";
+const CAPTION: &str = "A stall is a time in which requests waited at least 20 ms beyond the idle round trip, and ten times as long as \
+    usual. Times count from the start of the phase. The causes come from the server's INFO and SLOWLOG, and from the counters of TCP.";
 
 /// The stalls of one phase in all repetitions of a variant.
 #[derive(Debug, Serialize, JsonSchema)]
@@ -177,6 +177,18 @@ pub(super) fn section(recording: &Recording, is_on_screen: bool) -> Section {
         .folded_if(!is_on_screen)
 }
 
+/// The table of the stalls with its hints, for output that has no other part of a report. `None` if no server has stalled.
+pub fn stalls_text(recording: &Recording, columns: usize) -> Option<String> {
+    PhaseStalls::all(recording)
+        .iter()
+        .find_map(PhaseStalls::cause)?;
+    let document = Document {
+        sections: vec![section(recording, true)],
+        ..Document::default()
+    };
+    Some(terminal::render(&document, columns).trim().to_owned())
+}
+
 /// Chooses the longest stall of each cause first, and then the longest others. Those of cachebench itself get at most one row.
 fn most_telling<'a>(rows: &[Row<'a>]) -> Vec<Row<'a>> {
     let mut by_length: Vec<(usize, Row<'a>)> = rows.iter().copied().enumerate().collect();
@@ -228,7 +240,14 @@ fn table<'a>(recording: &Recording, rows: &[Row<'a>]) -> TableOf<Row<'a>> {
         .column_if(has_nodes, Column::prose("node"), |row| {
             row.listed.stall.node.clone().unwrap_or_default()
         })
-        .column(Column::prose("cause"), |row| row.listed.text.clone())
+        .column(Column::prose("cause"), |row| {
+            let whose = if row.listed.stall.is_separate {
+                " (one connection)"
+            } else {
+                ""
+            };
+            format!("{}{whose}", row.listed.text)
+        })
 }
 
 /// One hint for each cause, with that of the longest stall first.

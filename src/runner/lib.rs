@@ -7,6 +7,7 @@ pub mod ab_test;
 mod application;
 mod concurrency;
 mod detect_cluster;
+mod distance;
 mod events;
 mod evictions;
 mod free_memory;
@@ -47,7 +48,7 @@ use cachebench_model::host;
 use cachebench_model::plan::modes::Mode;
 use cachebench_traces::check_traces::{Look, look};
 use std::collections::BTreeMap;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 pub use cachebench_loadgen::latency_buckets::LatencyBuckets;
 pub use cachebench_loadgen::{PhaseProgress, StopFlag};
@@ -266,6 +267,10 @@ struct Run<'a> {
     concurrency: usize,
     /// See [`Plan::judges_speed`].
     judges_speed: bool,
+    /// Whether phases may be sent in batches to a distant server. Both sides of an A/B test must get the same load instead.
+    may_batch: bool,
+    /// By the name of the target; `None` if it has not answered.
+    round_trips: BTreeMap<String, Option<Duration>>,
     /// The `maxmemory` setting in bytes, by the index of each variant whose plan sets a capacity.
     maxmemory_bytes: BTreeMap<usize, u64>,
     variants: Vec<VariantRecord>,
@@ -304,6 +309,8 @@ impl<'a> Run<'a> {
             describes_server: true,
             concurrency: 1,
             judges_speed: true,
+            may_batch: false,
+            round_trips: BTreeMap::new(),
             maxmemory_bytes: BTreeMap::new(),
             variants: variants.collect(),
             warnings: Vec::new(),
@@ -314,6 +321,7 @@ impl<'a> Run<'a> {
 
     /// Allows what changes only latency and throughput, if nothing depends on them.
     fn choose_shortcuts(&mut self) {
+        self.may_batch = self.parts.is_none();
         if self.parts.is_none() && !self.observer.observer.exports_speed() {
             self.concurrency = concurrency(self.plan);
             self.judges_speed = self.plan.judges_speed();
@@ -390,6 +398,7 @@ impl<'a> Run<'a> {
             );
             Ok::<_, RunEnd>(())
         })?;
+        self.look_at_distances();
         self.set_memory_limits()?;
         self.start_origin()?;
         self.warm_up()?;

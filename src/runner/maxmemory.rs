@@ -1,12 +1,13 @@
 //! Finds the `maxmemory` setting with which a given number of keys fits.
 
+use super::distance::Distance;
 use super::{Event, Run, RunEnd, repetition, warnings};
 use cachebench_loadgen::Job;
 use cachebench_loadgen::StopFlag;
-use cachebench_model::plan::{Action, Capacity, Plan, Servers, Variant};
+use cachebench_model::plan::{Action, Capacity, Load, Plan, Servers, Variant};
 use cachebench_targets::TargetError;
 use cachebench_targets::calibrate_maxmemory;
-use cachebench_targets::calibrate_maxmemory::{Calibration, TraceKeys};
+use cachebench_targets::calibrate_maxmemory::{Batching, Calibration, TraceKeys};
 use cachebench_traces::Traces;
 use cachebench_traces::stored_keys::stored_keys;
 
@@ -63,12 +64,20 @@ impl Run<'_> {
             None => text,
         };
         self.observer.on(Event::Calibrating { keys });
-        let found = calibrate(plan, self.traces, (variant, shared), keys, self.interrupt).map_err(
-            |error| match error {
-                TargetError::Capacity(why) => self.stop(TargetError::Capacity(labelled(why))),
-                other => self.stop(other),
-            },
-        )?;
+        self.measure_round_trip(None);
+        let distance = self.distance();
+        let found = calibrate(
+            plan,
+            self.traces,
+            (variant, shared),
+            keys,
+            distance,
+            self.interrupt,
+        )
+        .map_err(|error| match error {
+            TargetError::Capacity(why) => self.stop(TargetError::Capacity(labelled(why))),
+            other => self.stop(other),
+        })?;
         self.observer.on(Event::Calibrated {
             label,
             maxmemory_bytes: found.maxmemory_bytes,
@@ -90,6 +99,7 @@ fn calibrate(
     traces: &Traces,
     (variant, shared): (Option<&Variant>, Option<u64>),
     wanted: u64,
+    distance: Option<Distance<'_>>,
     interrupt: &StopFlag,
 ) -> Result<Calibration, TargetError> {
     let mut loads = plan.phases.iter().filter_map(|phase| match &phase.action {
@@ -106,7 +116,19 @@ fn calibrate(
             open: &open,
         })
     });
-    let found = calibrate_maxmemory::calibrate(plan, (variant, shared), wanted, trace, interrupt)?;
+    let depth = |load: &Load, maxmemory_bytes| distance?.depth(load, maxmemory_bytes);
+    let batching = distance.map(|distance| Batching {
+        round_trip: distance.round_trip,
+        depth: &depth,
+    });
+    let found = calibrate_maxmemory::calibrate(
+        plan,
+        (variant, shared),
+        wanted,
+        trace,
+        batching,
+        interrupt,
+    )?;
     allowed(wanted, found, plan.capacity_tolerance, explanation(plan))
 }
 

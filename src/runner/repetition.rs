@@ -1,6 +1,7 @@
 //! Runs one repetition of a variant: starts the server, runs the phases, and looks up the surviving keys.
 
 use cachebench_targets::CleanUpExt as _;
+use cachebench_targets::CpuTimesExt as _;
 use cachebench_targets::FailoverWatchExt as _;
 use cachebench_targets::InfoSamplerExt as _;
 use cachebench_targets::LocalSocketExt as _;
@@ -13,6 +14,7 @@ mod guarded;
 mod in_parts;
 pub(super) mod initial_keys;
 pub(super) mod jobs;
+mod network;
 mod phases;
 mod staggered;
 mod state;
@@ -185,6 +187,10 @@ impl Run<'_> {
             // Redis allocates 24 KB at the first use of a command, which would leave less room for keys only in the first variant.
             (server.identify(&self.plan.target)).map_err(|error| self.stop(error))?;
         }
+        self.measure_round_trip(Some(&mut server));
+        if self.judges_speed && !target.is_embedded() {
+            server.find_quotas();
+        }
         self.announce(variant, number);
         let repetition = Repetition {
             started_s: self.began.elapsed().as_secs_f64(),
@@ -308,6 +314,8 @@ impl Run<'_> {
             missed_events: Vec::new(),
             is_left_out: false,
             used_bytes: Arc::default(),
+            round_trip: self.round_trip(),
+            handshakes: None,
             repetition: Repetition::default(),
         }
     }

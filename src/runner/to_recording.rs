@@ -12,6 +12,7 @@ use cachebench_loadgen::cluster::RedirectCounts;
 use cachebench_loadgen::counters::MeasuredExt as _;
 use cachebench_loadgen::counters::Totals;
 use cachebench_loadgen::counters::{Measured, MeasuredKind};
+use cachebench_loadgen::handshakes::Handshakes;
 use cachebench_loadgen::timeline::Intervals;
 use cachebench_model::plan::{Load, Plan, Rate};
 use cachebench_model::recording::cache_timeline::CacheTimeline;
@@ -34,7 +35,11 @@ pub(super) struct Seen {
     pub(super) shared_delay_s: Option<f64>,
     pub(super) cpu_quota: Option<Quota>,
     states: Option<CacheStates>,
+    pub(super) handshakes: Option<Handshakes>,
     server_cpu_s: Option<f64>,
+    /// The CPU times of the server before and after the phase.
+    cpu: Option<(CpuTimes, CpuTimes)>,
+    server_quota: Option<Quota>,
     cluster: Option<ClusterRecord>,
 }
 
@@ -44,29 +49,48 @@ pub(super) struct Counters {
     cpu: CpuTimes,
     node_cpu_s: BTreeMap<String, f64>,
     redirects: Option<RedirectCounts>,
-    /// The CPU quota of cachebench, and for how long it has stopped the process so far.
-    quota: Option<(CpuQuota, Duration)>,
+    /// That of cachebench.
+    quota: Option<Throttled>,
+    server_quotas: Vec<Throttled>,
+}
+
+/// A CPU quota, and for how long it has stopped its processes up to a moment.
+struct Throttled(CpuQuota, Duration);
+
+impl Throttled {
+    fn now(quota: CpuQuota) -> Option<Self> {
+        let time = quota.throttled()?;
+        Some(Self(quota, time))
+    }
+
+    fn since(&self) -> Option<Quota> {
+        let Self(quota, before) = self;
+        Some(Quota {
+            cores: quota.cores,
+            throttled_s: quota.throttled()?.saturating_sub(*before).as_secs_f64(),
+        })
+    }
 }
 
 impl Counters {
     pub(super) fn of(server: &mut RunningTarget) -> Self {
         Self {
-            cpu: server.cpu_times(),
+            cpu: server.cpu_times_by_thread(),
             node_cpu_s: server.node_cpu_s(),
             redirects: server.redirect_counts(),
-            quota: CpuQuota::of_process()
-                .and_then(|quota| quota.throttled().map(|time| (quota, time))),
+            quota: CpuQuota::of_process().and_then(Throttled::now),
+            server_quotas: server
+                .quotas()
+                .iter()
+                .cloned()
+                .filter_map(Throttled::now)
+                .collect(),
         }
     }
 
     /// Returns what the CPU quota has done since these counters were read.
     pub(super) fn cpu_quota(&self) -> Option<Quota> {
-        let (quota, before) = self.quota.as_ref()?;
-        let throttled = quota.throttled()?.saturating_sub(*before);
-        Some(Quota {
-            cores: quota.cores,
-            throttled_s: throttled.as_secs_f64(),
-        })
+        self.quota.as_ref()?.since()
     }
 
     /// Returns what was seen of `server` during phases that ran together.
@@ -90,12 +114,16 @@ impl Counters {
     /// Returns the differences between the current counters of `server` and these earlier ones.
     pub(super) fn until_now(self, server: &mut RunningTarget) -> Seen {
         let now = Self::of(server);
+        let server_quotas = self.server_quotas.iter().filter_map(Throttled::since);
         let redirects = now.redirects.zip(self.redirects.as_ref());
         Seen {
             shared_delay_s: None,
             cpu_quota: None,
             states: None,
+            handshakes: None,
+            server_quota: server_quotas.max_by(|a, b| a.throttled_s.total_cmp(&b.throttled_s)),
             server_cpu_s: now.cpu.since_s(&self.cpu),
+            cpu: Some((self.cpu, now.cpu)),
             cluster: redirects.map(|(after, before)| {
                 cluster(&after.since(before), &now.node_cpu_s, &self.node_cpu_s)
             }),
@@ -169,14 +197,7 @@ pub(super) fn phase(
         fan_out: fan_out(driven),
         application: driven.application.clone(),
         applied: None,
-        offered_rate: match load.pace {
-            Rate::Closed if load.is_open_loop() => {
-                Some(driven.due as f64 / elapsed_s.max(SECONDS_PER_NS))
-            }
-            Rate::Closed => None,
-            Rate::Constant(per_second) | Rate::Poisson(per_second) => Some(per_second),
-            Rate::Profile(_) => Some(driven.due as f64 / elapsed_s.max(SECONDS_PER_NS)),
-        },
+        offered_rate: offered_rate(load, driven.due as f64 / elapsed_s.max(SECONDS_PER_NS)),
         throughput: if elapsed_s > 0.0 {
             measured.counts.operations as f64 / elapsed_s
         } else {
@@ -199,11 +220,24 @@ pub(super) fn phase(
             .and_then(|states| cache_timeline(measured.totals(), states)),
         cluster: seen.cluster,
         server_cpu_s: seen.server_cpu_s,
+        server_busy_share: seen
+            .cpu
+            .and_then(|(before, after)| after.busy_share(&before, elapsed_s)),
+        server_quota: seen.server_quota,
         missing_fields: measured.fields().missing,
         ..PhaseRecord::default()
     };
     add_totals(&mut record, measured.totals(), load);
     record
+}
+
+/// `due_rate` is the mean rate at which requests were due.
+fn offered_rate(load: &Load, due_rate: f64) -> Option<f64> {
+    match load.pace {
+        Rate::Closed => load.is_open_loop().then_some(due_rate),
+        Rate::Constant(per_second) | Rate::Poisson(per_second) => Some(per_second),
+        Rate::Profile(_) => Some(due_rate),
+    }
 }
 
 fn cache_timeline(totals: &Totals, states: &CacheStates) -> Option<CacheTimeline> {

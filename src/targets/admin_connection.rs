@@ -49,9 +49,9 @@ pub struct Control {
 }
 
 impl Control {
-    /// The CPU time that the server reports.
-    pub(super) fn cpu_s(&mut self) -> Option<f64> {
-        Info::parse(&self.ask::<String>(&["INFO", "cpu"]).ok()?).cpu_s()
+    /// The section of INFO with the CPU times.
+    pub(super) fn cpu_info(&mut self) -> Option<Info> {
+        Some(Info::parse(&self.ask::<String>(&["INFO", "cpu"]).ok()?))
     }
 
     /// Connects to the server and checks that it answers.

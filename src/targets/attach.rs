@@ -51,6 +51,7 @@ pub impl RunningTarget {
             pages: None,
             socket: None,
             is_spawned: false,
+            quotas: Vec::new(),
         })
     }
 }

@@ -10,6 +10,7 @@ use crate::RunningTargetExt as _;
 mod own_phases;
 mod pages;
 
+use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
@@ -51,11 +52,21 @@ const LASTING: Duration = Duration::from_secs(3600);
 /// tenths of a second. With few writes these buffers would distort the result, so a small number of keys is written
 /// repeatedly.
 const LEAST: u64 = 20_000;
+/// Across a network, fewer writes take as long as those.
+const LEAST_TIME: Duration = Duration::from_secs(1);
 
 /// Two runs of a server's cron at the default `hz`, and time to connect.
 const BUFFER_SHRINK_TIME: Duration = Duration::from_millis(250);
 /// With a larger `maxmemory`, the buffer of a connection takes the room of less than 1% of the keys.
-const SMALL_MAXMEMORY: u64 = 3 << 20;
+pub const SMALL_MAXMEMORY: u64 = 3 << 20;
+
+/// How trials save round trips to a distant server.
+#[derive(Clone, Copy)]
+pub struct Batching<'a> {
+    pub round_trip: Duration,
+    /// Returns the pipeline depth for a load on a server with this `maxmemory`, if that is deeper than its own.
+    pub depth: &'a dyn Fn(&Load, u64) -> Option<u32>,
+}
 
 /// The `maxmemory` setting that a calibration has found, with the number of keys that fit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -108,9 +119,12 @@ pub fn calibrate(
     (variant, shared): (Option<&Variant>, Option<u64>),
     wanted: u64,
     trace: Option<TraceKeys<'_>>,
+    batching: Option<Batching<'_>>,
     interrupt: &StopFlag,
 ) -> Result<Calibration, TargetError> {
     let trial = Trial {
+        batching,
+        maxmemory_bytes: Cell::new(0),
         plan,
         variant,
         keys: &plan.keys,
@@ -254,13 +268,16 @@ struct Trial<'a> {
     variant: Option<&'a Variant>,
     keys: &'a KeySpace,
     trace: Option<TraceKeys<'a>>,
+    batching: Option<Batching<'a>>,
+    /// The limit of the server that was started last.
+    maxmemory_bytes: Cell<u64>,
     interrupt: &'a StopFlag,
 }
 
 impl Trial<'_> {
     /// Writes `wanted` keys without a limit. Returns the used memory and the memory per key, both in bytes.
     fn guess(&self, wanted: u64) -> Result<(u64, f64), TargetError> {
-        let mut server = self.start("0")?;
+        let mut server = self.start(0)?;
         let before = counted_memory(&server.idle_memory_info()?);
         self.write(&server, wanted, false)?;
         let info = server.idle_memory_info()?;
@@ -272,12 +289,12 @@ impl Trial<'_> {
 
     /// Writes twice the wanted number of keys with the given `maxmemory` setting. Returns how many keys remain.
     fn count_remaining_keys(&self, limit: u64, wanted: u64) -> Result<Calibration, TargetError> {
-        let mut server = self.start(&limit.to_string())?;
+        let mut server = self.start(limit)?;
         // The run will have a connection for sampling INFO, which needs memory, so the trial has one too.
         let watch = server.watch(Instant::now(), Duration::ZERO)?;
         let has_polls = self.plan.may_poll_keys() && !server.reports_keys();
         let poller = has_polls.then(|| Poller::open(server.access(), &self.plan.keys));
-        let requests = LEAST.max(2 * wanted);
+        let requests = self.least_writes().max(2 * wanted);
         let evicted_before = server.control().info()?.count("evicted_keys");
         let written = self.write(&server, requests, true);
         drop((watch.stop(), poller));
@@ -292,6 +309,22 @@ impl Trial<'_> {
         })
     }
 
+    /// See [`LEAST`].
+    fn least_writes(&self) -> u64 {
+        let Some(batching) = self.batching else {
+            return LEAST;
+        };
+        let load = self.load(LEAST);
+        let in_flight =
+            u64::from(load.clients) * u64::from(self.batch(&load).unwrap_or(load.pipeline));
+        let round_trips = LEAST_TIME.div_duration_f64(batching.round_trip) as u64;
+        LEAST.min(in_flight.saturating_mul(round_trips.max(1)))
+    }
+
+    fn batch(&self, load: &Load) -> Option<u32> {
+        (self.batching?.depth)(load, self.maxmemory_bytes.get())
+    }
+
     /// Whether the buffers of connections and the histograms of commands count towards `maxmemory`.
     fn counts_overhead(&self) -> bool {
         !self.plan.target_of(self.variant).is_embedded()
@@ -299,10 +332,11 @@ impl Trial<'_> {
     }
 
     /// Starts a server with the directives of the variant and the given `maxmemory` setting.
-    fn start(&self, maxmemory: &str) -> Result<RunningTarget, TargetError> {
+    fn start(&self, maxmemory_bytes: u64) -> Result<RunningTarget, TargetError> {
+        self.maxmemory_bytes.set(maxmemory_bytes);
         let limit = Directive {
             name: "maxmemory".to_owned(),
-            value: maxmemory.to_owned(),
+            value: maxmemory_bytes.to_string(),
         };
         let mut directives = directives(self.plan, self.variant);
         directives.push(limit);
@@ -376,6 +410,8 @@ impl Trial<'_> {
         };
         let mut job = Job {
             access: server.access(),
+            batch: self.batch(traffic.load),
+            round_trip: Duration::ZERO,
             traffic,
             data,
             replay: None,

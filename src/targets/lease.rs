@@ -23,7 +23,7 @@ use cachebench_loadgen::server_address::Peer;
 use cachebench_loadgen::{Access, LoadError, StopFlag};
 use cachebench_model::plan::{Endpoint, Plan};
 use cachebench_workload::permission::flush;
-use cachebench_workload::permission::{may_store, prefix_of};
+use cachebench_workload::permission::{leaves_server_as_it_is, may_store, prefix_of};
 
 /// Time between two renewals of a lease.
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(1);
@@ -203,7 +203,7 @@ pub fn reserve(plans: &[&Plan], interrupt: &StopFlag) -> Result<Reservation, Tar
     // A replica accepts no lease, and a run that only reads needs none.
     let plans = plans
         .iter()
-        .filter(|plan| !plan.is_on_replica && !plan.reads_existing_keys());
+        .filter(|plan| !plan.is_on_replica && !leaves_server_as_it_is(plan));
     let servers = plans.flat_map(|plan| {
         let servers = plan.target.endpoint().map(Endpoint::each_server);
         servers

@@ -37,6 +37,7 @@ mod key_events;
 mod key_list;
 mod key_polls;
 mod killed_run;
+pub mod latency_monitor;
 mod lease;
 mod local_cluster;
 mod local_servers;
@@ -58,6 +59,7 @@ mod replica_lag;
 mod replicas;
 pub mod replication;
 mod restore_config;
+pub mod round_trip;
 mod sentinel;
 mod shard_map;
 mod shards;
@@ -129,9 +131,9 @@ use cachebench_model::plan::{
     Target,
 };
 use cachebench_model::recording::records::Server;
-use cachebench_support::system::ProcessTree;
+use cachebench_support::system::{CpuQuota, ProcessTree};
 use cachebench_traffic::phase::encode::Encoder;
-use cachebench_workload::permission::{GivenIn, refusal_message};
+use cachebench_workload::permission::{GivenIn, leaves_server_as_it_is, refusal_message};
 pub use cpu_times::CpuTimes;
 use delete_keys::Clearing;
 use embedded::Embedded;
@@ -202,6 +204,8 @@ pub struct RunningTarget {
     pages: Option<memcached::pages::Pages>,
     socket: Option<LocalSocket>,
     is_spawned: bool,
+    /// See [`CpuTimesExt::find_quotas`].
+    quotas: Vec<CpuQuota>,
 }
 
 #[derive(Debug)]
@@ -295,7 +299,7 @@ impl RunningTarget {
         directives: &[Directive],
         interrupt: &StopFlag,
     ) -> Result<(), TargetError> {
-        if plan.reads_existing_keys() {
+        if leaves_server_as_it_is(plan) {
             return self.set_up_for_reading(plan, target);
         }
         if let Target::Endpoint(endpoint) = target {
@@ -719,6 +723,7 @@ pub impl RunningTarget {
             pages: None,
             socket: None,
             is_spawned: target.is_spawned(),
+            quotas: Vec::new(),
         };
         if !running.has_left {
             running.prepare(plan, target, directives, interrupt)?;

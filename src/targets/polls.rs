@@ -86,6 +86,12 @@ impl Polls {
         }
     }
 
+    /// The round trip of the quickest poll.
+    pub fn quickest_s(&self) -> f64 {
+        let round_trips_s = self.steps.iter().map(|step| step.after.round_trip_s());
+        round_trips_s.reduce(f64::min).unwrap_or(0.0)
+    }
+
     pub fn has(&self, counter: &Counter) -> bool {
         self.last
             .as_ref()

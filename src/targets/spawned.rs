@@ -178,7 +178,7 @@ impl Spawned {
     pub(super) fn cpu_s(&self) -> Option<f64> {
         match self.processes() {
             Some(tree) => Some(tree.cpu_time()?.as_secs_f64()),
-            None => Control::open(&self.access).ok()?.cpu_s(),
+            None => Control::open(&self.access).ok()?.cpu_info()?.cpu_s(),
         }
     }
 

@@ -13,6 +13,7 @@ pub use advice::GivenIn;
 use cachebench_model::OperationExt as _;
 use cachebench_model::command_table::command_keys::{KnownArgument, arguments, known_arguments};
 use cachebench_model::command_table::{Command, Flag};
+use cachebench_model::plan::clean_up::CleanUp;
 use cachebench_model::plan::{
     Action, Argument, ArgumentPart, Capacity, Operation, Phase, Plan, TransactionCommand,
 };
@@ -345,6 +346,25 @@ fn changes_nothing(operation: &Operation) -> bool {
         || TransactionCommand::of(operation).is_some();
     is_harmless
         || command.has(Flag::Readonly) && !command.has(Flag::Write) && !command.has(Flag::Admin)
+}
+
+/// Whether a run has nothing to reserve, set up or clean up on an external server: it uses existing keys, or only probes the server
+/// with commands such as PING.
+pub fn leaves_server_as_it_is(plan: &Plan) -> bool {
+    let only_probes = plan.clean_up == CleanUp::Never
+        && plan.capacity == Capacity::AsConfigured
+        && plan.directives.is_empty()
+        && plan
+            .variants
+            .iter()
+            .all(|variant| variant.directives.is_empty())
+        && plan.events.is_empty()
+        && plan.application.is_none()
+        && plan.loads().all(|load| load.recorded.is_none())
+        && plan
+            .operations()
+            .all(|operation| changes_nothing(operation) && !operation.uses_its_key());
+    plan.reads_existing_keys() || only_probes
 }
 
 /// The reason why no permission allows `plan`, if there is one.

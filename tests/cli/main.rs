@@ -38,6 +38,7 @@ mod memcached;
 mod metrics;
 mod mishaps;
 mod modes;
+mod network;
 mod old_paths;
 mod one_answer;
 mod one_line;

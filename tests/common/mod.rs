@@ -9,6 +9,7 @@
 )]
 
 pub(crate) mod command_stats;
+mod distance;
 pub(crate) mod memcached;
 #[path = "../../embedded-server/tests/common/wait.rs"]
 pub(crate) mod wait;

@@ -1,7 +1,5 @@
 //! Tests servers that stall, die or do not exist, and runs that the user interrupts.
 
-use std::io::{Read as _, Write as _};
-use std::net::{Shutdown, TcpListener, TcpStream};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::PathBuf;
 use std::process::Command;
@@ -420,40 +418,6 @@ fn a_timed_out_request_is_an_error_with_its_latency() {
     assert!(mix.latency.max_s >= 0.2, "{mix:#?}");
 }
 
-/// Starts a proxy for `server` that delays each reply by a millisecond, and returns its port.
-fn slowed(server: &Server) -> u16 {
-    let listener = TcpListener::bind(("127.0.0.1", 0)).expect("a port");
-    let (here, there) = (
-        listener.local_addr().expect("its address").port(),
-        server.port,
-    );
-    thread::spawn(move || {
-        for near in listener.incoming().map_while(Result::ok) {
-            let Ok(far) = TcpStream::connect(("127.0.0.1", there)) else {
-                return;
-            };
-            let back = (
-                far.try_clone().expect("a clone"),
-                near.try_clone().expect("a clone"),
-            );
-            thread::spawn(move || pass_on(near, far, Duration::ZERO));
-            thread::spawn(move || pass_on(back.0, back.1, Duration::from_millis(1)));
-        }
-    });
-    here
-}
-
-fn pass_on(mut from: TcpStream, mut to: TcpStream, delay: Duration) {
-    let mut bytes = vec![0; 64 * 1024];
-    while let Ok(come @ 1..) = from.read(&mut bytes) {
-        thread::sleep(delay);
-        if to.write_all(&bytes[..come]).is_err() {
-            return;
-        }
-    }
-    let _ = to.shutdown(Shutdown::Write);
-}
-
 #[test]
 fn a_slow_server_increases_the_median_latency() {
     let Some(server) = redis(&[]) else { return };
@@ -466,7 +430,7 @@ fn a_slow_server_increases_the_median_latency() {
         let host = "127.0.0.1".to_owned();
         endpoint.address = Address::Tcp {
             host,
-            port: slowed(&server),
+            port: server.port_behind(Duration::from_millis(1)),
         };
     }
     let recording = run(&plan, |_| ()).expect("a recording");

@@ -338,7 +338,8 @@ fn stored_subject(file: &Path, traces: &Traces, texts: &[String]) -> anyhow::Res
     let objectives = objectives(texts, &recording.plan)?;
     let mut notes = Vec::new();
     if unmeasured::lacks_speed(&recording, &objectives) {
-        let lack = "The stored run has measured the speed of whole batches of its log, not that of single commands";
+        let lack =
+            "The stored run has measured the speed of whole batches, not that of single commands";
         match unmeasured::repeatable_plan(&recording, traces) {
             Ok(mut plan) => {
                 objectives::add_objectives(&mut plan, &objectives).map_err(BadInput)?;

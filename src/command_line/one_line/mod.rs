@@ -24,6 +24,7 @@ use super::{exit_code, open_files_limit, password, provenance, resources, termin
 use cachebench_model::limits;
 use cachebench_model::plan::{Plan, Target};
 use cachebench_model::recording::records::{Outcome, Recording};
+use cachebench_report::stalls_text;
 use cachebench_report::text::wrap;
 use cachebench_runner::needs::Needs;
 use cachebench_runner::{RunError, StopFlag};
@@ -101,6 +102,8 @@ struct Translation {
     /// Further settings of the workload, such as `values`.
     settings: Map,
     phases: Vec<Map>,
+    /// Whether the only command is PING, so that nothing needs to be written to the server or deleted from it.
+    only_pings: bool,
 }
 
 impl Translation {
@@ -159,7 +162,11 @@ impl OwnArgs {
             return Err(BadInput(message.to_owned()));
         }
         let is_existing = self.no_prefix && is_external;
-        let clean_up = if self.keep_keys { "never" } else { "after" };
+        let clean_up = if self.keep_keys || translation.only_pings {
+            "never"
+        } else {
+            "after"
+        };
         let keys = translation.keys.clone();
         let workload = Map::of("name", self.name.as_deref().unwrap_or(translation.name))
             .with("target", server.setting(&self.allow, self.source())?)
@@ -364,6 +371,9 @@ impl OwnArgs {
                     };
                     print(text)?;
                     if !is_quiet {
+                        stalls_text(&recording, terminal::stderr_columns())
+                            .iter()
+                            .for_each(|stalls| terminal::note(&format!("\n{stalls}")));
                         terminal::note(&format!("\n{}", describe_files(folder, files)));
                     }
                     Ok(())

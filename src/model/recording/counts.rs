@@ -16,7 +16,7 @@ pub struct Bytes {
     pub received: u64,
 }
 
-/// What the CPU quota of a container or service did to cachebench.
+/// What the CPU quota of a container or service did to cachebench, or to a server.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Quota {
     /// The quota in cores.

@@ -4,6 +4,7 @@
 //! at any time. [`records`] defines the content, and [`latency`] and [`packed_columns`] encode histograms and data per key.
 
 pub mod application;
+pub mod bottleneck;
 pub mod cache_timeline;
 pub mod counts;
 pub mod delay;
@@ -21,6 +22,7 @@ pub mod latency;
 mod masked;
 pub mod merge;
 pub mod metric;
+pub mod network;
 pub mod outages;
 pub mod packed_columns;
 pub mod pauses;

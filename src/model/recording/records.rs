@@ -559,8 +559,8 @@ pub struct PhaseRecord {
     /// Whether other repetitions ran at the same time, each on its own core.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub concurrent: bool,
-    /// Whether the commands of a log were sent in batches although `pipeline` is 1. The hits are the same, but a latency is that of a
-    /// whole batch.
+    /// Whether a measured phase was sent in batches larger than its `pipeline`: a log on the embedded server, or requests to a distant
+    /// server. The hits are the same, but a latency is that of a whole batch.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub batched: bool,
     /// The number of requests of each worker thread. Present only if a phase has a bound instead of its optimal hit ratio, which can be
@@ -578,6 +578,16 @@ pub struct PhaseRecord {
     pub cluster: Option<ClusterRecord>,
     /// CPU time of the server in seconds, if known; absent for parallel phases.
     pub server_cpu_s: Option<f64>,
+    /// The share of the time in which the main thread of the busiest node was working; for memcached, its worker threads on
+    /// average. Absent if it is unknown, and for parallel phases.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub server_busy_share: Option<f64>,
+    /// The CPU quota of the node that it has stopped for longest; absent unless a server on this machine has one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub server_quota: Option<Quota>,
+    /// The way to the server; absent if it was not measured, as on a virtual clock.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub network: Option<super::network::Network>,
     /// How requests were distributed over keys; absent for a pause and for an incomplete phase.
     #[serde(default)]
     pub drawn: Option<Drawn>,

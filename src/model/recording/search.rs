@@ -3,6 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::bottleneck::Bottleneck;
 use super::records::VariantRecord;
 use super::stalls::Stall;
 use super::starved::Excuse;
@@ -29,6 +30,11 @@ pub struct SearchRecord {
     /// The longest stall of the server that has made a trial miss the objective; absent if there was none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stall: Option<Stall>,
+    /// What the trials above `highest_rate` have shown, if `limit` is `server`: `server` (its main thread), `cpu_quota`,
+    /// `likely_cpu_quota`, `link`, `packet_loss`, `round_trip` (the objective is below it) or `unknown`. Later versions may add names.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Option<String>")]
+    pub bottleneck: Option<Bottleneck>,
 }
 
 impl SearchRecord {
@@ -233,6 +239,7 @@ mod tests {
             latency: String::new(),
             latency_limit_s: None,
             stall: None,
+            bottleneck: None,
             trials: vec![
                 missed(2000.0, Limit::Server),
                 missed(1100.0, Limit::Machine),

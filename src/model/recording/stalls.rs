@@ -1,8 +1,9 @@
 //! What a stall is, and the stalls of a phase.
 //!
-//! A request is slow if it has waited for its reply for [`SLOW_MIN_NS`] and for ten times the usual latency. The wait counts from the
-//! actual send, without the time in which the load generator did not run. Slow requests of one node that are less than [`APART_S`] apart form
-//! a stall. Percentiles would not do, because in a closed loop a stall hits only one request of each connection.
+//! A request is slow if its wait exceeds the idle round trip by [`SLOW_MIN_NS`], and by ten times as much as usual. The wait counts from
+//! the actual send, without the time in which the load generator did not run. Slow requests of one node that wait at the same time form a
+//! stall. One that waits while the node serves later requests is a separate stall, of its connection alone. Percentiles would not do,
+//! because in a closed loop a stall hits only one request of each connection.
 
 mod cause;
 
@@ -24,11 +25,11 @@ pub const USUAL_QUANTILE: f64 = 0.1;
 /// The limit for slow requests is [`SLOW_MIN_NS`] times one of this many powers of two. The usual latency is known only at the end of a
 /// phase, so the load generator counts for each of these limits.
 pub const OCTAVES: usize = 8;
-/// Redis expires keys in slices that are 100 ms apart, and one wave of them should be one stall.
+/// Stalls that are closer form a series, which has one cause. Redis expires keys in slices that are 100 ms apart.
 pub const APART_S: f64 = 0.15;
 /// The scheduler of a busy machine causes shorter waits, but rarely one of this length.
 pub const LONG_S: f64 = 0.1;
-/// A phase lists this many stalls of the servers, and this many of cachebench itself.
+/// A phase lists this many stalls of whole nodes, as many separate ones, and fewer of cachebench itself.
 const LISTED_MAX: usize = 100;
 const OWN_LISTED_MAX: usize = 20;
 
@@ -52,16 +53,23 @@ impl SlowLimit {
         }
     }
 
+    /// The limit for the whole wait of a request in `phase`.
     pub fn of(phase: &PhaseRecord) -> Self {
+        Self::of_phase_beyond(phase, 0.0)
+    }
+
+    /// The limit for the part of a wait that exceeds `round_trip_s`.
+    pub fn of_phase_beyond(phase: &PhaseRecord, round_trip_s: f64) -> Self {
         let service_times = phase.service_time.as_ref().unwrap_or(&phase.latency);
         service_times
             .histogram()
-            .map_or(Self::above(0.0), |times| Self::of_times(&times))
+            .map_or(Self::above(0.0), |times| Self::beyond(&times, round_trip_s))
     }
 
-    /// For a server with these service times in nanoseconds.
-    pub fn of_times(times: &Histogram<u64>) -> Self {
-        Self::above(times.value_at_quantile(USUAL_QUANTILE) as f64 / 1e9)
+    /// Likewise, for a server with these service times in nanoseconds.
+    pub fn beyond(times: &Histogram<u64>, round_trip_s: f64) -> Self {
+        let usual_s = times.value_at_quantile(USUAL_QUANTILE) as f64 / 1e9;
+        Self::above((usual_s - round_trip_s).max(0.0))
     }
 
     pub fn seconds(self) -> f64 {
@@ -76,13 +84,19 @@ pub struct Stall {
     pub at_s: f64,
     /// When its last slow request was answered, in seconds since the start of the repetition.
     pub ended_s: f64,
-    /// The time in seconds for which slow requests were waiting. The server may have answered in between.
+    /// The time in seconds for which slow requests were waiting, without the idle round trip. The server may have answered in between.
     pub length_s: f64,
     /// The longest wait of a single request in seconds.
     pub longest_wait_s: f64,
     /// The node that the requests waited for; absent for a single server, and for a stall of cachebench itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub node: Option<String>,
+    /// Whether one connection waited while the node served others; absent if not.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_separate: bool,
+    /// Whether a connection of the load has sent a packet again meanwhile. It is needed only until the cause is known.
+    #[serde(skip)]
+    pub has_retransmission: bool,
     /// Why the requests waited.
     #[serde(flatten)]
     pub blame: Blame,
@@ -95,6 +109,27 @@ impl Stall {
 
     pub fn overlaps(&self, during_s: &Range<f64>) -> bool {
         self.at_s < during_s.end && during_s.start < self.ended_s
+    }
+
+    /// Makes `next`, which begins no earlier, a part of this stall if it follows within `apart_s` in the same place.
+    pub fn absorb(&mut self, next: &Self, apart_s: f64) -> bool {
+        if self.place() != next.place() || self.is_separate || next.at_s > self.ended_s + apart_s {
+            return false;
+        }
+        // Two processes that wait at the same time see the same stall.
+        let overlap_s = (self.ended_s.min(next.ended_s) - next.at_s).max(0.0);
+        let longer_s = self.length_s.max(next.length_s);
+        self.length_s = (self.length_s + next.length_s - overlap_s).max(longer_s);
+        self.ended_s = self.ended_s.max(next.ended_s);
+        self.longest_wait_s = self.longest_wait_s.max(next.longest_wait_s);
+        if self.blame.cause == Cause::Unexplained {
+            self.blame = next.blame.clone();
+        }
+        true
+    }
+
+    fn place(&self) -> (bool, bool, Option<&str>) {
+        (self.is_own(), self.is_separate, self.node.as_deref())
     }
 }
 
@@ -132,7 +167,7 @@ impl StallTotal {
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Stalls {
-    /// The 100 longest stalls of the servers and the 20 longest of cachebench itself, in time order.
+    /// The 100 longest stalls of whole nodes, the 100 longest separate ones, and the 20 longest of cachebench itself, in time order.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub list: Vec<Stall>,
     /// The stalls of the servers that `list` has no room for.
@@ -151,36 +186,25 @@ pub struct Stalls {
 }
 
 impl Stalls {
-    /// Adds `parts` to the list, and joins the stalls of a node that are close to each other.
+    /// Adds `parts` to the list, and joins the stalls of a node that overlap. Those of cachebench itself are joined to series.
     pub fn add(&mut self, parts: impl IntoIterator<Item = Stall>) {
         let mut all = std::mem::take(&mut self.list);
         all.extend(parts);
-        let place = |stall: &Stall| (stall.is_own(), stall.node.clone());
-        all.sort_by(|a, b| place(a).cmp(&place(b)).then(a.at_s.total_cmp(&b.at_s)));
-        all.dedup_by(|next, last| {
-            let is_same = place(next) == place(last) && next.at_s < last.ended_s + APART_S;
-            if is_same {
-                // Two processes that wait at the same time see the same stall.
-                let overlap_s = (last.ended_s.min(next.ended_s) - next.at_s).max(0.0);
-                let longer_s = last.length_s.max(next.length_s);
-                last.length_s = (last.length_s + next.length_s - overlap_s).max(longer_s);
-                last.ended_s = last.ended_s.max(next.ended_s);
-                last.longest_wait_s = last.longest_wait_s.max(next.longest_wait_s);
-                if last.blame.cause == Cause::Unexplained {
-                    last.blame = next.blame.clone();
-                }
-            }
-            is_same
-        });
+        all.sort_by(|a, b| a.place().cmp(&b.place()).then(a.at_s.total_cmp(&b.at_s)));
+        all.dedup_by(|next, last| last.absorb(next, if next.is_own() { APART_S } else { 0.0 }));
         all.sort_by(|a, b| b.length_s.total_cmp(&a.length_s));
         let (own, of_servers): (Vec<_>, Vec<_>) = all.into_iter().partition(Stall::is_own);
-        for (stalls, room, unlisted) in [
-            (own, OWN_LISTED_MAX, &mut self.own_unlisted),
-            (of_servers, LISTED_MAX, &mut self.unlisted),
-        ] {
-            *unlisted = unlisted.plus(StallTotal::of(stalls.iter().skip(room)));
+        let (separate, of_nodes) = of_servers.into_iter().partition(|stall| stall.is_separate);
+        let mut list_longest = |stalls: Vec<Stall>, room: usize| {
+            let unlisted = StallTotal::of(stalls.iter().skip(room));
             self.list.extend(stalls.into_iter().take(room));
-        }
+            unlisted
+        };
+        self.own_unlisted = self.own_unlisted.plus(list_longest(own, OWN_LISTED_MAX));
+        self.unlisted = self
+            .unlisted
+            .plus(list_longest(of_nodes, LISTED_MAX))
+            .plus(list_longest(separate, LISTED_MAX));
         self.list.sort_by(|a, b| a.at_s.total_cmp(&b.at_s));
     }
 
@@ -259,7 +283,7 @@ mod tests {
     }
 
     #[test]
-    fn a_distant_server_has_a_higher_limit() {
+    fn a_slow_server_has_a_higher_limit() {
         let limits_s = [0.0, 0.002, 0.03, 50.0].map(|usual_s| SlowLimit::above(usual_s).seconds());
         assert_eq!(limits_s, [0.02, 0.02, 0.32, 2.56]);
     }
@@ -269,11 +293,32 @@ mod tests {
         let mut times = Histogram::new(2).unwrap();
         times.record_n(100_000, 20).unwrap();
         times.record_n(500_000_000, 80).unwrap();
-        assert_eq!(SlowLimit::of_times(&times).seconds(), 0.02);
+        assert_eq!(SlowLimit::beyond(&times, 0.0).seconds(), 0.02);
     }
 
     #[test]
-    fn close_waits_for_the_same_node_are_one_stall() {
+    fn the_round_trip_does_not_raise_the_limit() {
+        let mut times = Histogram::new(3).unwrap();
+        times.record(20_500_000).unwrap();
+        assert_eq!(SlowLimit::beyond(&times, 0.02).seconds(), 0.02);
+    }
+
+    #[test]
+    fn separate_waits_stay_separate_although_they_overlap() {
+        let separate = |during_s| Stall {
+            is_separate: true,
+            ..stall(during_s)
+        };
+        let mut stalls = Stalls::default();
+        stalls.add([separate(1.0..1.2), separate(1.1..1.3), stall(1.15..1.25)]);
+        assert_eq!(
+            in_ms(&stalls),
+            [[1000, 1200, 200], [1100, 1300, 200], [1150, 1250, 100]]
+        );
+    }
+
+    #[test]
+    fn only_waits_for_the_same_node_at_the_same_time_are_one_stall() {
         let elsewhere = Stall {
             node: Some("other".to_owned()),
             ..stall(1.05..1.1)
@@ -289,7 +334,12 @@ mod tests {
         stalls.add([stall(2.01..2.21)]);
         assert_eq!(
             in_ms(&stalls),
-            [[1000, 1125, 50], [1050, 1100, 50], [2000, 2210, 210]]
+            [
+                [1000, 1025, 25],
+                [1050, 1100, 50],
+                [1100, 1125, 25],
+                [2000, 2210, 210]
+            ]
         );
     }
 

@@ -6,8 +6,12 @@ use super::run::Run;
 use super::subject::Subject;
 use super::words::capitalized;
 use super::{ranking, speed, stalls};
+use crate::bottleneck;
 use cachebench_model::plan::metric::PhaseMeasure;
+use cachebench_model::recording::bottleneck::Bottleneck;
 use cachebench_model::recording::metric::Scope;
+use cachebench_model::recording::network::DISTANT_S;
+use cachebench_model::recording::records::PhaseRecord;
 use cachebench_model::recording::search::{Found, Limit};
 use cachebench_model::stats::format::{seconds, short};
 
@@ -65,6 +69,13 @@ fn tell_single(run: &Run<'_>, found: &Found, draft: &mut Draft) {
     if found.highest_rate == 0.0 {
         let lowest = short(found.high.unwrap_or_default());
         draft.figure(&label, "none".to_owned(), None, Rating::Bad);
+        if bottleneck_of(run, found) == Bottleneck::RoundTrip {
+            let round_trip = cite_round_trip(run, found, draft);
+            return draft.say(format!(
+                "No rate can meet {objective}{place}, because the idle round trip to the server is {round_trip}. Raise the limit, or \
+                 run cachebench closer to the server."
+            ));
+        }
         let cause = match found.limit {
             Limit::Server => String::new(),
             Limit::Machine => {
@@ -93,7 +104,7 @@ fn tell_single(run: &Run<'_>, found: &Found, draft: &mut Draft) {
     };
     draft.say(format!(
         "The highest rate with {objective}{place} was {least}{rate} requests/s{interval}. {}",
-        limit(found.limit, "")
+        limit(found.limit, bottleneck_of(run, found), "")
     ));
     let mut phases = run.plan.phases.iter();
     if let Some(phase) = phases.find(|one| one.name == *phase) {
@@ -137,10 +148,66 @@ fn tell_stall(run: &Run<'_>, draft: &mut Draft) {
     draft.has_told_stalls = true;
 }
 
+/// The phase of a search in each repetition.
+fn records<'a>(run: &Run<'a>, found: &Found) -> Vec<&'a PhaseRecord> {
+    let own = run
+        .variants
+        .iter()
+        .filter(|variant| variant.label == found.variant);
+    let phases = own.flat_map(|variant| Scope::ALL.phases(&variant.record.repetitions));
+    phases.filter(|phase| phase.name == found.phase).collect()
+}
+
+/// What all repetitions of a search have shown, if the server or the network has limited it.
+fn bottleneck_of(run: &Run<'_>, found: &Found) -> Bottleneck {
+    let mut shown = records(run, found).into_iter().filter_map(|phase| {
+        let search = phase.search.as_ref()?;
+        Some(match search.bottleneck {
+            // Without a network, only the server is left. Its stalls have a sentence of their own.
+            None | Some(Bottleneck::Unknown)
+                if phase.round_trip_s() < DISTANT_S || search.stall.is_some() =>
+            {
+                Bottleneck::Server
+            }
+            shown => shown.unwrap_or(Bottleneck::Unknown),
+        })
+    });
+    let first = shown.next().unwrap_or(Bottleneck::Unknown);
+    if shown.all(|other| other == first) {
+        first
+    } else {
+        Bottleneck::Unknown
+    }
+}
+
+fn cite_round_trip(run: &Run<'_>, found: &Found, draft: &mut Draft) -> String {
+    let text = seconds(
+        records(run, found)
+            .first()
+            .map_or(0.0, |phase| phase.round_trip_s()),
+    );
+    match run
+        .variants
+        .iter()
+        .find(|variant| variant.label == found.variant)
+    {
+        Some(variant) => stalls::cite(draft, *variant, [&found.phase, "", "idle round trip"], text),
+        None => text,
+    }
+}
+
 /// `with` names the variants to which the sentence applies.
-fn limit(limit: Limit, with: &str) -> String {
+fn limit(limit: Limit, bottleneck: Bottleneck, with: &str) -> String {
     match limit {
-        Limit::Server => format!("The server was the limit{with}."),
+        Limit::Server => match bottleneck {
+            Bottleneck::Unknown => {
+                format!(
+                    "The signs do not show whether the server or the network was the limit{with}."
+                )
+            }
+            Bottleneck::RoundTrip => format!("The objective is below the idle round trip{with}."),
+            other => format!("{}{with}.", bottleneck::named(other)),
+        },
         Limit::Maximum => format!("The search ended at its maximum rate{with}."),
         Limit::Connections => {
             format!("Too few clients or too small a pipeline were the limit{with}, not the server.")
@@ -178,10 +245,21 @@ pub(super) fn tell_limits(run: &Run<'_>, draft: &mut Draft) {
         Limit::Machine,
         Limit::Maximum,
     ] {
-        draft.say(with(&|one| one.limit == cause).map(|with| limit(cause, &with)));
+        draft.say(
+            with(&|one| one.limit == cause).map(|with| limit(cause, Bottleneck::Unknown, &with)),
+        );
     }
-    draft.add(
-        with(&|one| one.limit == Limit::Server && one.highest_rate > 0.0)
-            .map(|with| limit(Limit::Server, &with)),
-    );
+    let of_server = |found: &Found| {
+        let bottleneck = bottleneck_of(run, found);
+        let has_result = found.highest_rate > 0.0 || bottleneck == Bottleneck::RoundTrip;
+        (found.limit == Limit::Server && has_result).then_some(bottleneck)
+    };
+    let mut told = Vec::new();
+    for bottleneck in found.iter().filter_map(of_server) {
+        if !told.contains(&bottleneck) {
+            told.push(bottleneck);
+            let with = with(&|found| of_server(found) == Some(bottleneck));
+            draft.add(with.map(|with| limit(Limit::Server, bottleneck, &with)));
+        }
+    }
 }

@@ -4,7 +4,9 @@ use hdrhistogram::Histogram;
 
 use crate::document::one_screen::{self, Screen};
 use crate::{Figures, FiguresExt as _, describe};
+use cachebench_model::recording::counts::Bytes;
 use cachebench_model::recording::fixture::{self, stall};
+use cachebench_model::recording::network::Network;
 use cachebench_model::recording::records::{Latency, PhaseRecord, Recording, Repetition};
 use cachebench_model::recording::stalls::{Blame, Cause, Sender, Stall, Stalls};
 
@@ -45,6 +47,7 @@ fn recording(slow: u64, list: Vec<Stall>) -> Recording {
         client_threads: 1,
         client_cpu_s: 4.0,
         server_cpu_s: Some(9.5),
+        server_busy_share: Some(0.95),
         ..PhaseRecord::default()
     };
     let mut recording = fixture::zipf_read();
@@ -168,8 +171,69 @@ fn bench_shows_its_load_its_commands_and_its_limit_on_one_screen() {
             "pipeline 1, closed loop, 9 keys",
             "command requests/s p50 p99 p99.9 max all 1k 1 ms 1 ms 200 ms 200 ms",
             "└1 ms └10 ms └100 ms",
-            "The server's core was 95% busy, and cachebench was 40% busy. The server was the limit.",
+            "The server was the limit. The server's main thread was 95% busy, and cachebench was 40% busy.",
             "4 of 7 stalls",
         ],
     );
+}
+
+#[test]
+fn bench_advises_more_clients_only_if_requests_wait_nowhere() {
+    let limit = |round_trip_s, queue_s| {
+        let mut recording = recording(0, Vec::new());
+        recording.command = vec!["cachebench".to_owned(), "bench".to_owned()];
+        let phase = phase(&mut recording);
+        phase.server_busy_share = Some(0.1);
+        phase.bytes = Some(Bytes {
+            sent: 10 << 10,
+            received: 20 << 20,
+        });
+        phase.network = Some(Network {
+            round_trip_s,
+            batch: None,
+            queue_s,
+        });
+        recording
+    };
+    must_have(
+        &limit(0.0009, None),
+        &[
+            "Too few requests in flight were the limit: 1 for each round trip. Try more clients",
+            "The idle round trip was 900 µs; the load sent 1 KiB/s and received 2 MiB/s.",
+        ],
+    );
+    must_have(
+        &limit(0.0001, Some(0.0008)),
+        &["The bandwidth of the link was the limit; more clients would only"],
+    );
+    must_have(
+        &limit(0.0001, None),
+        &["The signs do not show what the limit was."],
+    );
+}
+
+#[test]
+fn a_hint_does_not_advise_what_is_already_set() {
+    let advises = |cause: Cause, has_directive| {
+        let blame = Blame {
+            has_directive,
+            ..cause.into()
+        };
+        blame
+            .advice()
+            .unwrap()
+            .contains(cause.directive().unwrap().0)
+    };
+    for cause in [
+        Cause::Expiry,
+        Cause::Eviction,
+        Cause::Aof,
+        Cause::Unexplained,
+    ] {
+        assert_eq!(
+            [advises(cause, false), advises(cause, true)],
+            [true, false],
+            "{cause:?}"
+        );
+    }
 }

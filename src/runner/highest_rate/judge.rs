@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::Conclusion;
+use crate::distance::latency_limit_s;
 use crate::warnings::{CROWDED, OFF};
 use cachebench_model::plan::Side;
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure, Topic};
@@ -10,6 +11,7 @@ use cachebench_model::plan::search::Search;
 use cachebench_model::plan::{Expectation, Plan, Unit};
 use cachebench_model::recording::delay::Delay;
 use cachebench_model::recording::metric::{Scope, Selector};
+use cachebench_model::recording::network::DISTANT_S;
 use cachebench_model::recording::pauses::has_backlog;
 use cachebench_model::recording::records::{
     FigureKind, Interval, Latency, PhaseRecord, Repetition, VariantRecord,
@@ -112,6 +114,13 @@ impl<'a> Judge<'a> {
         }
     }
 
+    /// Whether no rate can meet the objective, because neither a PING before the run nor any request of a trial was quick enough.
+    pub(crate) fn is_below_round_trip(&self, record: &PhaseRecord) -> bool {
+        let quickest_s = record.round_trip_s().min(record.latency.min_s);
+        let mut limits_s = self.conditions.iter().filter_map(latency_limit_s);
+        quickest_s >= DISTANT_S && limits_s.any(|limit_s| limit_s < quickest_s)
+    }
+
     /// The stalls that were long enough to miss the objective. There are none if the other requests have missed it too.
     fn deciding_stalls<'r>(&self, record: &'r PhaseRecord) -> Vec<&'r Stall> {
         let calm = record
@@ -155,6 +164,7 @@ impl<'a> Judge<'a> {
             latency_limit_s: self.latency.map(|(_, limit)| limit),
             trials,
             stall,
+            bottleneck: None,
         }
     }
 

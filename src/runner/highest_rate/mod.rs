@@ -15,6 +15,7 @@ mod tests;
 pub(super) use judge::{Judge, warning};
 
 use cachebench_model::plan::search::Search;
+use cachebench_model::recording::bottleneck::Bottleneck;
 use cachebench_model::recording::search::{Limit, Purpose, Trial};
 
 /// A rate counts as too high after this many misses, and as the end of a range after one more.
@@ -51,6 +52,32 @@ pub(super) struct Conclusion {
     pub(super) highest_rate: f64,
     pub(super) missed_rate: Option<f64>,
     pub(super) limit: Limit,
+}
+
+impl Conclusion {
+    /// The sign of the lowest rate that the server or the network has missed with one. Just above the result, a latency can be missed
+    /// while nothing is used up yet. `bottlenecks` has one for each of the `trials`.
+    pub(super) fn bottleneck(self, trials: &[Trial], bottlenecks: &[Bottleneck]) -> Bottleneck {
+        let signs = trials
+            .iter()
+            .zip(bottlenecks)
+            .filter_map(|(trial, bottleneck)| {
+                let sign = match bottleneck {
+                    Bottleneck::Server | Bottleneck::ServerAndCachebench => Bottleneck::Server,
+                    Bottleneck::CpuQuota
+                    | Bottleneck::LikelyCpuQuota
+                    | Bottleneck::Link
+                    | Bottleneck::PacketLoss => *bottleneck,
+                    _ => return None,
+                };
+                // Far above the result, something else may be used up than what has decided it.
+                let is_near =
+                    trial.rate > self.highest_rate && trial.answered_rate < 2.0 * self.highest_rate;
+                (is_near && trial.missed == Some(Limit::Server)).then_some((trial.rate, sign))
+            });
+        let lowest = signs.min_by(|a, b| a.0.total_cmp(&b.0));
+        lowest.map_or(Bottleneck::Unknown, |(_, sign)| sign)
+    }
 }
 
 /// Rounds to the three digits that reports show.

@@ -108,6 +108,7 @@ impl Run<'_> {
     ) -> Result<RepetitionState, RunEnd> {
         let mut server = RunningTarget::attach_to(self.plan, self.interrupt)
             .map_err(|error| self.stop(error))?;
+        self.measure_round_trip(Some(&mut server));
         if self.server.is_none() {
             let described = server
                 .identify(&self.plan.target)

@@ -64,6 +64,8 @@ pub(crate) fn job<'a>(
         follower: state.following.follower(),
         outages: state.outages.clone(),
         run_id: state.run_id.clone(),
+        round_trip: state.round_trip.unwrap_or_default(),
+        batch: None,
     }
 }
 

@@ -8,13 +8,13 @@ use super::in_parts::{OtherParts, start_of};
 use crate::live_checks::LiveChecks;
 use cachebench_loadgen::Job;
 use cachebench_loadgen::counters::MeasuredExt as _;
+use cachebench_loadgen::handshakes::LinkWatch;
 
 use crate::events::{of_cluster, with_events};
 use crate::last_second::LastSecond;
 use crate::node_figures::NodeFigures;
 use crate::outages::{self, Sightings};
 use crate::slot_load::SlotLoad;
-use crate::stalls;
 use crate::threads::needs_one_core;
 use crate::to_recording::{Counters, Seen};
 use crate::unclear_reads::ServerReads;
@@ -205,6 +205,7 @@ impl Run<'_> {
         let late = self.late_start(state, &first.name, began.unwrap_or_default());
         self.warn(late);
         let mut seen = before.after_phases(&mut state.server, &driven);
+        seen.handshakes = state.handshakes.take();
         seen.shared_delay_s = core.map(|core| core.server_delayed_s());
         if let Some(first) = driven.first_mut() {
             state.known = std::mem::take(&mut first.known);
@@ -256,13 +257,10 @@ impl Run<'_> {
         let Action::Load(load) = &phase.action else {
             return Ok(());
         };
-        let mut record = to_recording::phase(&phase.name, load, self.plan, &driven, seen);
-        stalls::add_to(&mut record, &driven, &state.nodes());
+        let mut record = self.record(state, (index, &phase.name), load, &driven, seen);
         record.left_out = state.left_out.pop_front().flatten().map(Portion::of);
         record.unix_socket = state.server.uses_socket();
         record.has_real_clock = state.server.virtual_age().is_none();
-        record.batched =
-            self.takes_turns() && load.recorded.as_ref().is_some_and(|trace| trace.is_log());
         let reactions = self
             .traces
             .starting_reactions(self.plan, index)
@@ -369,7 +367,12 @@ impl Run<'_> {
         (replays.iter().flatten()).for_each(|replay| state.prepare(replay, self.takes_turns()));
         let mut untimed = read_traces(&mut jobs, &replays, self.plan.nominal_rate);
         let data = OwnData::of(self.plan).map_err(LoadError::Trace)?;
-        jobs.iter_mut().for_each(|job| job.data.clone_from(&data));
+        let batch = self.batch(index, state.evicting_limit());
+        for job in &mut jobs {
+            job.data.clone_from(&data);
+            job.batch = batch;
+        }
+        let mut link = self.link_watch(state, index);
         let is_first = self.is_first();
         let publishes = phases.iter().any(Phase::publishes);
         let parts = self.parts.as_deref_mut().filter(|_| publishes);
@@ -387,13 +390,10 @@ impl Run<'_> {
         let (end, hand) = (index + phases.len(), state.server.cluster_control());
         let events = self.plan.events.iter();
         let events = events.filter(|event| is_first && (index..end).contains(&event.phase));
-        if let Some(slot_load) = &mut slot_load {
-            slot_load.begin();
-        }
+        slot_load.iter_mut().for_each(SlotLoad::begin);
         let mut progress = |now: &PhaseProgress| {
-            if let Some(slot_load) = &mut slot_load {
-                slot_load.look();
-            }
+            slot_load.iter_mut().for_each(SlotLoad::look);
+            link.iter_mut().for_each(|link| link.look(now));
             self.checks.look(now, self.interrupt);
             let servers = || state.servers_now(slot_load.as_ref());
             observer.on_progress(&recent.progress(now), &servers);
@@ -415,6 +415,7 @@ impl Run<'_> {
         }
         untimed.extend(unscaled_ttls(&jobs));
         state.slot_load = slot_load;
+        state.handshakes = link.map(LinkWatch::finish);
         state.start = start.or(state.start);
         state.repetition.events.extend(done);
         state.missed_events.extend(missed);

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use crate::events::MissedEvent;
 use crate::observer::ServersNow;
@@ -11,6 +11,7 @@ use crate::slot_load::SlotLoad;
 use cachebench_application::Application;
 use cachebench_loadgen::TraceReplayExt as _;
 use cachebench_loadgen::by_due_time::ByDueTime;
+use cachebench_loadgen::handshakes::Handshakes;
 use cachebench_loadgen::moved_address::RunId;
 use cachebench_loadgen::outages::{ON_THEIR_WAY_NS, OutageWatch};
 use cachebench_loadgen::replay::{Batching, Databases, TraceReplay};
@@ -73,6 +74,10 @@ pub(crate) struct RepetitionState {
     pub(crate) repetition: Repetition,
     /// `used_memory` in the latest sample of INFO; 0 without one.
     pub(crate) used_bytes: Arc<AtomicU64>,
+    /// The idle round trip to the server; `None` if it was not measured.
+    pub(super) round_trip: Option<Duration>,
+    /// The handshakes beside the latest load; `None` if its speed does not count.
+    pub(super) handshakes: Option<Handshakes>,
 }
 
 /// Returns the name that workloads use for a node, such as `master 1`, or its address if it was added later.
@@ -139,6 +144,14 @@ impl RepetitionState {
     pub(super) fn nodes(&self) -> Vec<Peer> {
         let map = self.server.access().cluster.as_ref();
         map.map(|map| map.peers()).unwrap_or_default()
+    }
+
+    /// The limit under which the server may evict keys; 0 if it evicts none. One that it hides counts as large.
+    pub(super) fn evicting_limit(&self) -> u64 {
+        match self.repetition.maxmemory_bytes {
+            0 if self.may_evict => u64::MAX,
+            bytes => bytes,
+        }
     }
 
     /// Returns which workers of a phase run in this process, and when the phase starts in all parts of the run.

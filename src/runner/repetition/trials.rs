@@ -3,15 +3,16 @@
 use std::time::Duration;
 
 use super::RepetitionState;
-use crate::highest_rate::{History, Judge, warning};
+use crate::highest_rate::{Conclusion, History, Judge, warning};
 use crate::to_recording::{self, Counters, Seen};
-use crate::{Event, PhaseLength, Run, RunEnd, stalls};
+use crate::{Event, PhaseLength, Run, RunEnd};
 use cachebench_loadgen::PhaseResult;
 use cachebench_model::limits;
 use cachebench_model::plan::search::Search;
 use cachebench_model::plan::{Action, Load, Phase, PhaseEnd, Rate};
+use cachebench_model::recording::bottleneck::Bottleneck;
 use cachebench_model::recording::records::{Interval, PhaseRecord};
-use cachebench_model::recording::search::{Purpose, Trial};
+use cachebench_model::recording::search::{Limit, Purpose, SearchRecord, Trial};
 use cachebench_model::recording::stalls::{Stall, Stalls};
 use cachebench_model::stats::format;
 
@@ -40,9 +41,11 @@ impl Run<'_> {
         let mut trials = Vec::new();
         let mut kept = None::<(Trial, Sent)>;
         let mut longest_stall = None::<Stall>;
+        let mut bottlenecks = Vec::new();
+        let mut is_out_of_reach = false;
         let ended_early = loop {
             let history = History::new(search, &trials);
-            let Some(step) = history.next() else {
+            let Some(step) = history.next().filter(|_| !is_out_of_reach) else {
                 break None;
             };
             let mut own = load_of(step, load, search, state.application.is_some());
@@ -58,6 +61,8 @@ impl Run<'_> {
             }
             let (record, timeline) = self.record_trial(state, index, &own, &sent);
             let stall = record.stalls.as_ref().and_then(Stalls::longest).cloned();
+            is_out_of_reach = trials.is_empty() && judge.is_below_round_trip(&record);
+            bottlenecks.push(Bottleneck::of(&record, own.clients));
             let trial = judge.trial(step, length, record, &timeline);
             let deciding = longest_stall
                 .into_iter()
@@ -74,12 +79,17 @@ impl Run<'_> {
         let conclusion = ended_early
             .is_none()
             .then(|| History::new(search, &trials).conclusion());
+        let (conclusion, bottleneck) =
+            explained(conclusion, is_out_of_reach, &trials, &bottlenecks);
         let Some(sent) = ended_early.or(kept.map(|(_, sent)| sent)) else {
             return Ok(());
         };
         let end = self.keep_phase(state, index, &sent.phase, sent.driven, sent.seen);
         if let Some(record) = state.repetition.phases.last_mut() {
-            record.search = Some(judge.record(trials, conclusion, longest_stall));
+            record.search = Some(SearchRecord {
+                bottleneck,
+                ..judge.record(trials, conclusion, longest_stall)
+            });
         }
         let label = self.label(state.variant);
         self.warn(conclusion.and_then(|one| warning(&label, &search.phase, one)));
@@ -98,8 +108,7 @@ impl Run<'_> {
             driven,
             seen,
         } = sent;
-        let mut record = to_recording::phase(&phase.name, load, self.plan, driven, seen.clone());
-        stalls::add_to(&mut record, driven, &state.nodes());
+        let record = self.record(state, (index, &phase.name), load, driven, seen.clone());
         let intervals = &driven.measured.intervals;
         (
             record,
@@ -128,12 +137,38 @@ impl Run<'_> {
         let mut driven = driven.into_iter().next().ok_or(RunEnd::Interrupted)?;
         state.known = std::mem::take(&mut driven.known);
         state.left_out.clear();
-        let seen = before.until_now(&mut state.server);
+        let mut seen = before.until_now(&mut state.server);
+        seen.handshakes = state.handshakes.take();
         Ok(Sent {
             phase,
             driven,
             seen,
         })
+    }
+}
+
+/// Adds what the server or the network has lacked. `bottlenecks` has one for each of the `trials`.
+fn explained(
+    conclusion: Option<Conclusion>,
+    is_out_of_reach: bool,
+    trials: &[Trial],
+    bottlenecks: &[Bottleneck],
+) -> (Option<Conclusion>, Option<Bottleneck>) {
+    match conclusion {
+        Some(conclusion) if is_out_of_reach => {
+            let limit = Limit::Server;
+            (
+                Some(Conclusion {
+                    limit,
+                    ..conclusion
+                }),
+                Some(Bottleneck::RoundTrip),
+            )
+        }
+        Some(found) if found.limit == Limit::Server => {
+            (conclusion, Some(found.bottleneck(trials, bottlenecks)))
+        }
+        _ => (conclusion, None),
     }
 }
 

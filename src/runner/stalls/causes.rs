@@ -6,9 +6,11 @@ mod tests;
 
 use std::ops::Range;
 
+use super::outside::RETRANSMISSION_S;
 use super::window::Window;
 use cachebench_model::recording::stalls::{Cause, LONG_S};
 use cachebench_model::server_counters::Counter;
+use cachebench_targets::latency_monitor::Spike;
 
 /// A timer must cover this share of a stall. That of the AOF shows only about half of it.
 const COVERED_MIN: f64 = 1.0 / 3.0;
@@ -27,6 +29,18 @@ const SLEEPING: [&str; 5] = ["debug", "save", "flushall", "migrate", "config|rew
 /// These let only their own connection wait.
 const WAITING: [&str; 2] = ["wait", "waitaof"];
 const PAUSING: [&str; 2] = ["client|pause", "failover"];
+/// Redis 6 counts all subcommands of CLIENT together.
+pub(super) const ANY_CLIENT: &str = "client";
+/// Active defragmentation looks at many times as many allocations in a second of work.
+const DEFRAG_STEPS_PER_S: f64 = 50_000.0;
+/// The beginnings of the events of the latency monitor. Slow commands are left out, because their counters tell more.
+const MONITORED: [(&str, Cause); 5] = [
+    ("active-defrag", Cause::Defrag),
+    ("expire-", Cause::Expiry),
+    ("eviction-", Cause::Eviction),
+    ("fork", Cause::Fork),
+    ("aof-", Cause::Aof),
+];
 
 pub(super) const CONNECTIONS: &str = "new connections";
 
@@ -41,12 +55,22 @@ pub(super) struct Clues<'a> {
     pub(super) is_sent: &'a dyn Fn(&str) -> bool,
     /// The time that SLOWLOG shows for a command around the stall.
     pub(super) logged_s: &'a dyn Fn(&str) -> f64,
+    /// What the latency monitor has recorded around the stall.
+    pub(super) spikes: &'a dyn Fn() -> Vec<Spike>,
+    /// Whether the load has opened connections in the window, each of which sends CLIENT SETNAME.
+    pub(super) has_own_logins: bool,
 }
 
 pub(super) fn find<'a>(window: &Window<'a>, clues: &Clues<'_>) -> Option<Finding<'a>> {
+    if window.stall.is_separate {
+        // Whatever occupies a server keeps all of its connections waiting.
+        return pause(window, clues).or_else(|| waiting(window, clues));
+    }
     by_timer(window, clues)
-        .or_else(|| pause(window))
+        .or_else(|| pause(window, clues))
         .or_else(|| by_count(window))
+        .or_else(|| defrag(window))
+        .or_else(|| by_monitor(window, clues))
         .or_else(|| without_work(window, clues))
 }
 
@@ -127,12 +151,17 @@ fn slow_or_many(window: &Window<'_>, name: &str, clues: &Clues<'_>) -> Option<Ca
 }
 
 /// INFO has no timer for a pause. At a low rate, the first request may meet it only after the next poll.
-fn pause<'a>(window: &Window<'a>) -> Option<Finding<'a>> {
+fn pause<'a>(window: &Window<'a>, clues: &Clues<'_>) -> Option<Finding<'a>> {
     let is_new = |name: &&str| {
         let calls = Counter::Calls((*name).to_owned());
         window.has_just_grown(&calls) && window.usual(&calls) == 0.0
     };
-    let name = PAUSING.into_iter().find(is_new)?;
+    // Any other use of CLIENT may coincide with a short stall.
+    let may_be_pause = !clues.has_own_logins && window.stall.longest_wait_s >= LONG_S;
+    let name = PAUSING
+        .into_iter()
+        .chain(may_be_pause.then_some(ANY_CLIENT))
+        .find(is_new)?;
     (!window.has_worked()).then_some((Cause::Pause, Some(name)))
 }
 
@@ -170,18 +199,54 @@ fn by_count<'a>(window: &Window<'a>) -> Option<Finding<'a>> {
     }
 }
 
+fn defrag<'a>(window: &Window<'a>) -> Option<Finding<'a>> {
+    let steps = Counter::DefragSteps;
+    // Recent servers defragment in slices of less than a millisecond, and then do so between the stalls too.
+    let has_jumped = window.excess(&steps)
+        >= window
+            .usual(&steps)
+            .max(DEFRAG_STEPS_PER_S * window.stall.length_s);
+    (has_jumped && !window.was_idle()).then_some((Cause::Defrag, None))
+}
+
+/// The latency monitor counts the time of day too, so an event of a frozen server proves nothing, unless it waits for the disk.
+fn by_monitor<'a>(window: &Window<'a>, clues: &Clues<'_>) -> Option<Finding<'a>> {
+    let causes = (clues.spikes)().into_iter().filter_map(|spike| {
+        let (_, cause) = MONITORED
+            .into_iter()
+            .find(|(start, _)| spike.event.starts_with(start))?;
+        let is_evidence = spike.length_s >= window.stall.longest_wait_s / 2.0
+            && (cause == Cause::Aof || !window.was_idle());
+        is_evidence.then_some((spike.length_s, cause))
+    });
+    let (_, cause) = causes.max_by(|a, b| a.0.total_cmp(&b.0))?;
+    Some((cause, None))
+}
+
+/// A command of the load that lets only its own connection wait.
+fn waiting<'a>(window: &Window<'a>, clues: &Clues<'_>) -> Option<Finding<'a>> {
+    let is_awaited = |name: &&str| {
+        (clues.is_sent)(name) && window.growth(&Counter::Calls((*name).to_owned())) > 0.0
+    };
+    let name = WAITING.into_iter().find(is_awaited)?;
+    (!window.has_slow_poll()).then_some((Cause::Command, Some(name)))
+}
+
 /// One late reply is no proof of a slow network: the server may have been frozen between executing a poll and answering it.
 fn without_work<'a>(window: &Window<'a>, clues: &Clues<'_>) -> Option<Finding<'a>> {
     if !window.has_worked() && window.late_replies(clues.absent_s) >= 2 {
         return Some((Cause::Network, None));
     }
-    let is_awaited = |name: &&str| {
-        (clues.is_sent)(name) && window.growth(&Counter::Calls((*name).to_owned())) > 0.0
-    };
-    if let Some(name) = WAITING.into_iter().find(is_awaited)
-        && !window.has_slow_poll()
+    if let Some(waiting) = waiting(window, clues) {
+        return Some(waiting);
+    }
+    // With a single connection, only the polls show that the server has served others.
+    let stall = window.stall;
+    if stall.has_retransmission
+        && stall.length_s >= RETRANSMISSION_S
+        && window.has_quick_poll_within()
     {
-        return Some((Cause::Command, Some(name)));
+        return Some((Cause::PacketLoss, None));
     }
     // Without a timer for the AOF, a wait for its disk looks the same.
     let may_sync = !window.has_aof_time && window.growth(&Counter::AofBytes) > 0.0;

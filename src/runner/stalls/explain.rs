@@ -1,28 +1,81 @@
 //! Gives the stalls of a finished repetition their causes.
 
-use std::cell::OnceCell;
-use std::ops::Range;
+use std::cell::{OnceCell, RefCell};
+use std::collections::BTreeMap;
+use std::ops::{Range, RangeInclusive};
 
-use super::causes::{self, CONNECTIONS, Clues};
+use super::causes::{self, ANY_CLIENT, CONNECTIONS, Clues};
 use super::senders::{OwnCommands, first_word};
 use super::window::Window;
 use cachebench_loadgen::Access;
 use cachebench_loadgen::server_address::Peer;
 use cachebench_model::plan::Plan;
 use cachebench_model::recording::records::{Interval, PhaseRecord, Repetition};
-use cachebench_model::recording::stalls::{APART_S, Blame, Cause, Sender, Stall};
+use cachebench_model::recording::stalls::{APART_S, Blame, Cause, LONG_S, Sender, Stall};
 use cachebench_model::server_counters::Counter;
-use cachebench_targets::Polled;
+use cachebench_targets::latency_monitor::{self, Spike};
 use cachebench_targets::slowlog::{self, SlowCommand};
+use cachebench_targets::{Control, Polled};
 use cachebench_workload::permission::prefix_of;
 
 /// Another trial of a search has had its rate for about this long around a stall.
 const TRIAL_S: f64 = 0.5;
 
-/// A polled server. Its SLOWLOG is read only if a stall needs it, and only now: the first use of a command takes memory of the server.
+/// A polled server. It is asked for more only if a stall needs that, and only now: the first use of a command takes memory of the server.
 struct Server<'a> {
     polled: &'a Polled,
+    access: Access,
     slowlog: OnceCell<Vec<SlowCommand>>,
+    spikes: OnceCell<Vec<Spike>>,
+    /// Whether it has the advised value of a directive; `None` if it does not tell.
+    directives: RefCell<BTreeMap<&'static str, Option<bool>>>,
+}
+
+impl Server<'_> {
+    /// See [`Cause::directive`].
+    fn has_directive(&self, cause: Cause) -> Option<bool> {
+        let (name, is_advised) = cause.directive()?;
+        *self.directives.borrow_mut().entry(name).or_insert_with(|| {
+            let told = Control::open(&self.access).ok()?.configuration(name).ok()?;
+            Some(is_advised(told.get(name)?))
+        })
+    }
+
+    /// What the latency monitor has recorded around a stall.
+    fn spikes(&self, window: &Window<'_>) -> Vec<Spike> {
+        let spikes = self.spikes.get_or_init(|| {
+            // Hosted services hide their directives, but may have the monitor on.
+            if self.has_directive(Cause::Unexplained) == Some(false) {
+                return Vec::new();
+            }
+            let control = Control::open(&self.access);
+            control.map_or_else(
+                |_| Vec::new(),
+                |mut control| latency_monitor::read(&mut control),
+            )
+        });
+        let seconds = server_seconds(window);
+        let is_near = |spike: &&Spike| {
+            seconds
+                .as_ref()
+                .is_some_and(|seconds| seconds.contains(&spike.ended_s))
+        };
+        spikes.iter().filter(is_near).cloned().collect()
+    }
+}
+
+/// The whole seconds on the server's clock in which something may have ended that caused the stall.
+fn server_seconds(window: &Window<'_>) -> Option<RangeInclusive<f64>> {
+    let offset_s = window.clock_offset_s()?;
+    Some((window.stall.at_s + offset_s).floor()..=window.stall.ended_s + offset_s)
+}
+
+/// What a server's counters say about a stall.
+#[derive(Clone, Default)]
+struct Shown {
+    /// `None` if the polls do not cover the stall.
+    blame: Option<Blame>,
+    was_never_stopped: bool,
 }
 
 struct Evidence<'a> {
@@ -51,7 +104,13 @@ pub(crate) fn explain(
     let before = repetition.clone();
     let servers = polled.iter().map(|polled| Server {
         polled,
+        access: Access {
+            peer: polled.peer.clone(),
+            ..access.alone()
+        },
         slowlog: OnceCell::new(),
+        spikes: OnceCell::new(),
+        directives: RefCell::default(),
     });
     let evidence = Evidence {
         plan,
@@ -62,16 +121,43 @@ pub(crate) fn explain(
     };
     for (phase, unexplained) in repetition.phases.iter_mut().zip(&before.phases) {
         let mut why = None;
-        for stall in phase.all_stalls_mut().filter(|stall| !stall.is_own()) {
-            match evidence.blame(stall, unexplained) {
-                Ok(blame) => stall.blame = blame,
-                Err(reason) => why = Some(reason.to_owned()),
+        let stalls = phase.all_stalls_mut().filter(|stall| !stall.is_own());
+        for (series, members) in in_series(stalls) {
+            let shown = evidence.of_server(&series, unexplained);
+            for stall in members {
+                stall.blame = evidence.blame(stall, (&series, &shown), unexplained);
+                why = why.or(shown
+                    .as_ref()
+                    .err()
+                    .filter(|_| stall.blame.cause == Cause::Unexplained)
+                    .copied());
             }
         }
         if let Some(stalls) = &mut phase.stalls {
-            stalls.why_unexplained = why;
+            stalls.why_unexplained = why.map(str::to_owned);
         }
     }
+}
+
+/// Groups the stalls of a node that follow each other closely, such as the slices of an expiry. Polls are too far apart to tell their
+/// causes apart, so each series is returned as one stall too.
+fn in_series<'a>(stalls: impl Iterator<Item = &'a mut Stall>) -> Vec<(Stall, Vec<&'a mut Stall>)> {
+    let mut stalls: Vec<_> = stalls.collect();
+    stalls.sort_by(|a, b| {
+        let place = (a.is_separate, &a.node).cmp(&(b.is_separate, &b.node));
+        place.then(a.at_s.total_cmp(&b.at_s))
+    });
+    let mut all: Vec<(Stall, Vec<&mut Stall>)> = Vec::new();
+    for stall in stalls {
+        let is_absorbed = all
+            .last_mut()
+            .is_some_and(|(series, _)| series.absorb(stall, APART_S));
+        match all.last_mut().filter(|_| is_absorbed) {
+            Some((_, members)) => members.push(stall),
+            None => all.push((stall.clone(), vec![stall])),
+        }
+    }
+    all
 }
 
 /// Replaces the addresses of the nodes that have a `name`, such as `master 1`. Unlike its port, that is the same in each repetition.
@@ -100,29 +186,54 @@ fn overlap_s(a: &Range<f64>, b: &Range<f64>) -> f64 {
 }
 
 impl Evidence<'_> {
-    /// The error says why the server has given no evidence.
-    fn blame(&self, stall: &Stall, phase: &PhaseRecord) -> Result<Blame, &'static str> {
-        let shown = self.of_server(stall, phase);
-        let cause = match &shown {
-            Ok(Some(blame))
-                if !matches!(blame.cause, Cause::Silence | Cause::Pause | Cause::Network) =>
-            {
-                // The burst with which an open loop catches up is cachebench's doing.
-                let is_burst = blame.cause == Cause::Flood && blame.sender == Some(Sender::Load);
-                (is_burst && follows_own_stall(stall, phase)).then_some(Cause::Cachebench)
+    /// `stall` has the cause that was found outside the server, if any. The server has `shown` something about its `series`.
+    fn blame(
+        &self,
+        stall: &Stall,
+        (series, shown): (&Stall, &Result<Shown, &'static str>),
+        phase: &PhaseRecord,
+    ) -> Blame {
+        let Shown {
+            blame: mut shown,
+            was_never_stopped,
+        } = shown.clone().unwrap_or_default();
+        // A long stall among many short ones may have a cause of its own.
+        if !shown.as_ref().is_some_and(is_servers_own)
+            && series.length_s > stall.length_s
+            && stall.length_s >= LONG_S
+        {
+            let own = self.of_server(stall, phase).unwrap_or_default().blame;
+            shown = own.filter(is_servers_own).or(shown);
+        }
+        let shown = shown.unwrap_or_default();
+        let outside = &stall.blame;
+        let is_refuted = outside.is_likely && was_never_stopped;
+        // A burst is what uses up a quota, but the wait is the quota's.
+        let is_counted = outside.cause == Cause::CpuQuota && !outside.is_likely;
+        if is_servers_own(&shown) && !(is_counted && shown.cause == Cause::Flood) {
+            // The burst with which an open loop catches up is cachebench's doing.
+            let is_burst = shown.cause == Cause::Flood && shown.sender == Some(Sender::Load);
+            if is_burst && follows_own_stall(series, phase) {
+                return Cause::Cachebench.into();
             }
-            _ if self.is_planned(stall) => Some(Cause::Event),
-            // An embedded server is a thread of cachebench.
-            Ok(Some(blame)) if blame.cause != Cause::Pause && self.plan.target.is_embedded() => {
-                Some(Cause::Cachebench)
+            shown
+        } else if self.is_planned(series) {
+            Cause::Event.into()
+        } else if outside.cause != Cause::Unexplained && !is_refuted {
+            outside.clone()
+        } else {
+            let is_own = match shown.cause {
+                Cause::Pause => false,
+                Cause::Unexplained => follows_own_stall(series, phase),
+                // An embedded server is a thread of cachebench.
+                _ => self.plan.target.is_embedded(),
+            };
+            if is_own {
+                Cause::Cachebench.into()
+            } else {
+                shown
             }
-            Ok(Some(_)) => None,
-            _ => follows_own_stall(stall, phase).then_some(Cause::Cachebench),
-        };
-        cause.map_or_else(
-            || shown.map(Option::unwrap_or_default),
-            |cause| Ok(cause.into()),
-        )
+        }
     }
 
     fn is_planned(&self, stall: &Stall) -> bool {
@@ -140,7 +251,8 @@ impl Evidence<'_> {
             .any(|during_s| stall.overlaps(&during_s))
     }
 
-    fn of_server(&self, stall: &Stall, phase: &PhaseRecord) -> Result<Option<Blame>, &'static str> {
+    /// The error says why the server has given no evidence.
+    fn of_server(&self, stall: &Stall, phase: &PhaseRecord) -> Result<Shown, &'static str> {
         let is_single = self.access.cluster.is_none();
         if stall.node.is_none() && !is_single {
             return Err("a client library does not tell which node a request has waited for");
@@ -157,9 +269,14 @@ impl Evidence<'_> {
                 if self.plan.target.is_local() && ready_s > 0.0 {
                     window.core_share = phase.client_cpu_s / ready_s;
                 }
-                return Ok(self.in_window(server, &window, phase));
+                let mut blame = self.in_window(server, &window, phase).unwrap_or_default();
+                blame.has_directive = server.has_directive(blame.cause) == Some(true);
+                return Ok(Shown {
+                    blame: Some(blame),
+                    was_never_stopped: window.was_never_stopped(),
+                });
             }
-            why = Ok(None);
+            why = Ok(Shown::default());
         }
         why
     }
@@ -180,10 +297,21 @@ impl Evidence<'_> {
             },
             is_sent: &|name| self.own.may_send(name),
             logged_s: &|name| logged(name).iter().map(|command| command.length_s).sum(),
+            spikes: &|| server.spikes(window),
+            has_own_logins: phase.reconnects > 0
+                || phase.connect.is_some()
+                || window.earliest_s() < phase.started_s,
         };
         let (cause, detail) = causes::find(window, &clues)?;
+        let is_likely = cause == Cause::Pause && detail == Some(ANY_CLIENT);
+        let detail = if is_likely {
+            Some("client|pause")
+        } else {
+            detail
+        };
         let mut blame = Blame {
             detail: detail.map(str::to_owned),
+            is_likely,
             ..cause.into()
         };
         let Some(name) = detail.filter(|name| cause != Cause::Fork && *name != CONNECTIONS) else {
@@ -221,18 +349,12 @@ impl Evidence<'_> {
         window: &Window<'_>,
         name: &str,
     ) -> Vec<&'s SlowCommand> {
-        let Some(offset_s) = window.clock_offset_s() else {
+        let Some(seconds) = server_seconds(window) else {
             return Vec::new();
         };
-        let slowlog = server.slowlog.get_or_init(|| {
-            let node = Access {
-                peer: server.polled.peer.clone(),
-                ..self.access.alone()
-            };
-            slowlog::read(&node, &prefix_of(self.plan))
-        });
-        let stall = window.stall;
-        let seconds = (stall.at_s + offset_s).floor()..=stall.ended_s + offset_s;
+        let slowlog = server
+            .slowlog
+            .get_or_init(|| slowlog::read(&server.access, &prefix_of(self.plan)));
         let is_near = |command: &&SlowCommand| {
             command.name == first_word(name) && seconds.contains(&command.ended_s)
         };
@@ -261,6 +383,15 @@ impl Evidence<'_> {
     }
 }
 
+/// Whether the server was at work on something that its counters show.
+fn is_servers_own(blame: &Blame) -> bool {
+    use Cause::{Aof, Command, Defrag, Eviction, Expiry, Flood, Fork};
+    matches!(
+        blame.cause,
+        Command | Expiry | Eviction | Fork | Aof | Flood | Defrag
+    )
+}
+
 /// Whether the server of `stall` had the same load `during_s`, and no stall.
 fn is_calm(during_s: &Range<f64>, stall: &Stall, phase: &PhaseRecord) -> bool {
     let mut load_s = phase.started_s..phase.started_s + phase.elapsed_s;
@@ -270,7 +401,7 @@ fn is_calm(during_s: &Range<f64>, stall: &Stall, phase: &PhaseRecord) -> bool {
     let mut others = phase
         .listed_stalls()
         .iter()
-        .filter(|other| other.node == stall.node || other.is_own());
+        .filter(|other| other.node == stall.node && !other.is_separate || other.is_own());
     load_s.start <= during_s.start
         && during_s.end <= load_s.end
         && !others.any(|other| other.overlaps(during_s))

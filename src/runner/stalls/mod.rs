@@ -2,6 +2,7 @@
 
 mod causes;
 mod explain;
+mod outside;
 mod senders;
 mod window;
 
@@ -34,11 +35,15 @@ pub(crate) fn add_to(record: &mut PhaseRecord, driven: &PhaseResult, nodes: &[Pe
     record.latency_by_node = latencies.collect::<BTreeMap<_, _>>();
     let mut is_touched = vec![false; driven.measured.intervals.list.len()];
     let mut parts = Vec::new();
-    let of_phase = SlowLimit::of(record);
+    let round_trip_s = record.round_trip_s();
+    let of_phase = SlowLimit::of_phase_beyond(record, round_trip_s);
     for place in waits.places() {
         // A node is judged by its own latency, so that a distant one is slow, but not in one endless stall.
         let (node, limit) = match place {
-            Place::Node(node) => (name(node), of_node(node).map(SlowLimit::of_times)),
+            Place::Node(node) => (
+                name(node),
+                of_node(node).map(|times| SlowLimit::beyond(times, round_trip_s)),
+            ),
             Place::Cachebench | Place::Server => (None, None),
         };
         let limit = limit.map_or(of_phase, |limit| limit.max(of_phase));
@@ -61,11 +66,23 @@ pub(crate) fn add_to(record: &mut PhaseRecord, driven: &PhaseResult, nodes: &[Pe
             .iter()
             .zip(has_delayed)
             .filter(|(_, has_delayed)| *has_delayed);
-        parts.extend(delaying.map(|(span, _)| stall(span, place, node.clone())));
+        let separate = waits.separate(place, limit);
+        touch(&mut is_touched, &separate, driven);
+        let all = delaying.map(|(span, _)| (span, false));
+        for (span, is_separate) in all.chain(separate.iter().map(|span| (span, true))) {
+            let mut stall = Stall {
+                node: node.clone(),
+                is_separate,
+                ..stall(span, place, round_trip_s)
+            };
+            outside::blame_loss(&mut stall, span, &waits.lost_packets);
+            parts.push(stall);
+        }
     }
     let mut stalls = Stalls::default();
     if !parts.is_empty() {
         stalls.add(parts);
+        outside::blame(&mut stalls.list, record);
         stalls.latency_without = untouched(&driven.measured.intervals.list, &is_touched);
     }
     record.stalls = Some(stalls);
@@ -85,19 +102,29 @@ fn lives(driven: &PhaseResult) -> impl Iterator<Item = (u64, u64, &Interval)> {
     })
 }
 
-fn stall(span: &Span, place: Place, node: Option<String>) -> Stall {
-    let cause = if place == Place::Cachebench {
-        Cause::Cachebench
-    } else {
-        Cause::Unexplained
+/// Marks the intervals in which the waits `spans` have ended.
+fn touch(is_touched: &mut [bool], spans: &[Span], driven: &PhaseResult) {
+    let width_ns = driven.measured.intervals.width_ns.max(1);
+    let interval = |at_ns: u64| (at_ns.saturating_sub(driven.began_ns) / width_ns) as usize;
+    for span in spans {
+        // The reply was still on its way when its span ended.
+        let ends = is_touched.iter_mut().skip(interval(span.to_ns)).take(2);
+        ends.for_each(|is_touched| *is_touched = true);
+    }
+}
+
+fn stall(span: &Span, place: Place, round_trip_s: f64) -> Stall {
+    let (cause, way_s) = match place {
+        Place::Cachebench => (Cause::Cachebench, 0.0),
+        Place::Server | Place::Node(_) => (Cause::Unexplained, round_trip_s),
     };
     Stall {
         at_s: span.from_ns as f64 / 1e9,
         ended_s: span.to_ns as f64 / 1e9,
         length_s: (span.to_ns - span.from_ns) as f64 / 1e9,
-        longest_wait_s: span.longest_wait_ns as f64 / 1e9,
-        node,
+        longest_wait_s: span.longest_wait_ns as f64 / 1e9 + way_s,
         blame: cause.into(),
+        ..Stall::default()
     }
 }
 

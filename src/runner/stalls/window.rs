@@ -22,6 +22,8 @@ pub(super) struct Window<'a> {
     earlier: Option<&'a Step>,
     /// The share of a core that a working server can expect. It is below 1 on a busy machine.
     pub(super) core_share: f64,
+    /// The round trip of the quickest poll.
+    quickest_s: f64,
     has_cpu_time: bool,
     pub(super) has_aof_time: bool,
     growth: BTreeMap<&'a Counter, f64>,
@@ -71,6 +73,7 @@ impl<'a> Window<'a> {
                 .collect(),
             earlier: first.checked_sub(1).and_then(|index| all.get(index)),
             core_share: 1.0,
+            quickest_s: polls.quickest_s(),
             has_cpu_time: polls.has(&Counter::CpuTime),
             has_aof_time: polls.has(&Counter::AofTime),
             growth,
@@ -157,7 +160,27 @@ impl<'a> Window<'a> {
 
     pub(super) fn has_slow_poll(&self) -> bool {
         let mut steps = self.steps.iter();
-        steps.any(|step| step.after.round_trip_s() >= SLOW_MIN_S)
+        steps.any(|step| step.after.round_trip_s() >= self.quickest_s + SLOW_MIN_S)
+    }
+
+    /// Whether the server has answered a poll at once while the requests were waiting.
+    pub(super) fn has_quick_poll_within(&self) -> bool {
+        let within_s = self.stall.at_s + SLOW_MIN_S..self.stall.ended_s - SLOW_MIN_S;
+        let mut polls = self.steps.iter().map(|step| step.after);
+        polls.any(|poll| {
+            within_s.contains(&poll.sent_s) && poll.round_trip_s() < self.quickest_s + SLOW_MIN_S
+        })
+    }
+
+    /// Whether the server has used so much CPU time that it cannot have stood still for even half of the stall.
+    pub(super) fn was_never_stopped(&self) -> bool {
+        self.length_s() - self.growth(&Counter::CpuTime) < self.stall.length_s / 2.0
+    }
+
+    /// The time from which [`Self::has_just_grown`] counts.
+    pub(super) fn earliest_s(&self) -> f64 {
+        let first = self.earlier.or(self.steps.first());
+        first.map_or(self.stall.at_s, |step| step.before.sent_s)
     }
 
     /// Whether a poll was sent at a time when a silent server would have made it slow.

@@ -18,6 +18,15 @@ impl CpuQuota {
         Self::lowest(Path::new("/sys/fs/cgroup"), &own_groups)
     }
 
+    /// Returns the quota of a server that says it is `process` and listens on `port`, if it runs on this machine. One that this
+    /// process has too is left out, because it stops the load as well.
+    pub fn of_server(process: u32, port: u16) -> Option<Self> {
+        let groups = fs::read_to_string(format!("/proc/{process}/cgroup")).ok()?;
+        let quota = Self::lowest(Path::new("/sys/fs/cgroup"), &groups)?;
+        let is_shared = Self::of_process().is_some_and(|own| own == quota);
+        (!is_shared && super::os::is_listening(process, port)).then_some(quota)
+    }
+
     fn lowest(root: &Path, own_groups: &str) -> Option<Self> {
         let hierarchies = own_groups.lines().filter_map(|line| {
             let (controllers, group) = line.split_once(':')?.1.split_once(":/")?;

@@ -4,7 +4,7 @@
 mod processes;
 
 use std::collections::BTreeSet;
-use std::os::fd::OwnedFd;
+use std::os::fd::{OwnedFd, RawFd};
 use std::path::Path;
 use std::time::Duration;
 use std::{fs, io};
@@ -17,11 +17,11 @@ use rustix::time::{
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 
-use super::arm_processors;
+use super::{TcpFigures, arm_processors};
 pub use processes::bind_threads;
 pub(super) use processes::{
-    ended_children_cpu_time, listeners, members, prepare_child, private_bytes_of_fork,
-    process_cpu_time, resident_bytes, scheduler_files,
+    ended_children_cpu_time, is_listening, listeners, members, prepare_child,
+    private_bytes_of_fork, process_cpu_time, resident_bytes, scheduler_files,
 };
 
 /// Returns the numbers of the cores on which the calling thread may run.
@@ -113,6 +113,36 @@ pub fn set_idle_priority() {
     let parameters = libc::sched_param { sched_priority: 0 };
     // SAFETY: sched_setscheduler reads one `sched_param` from `parameters` and does not keep the pointer.
     unsafe { libc::sched_setscheduler(0, libc::SCHED_IDLE, &raw const parameters) };
+}
+
+/// `struct tcp_info` of include/uapi/linux/tcp.h only ever grows at its end. The C libraries declare different parts of it, so its
+/// fields are read by their offsets. Those that an older kernel lacks stay 0.
+pub(super) fn tcp_figures(socket: RawFd) -> Option<TcpFigures> {
+    let info: [u8; 228] = socket_option(socket, libc::IPPROTO_TCP, libc::TCP_INFO)?;
+    let field = |offset: usize| Some(u32::from_ne_bytes(*info.get(offset..)?.first_chunk()?));
+    Some(TcpFigures {
+        id: u64::from_ne_bytes(socket_option(socket, libc::SOL_SOCKET, libc::SO_COOKIE)?),
+        round_trip: Duration::from_micros(field(68)?.into()), // tcpi_rtt
+        retransmitted: field(100)?,                           // tcpi_total_retrans
+        duplicates: field(216)?,                              // tcpi_dsack_dups
+        out_of_order: field(224)?,                            // tcpi_rcv_ooopack
+    })
+}
+
+fn socket_option<const BYTES: usize>(socket: RawFd, level: i32, name: i32) -> Option<[u8; BYTES]> {
+    let (mut value, mut length) = ([0; BYTES], BYTES as libc::socklen_t);
+    // SAFETY: getsockopt writes at most `length` bytes and keeps no pointer. It fails for a descriptor that is closed or no socket, and
+    // reading these options changes nothing for the owner of a socket.
+    let status = unsafe {
+        libc::getsockopt(
+            socket,
+            level,
+            name,
+            value.as_mut_ptr().cast(),
+            &raw mut length,
+        )
+    };
+    (status == 0).then_some(value)
 }
 
 /// Turns transparent huge pages off for this process. A load generator needs so little memory that they would multiply it.

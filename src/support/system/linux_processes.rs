@@ -142,8 +142,17 @@ pub(in crate::system) fn process_cpu_time(process: u32) -> Option<Duration> {
 }
 
 /// Returns those of the `processes` that listen on a TCP `port`.
-pub(in crate::system) fn listeners(mut processes: Vec<u32>, port: u16) -> Vec<u32> {
-    let tables = ["/proc/net/tcp", "/proc/net/tcp6"]
+pub(in crate::system) fn listeners(processes: Vec<u32>, port: u16) -> Vec<u32> {
+    listeners_in("/proc/net", processes, port)
+}
+
+/// Whether `process` listens on a TCP `port` of its own network namespace, which may be that of a container.
+pub(in crate::system) fn is_listening(process: u32, port: u16) -> bool {
+    !listeners_in(&format!("/proc/{process}/net"), vec![process], port).is_empty()
+}
+
+fn listeners_in(network: &str, mut processes: Vec<u32>, port: u16) -> Vec<u32> {
+    let tables = [format!("{network}/tcp"), format!("{network}/tcp6")]
         .into_iter()
         .filter_map(|path| File::open(path).ok());
     let mut lines =

@@ -1,7 +1,7 @@
 //! What is special to macOS. `linux.rs` has the same items.
 
 use std::collections::BTreeSet;
-use std::os::fd::{AsRawFd as _, FromRawFd as _, OwnedFd};
+use std::os::fd::{AsRawFd as _, FromRawFd as _, OwnedFd, RawFd};
 use std::process::{Command, Stdio};
 use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -13,12 +13,20 @@ use sysinfo::{
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 
-use super::ProcessTree;
+use super::{ProcessTree, TcpFigures};
 
 /// Each `System` takes a reference to a port of the kernel and never returns it, so all callers share one.
 fn system() -> MutexGuard<'static, System> {
     static SYSTEM: LazyLock<Mutex<System>> = LazyLock::new(Mutex::default);
     SYSTEM.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+pub(super) fn tcp_figures(_: RawFd) -> Option<TcpFigures> {
+    None
+}
+
+pub(super) fn is_listening(process: u32, port: u16) -> bool {
+    !listeners(vec![process], port).is_empty()
 }
 
 /// Returns no cores, because macOS does not bind threads to them.

@@ -8,6 +8,7 @@ mod cpu_quota;
 #[cfg_attr(target_os = "macos", path = "macos.rs")]
 mod os;
 mod process_tree;
+mod tcp;
 mod watchdog;
 
 use std::path::Path;
@@ -23,6 +24,7 @@ pub use os::{
     sleep_precisely, thread_delay,
 };
 pub use process_tree::{ProcessTree, RunQueueDelay};
+pub use tcp::TcpFigures;
 pub(crate) use watchdog::Tether;
 
 /// Returns the name of this machine.

@@ -59,7 +59,7 @@ struct Filled {
 impl Trial<'_> {
     /// Finds the `maxmemory` setting with which the phases of the plan leave `wanted` keys.
     pub(super) fn calibrate_with_phases(&self, wanted: u64) -> Result<Calibration, TargetError> {
-        let mut server = self.start("0")?;
+        let mut server = self.start(0)?;
         let empty = counted_memory(&server.idle_memory_info()?);
         let Filled { info, .. } = self.run_phases(&mut server, wanted.saturating_mul(2))?;
         drop(server);
@@ -97,7 +97,7 @@ impl Trial<'_> {
 
     /// Returns how many keys the phases leave with the `maxmemory` setting `limit`.
     fn try_phases(&self, limit: u64, wanted: u64) -> Result<Calibration, TargetError> {
-        let mut server = self.start(&limit.to_string())?;
+        let mut server = self.start(limit)?;
         let watch = server.watch(Instant::now(), Duration::ZERO)?;
         let most = wanted.saturating_mul(FILLS).max(REQUESTS_UNCUT);
         let filled = self.run_phases(&mut server, most);

@@ -16,7 +16,7 @@ impl Trial<'_> {
         wanted: u64,
         count: u64,
     ) -> Result<Calibration, TargetError> {
-        let mut server = self.start("0")?;
+        let mut server = self.start(0)?;
         self.write(&server, wanted.min(count), false)?;
         let info = server.control().info()?;
         drop(server);

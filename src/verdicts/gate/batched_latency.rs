@@ -26,13 +26,17 @@ pub fn is_inconclusive(
     else {
         return false;
     };
-    let batch_limit = limit * limits::BATCH_COMMANDS as f64;
-    let mut for_batches = expectation.clone();
-    for_batches.sides[1 - side] = Side::Number(batch_limit);
     let mut phases = variant
         .repetitions
         .iter()
         .filter_map(|repetition| repetition.phases.get(index));
+    let depths = phases.clone().filter_map(|phase| phase.network?.batch);
+    let batch_limit = limit
+        * depths
+            .max()
+            .map_or(limits::BATCH_COMMANDS as f64, f64::from);
+    let mut for_batches = expectation.clone();
+    for_batches.sides[1 - side] = Side::Number(batch_limit);
     !verdict.held
         && measure.topic() == Topic::Latency
         && phases.any(|phase| phase.batched)

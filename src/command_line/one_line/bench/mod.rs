@@ -22,6 +22,7 @@ Examples:
   cachebench bench embedded                                     a test of a few seconds, on cachebench's own server
   cachebench bench redis://HOST --highest-rate \"p99 < 2ms\"      the highest rate within an objective
   cachebench bench redis://A redis://B                          compare two servers
+  cachebench bench redis://HOST -c 1 --rps 100 -n 10M ping      watch a server for stalls until Ctrl-C; writes nothing
   cachebench bench -h HOST -c 50 -P 16 -t get,set               as redis-benchmark
   cachebench bench -h HOST -r 1000 lpush mylist __rand_int__    a command of your own
 

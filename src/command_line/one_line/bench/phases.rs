@@ -70,6 +70,7 @@ pub(super) fn translate(arguments: &Arguments) -> Result<(Translation, Titles), 
         keys,
         settings: Map::of("values", Map::of("fixed", format!("{size}b"))).maybe("threads", threads),
         phases,
+        only_pings: matches!(&arguments.command[..], [word] if word.eq_ignore_ascii_case("ping")),
     };
     Ok((translation, titles))
 }

@@ -67,6 +67,7 @@ pub(super) fn translate(arguments: &Arguments) -> Result<(Translation, Runs), Ba
     let translation = Translation {
         name: "memtier",
         versus: None,
+        only_pings: false,
         options: OPTIONS,
         server: arguments.server(),
         seed: keys.randomize.then(seed_of_time),

@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 
 use super::counts::Merge;
 use super::latency;
+use super::network::Network;
 use super::packed_columns;
 use super::peaks::Peak;
 use super::records::{
@@ -104,11 +105,11 @@ fn add_phase(mine: &mut PhaseRecord, theirs: &PhaseRecord) -> Result<(), Damaged
         // See `add_methods`.
         shared_core: _, unix_socket: _, steady_state: _, staggered: _, concurrent: _, batched: _, requests_by_worker: _, coalesced: _,
         peak_misses: _, peak_errors: _, peak_queries: _, lengths: _, replies: _, blocked: _, outages: _, cpu_quota: _, cache_timeline: _, has_real_clock: _,
-        unspecific_error: _, stalls: _, latency_by_node: _, // See `add_details` and `add_stalls`.
+        unspecific_error: _, stalls: _, latency_by_node: _, network: _, // See `add_details` and `add_stalls`.
         // These follow from the sums.
         throughput: _, offered_rate: _,
         // The first part of a run has these for all. For separate runs, `leave_out` removes them.
-        application: _, server_cpu_s: _, drawn: _, search: _, name: _,
+        application: _, server_cpu_s: _, server_busy_share: _, server_quota: _, drawn: _, search: _, name: _,
     } = theirs;
     add_details(mine, theirs);
     add_stalls(mine, theirs)?;
@@ -181,6 +182,11 @@ fn add_details(mine: &mut PhaseRecord, theirs: &PhaseRecord) {
         (mine.unspecific_error.take()).or_else(|| theirs.unspecific_error.clone());
     add(&mut mine.blocked, theirs.blocked);
     mine.cpu_quota = mine.cpu_quota.or(theirs.cpu_quota);
+    mine.network = mine
+        .network
+        .into_iter()
+        .chain(theirs.network)
+        .reduce(Network::worse);
     mine.peak_misses = Peak::of_sum([&mine.peak_misses, &theirs.peak_misses]);
     mine.peak_errors = Peak::of_sum([&mine.peak_errors, &theirs.peak_errors]);
     // Like the other results of an application, see `leave_out`.
@@ -382,6 +388,8 @@ fn leave_out(mine: &mut Repetition, theirs: &Repetition) {
         phase.application = None;
         // Each recording has the CPU time during its own phase, which includes an unknown share of the requests of the others.
         phase.server_cpu_s = None;
+        phase.server_busy_share = None;
+        phase.server_quota = None;
         // Searches of different processes tried different rates at each moment.
         phase.search = None;
         phase.drawn = phase.drawn.take().map(|_| Drawn {

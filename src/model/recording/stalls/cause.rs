@@ -15,7 +15,11 @@ pub enum Cause {
     Pause,
     /// Many quick commands, or many new connections.
     Flood,
+    Defrag,
+    CpuQuota,
     Network,
+    PacketLoss,
+    FullLink,
     /// The server used no CPU time. From outside, a frozen server and a network that passes nothing look the same.
     Silence,
     /// An event of the workload, such as a killed master.
@@ -25,6 +29,19 @@ pub enum Cause {
     #[default]
     #[serde(other)]
     Unexplained,
+}
+
+impl Cause {
+    /// The directive that the advice on this cause would change, and whether a value of it is already the advised one or better.
+    pub fn directive(self) -> Option<(&'static str, fn(&str) -> bool)> {
+        Some(match self {
+            Self::Expiry => ("lazyfree-lazy-expire", |value| value == "yes"),
+            Self::Eviction => ("lazyfree-lazy-eviction", |value| value == "yes"),
+            Self::Aof => ("appendfsync", |value| value != "always"),
+            Self::Unexplained => ("latency-monitor-threshold", |value| value != "0"),
+            _ => return None,
+        })
+    }
 }
 
 /// Who has sent a command.
@@ -40,8 +57,8 @@ pub enum Sender {
 /// The cause of a stall with its details. It never has the arguments of a command.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Blame {
-    /// `command`, `expiry`, `eviction`, `fork`, `aof`, `pause`, `flood`, `network`, `silence` (a frozen server, or a network that passes
-    /// nothing), `event`, `cachebench` or `unexplained`. Later versions may add causes.
+    /// `command`, `expiry`, `eviction`, `fork`, `aof`, `pause`, `flood`, `defrag`, `cpu_quota`, `network`, `packet_loss`, `full_link`,
+    /// `silence` (a frozen server, or a network that passes nothing), `event`, `cachebench` or `unexplained`. Later versions may add causes.
     #[schemars(with = "String")]
     pub cause: Cause,
     /// The name of the command, or the purpose of the fork; absent if there is none, or if it is unknown.
@@ -56,6 +73,12 @@ pub struct Blame {
     /// Whether the command explains less than two thirds of the stall; absent if not.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_partial: bool,
+    /// Whether the signs fit the cause, but do not prove it; absent if not.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_likely: bool,
+    /// Whether the server already has the directive that is advised for this cause; absent if not, or if that is unknown.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_directive: bool,
     /// It identifies another application, so it becomes `client` only on request.
     #[serde(skip)]
     pub hidden_client: Option<String>,
@@ -81,16 +104,21 @@ impl Blame {
         };
         let detail = self.detail.as_deref().unwrap_or_default();
         let partly = if self.is_partial { "partly " } else { "" };
+        let likely = if self.is_likely { "likely " } else { "" };
         match self.cause {
             Cause::Command if from.is_empty() => format!("{partly}slow {detail}"),
-            Cause::Command | Cause::Pause => format!("{partly}{detail}{from}"),
+            Cause::Command | Cause::Pause => format!("{likely}{partly}{detail}{from}"),
             Cause::Flood => format!("flood of {detail}{from}"),
             Cause::Fork if detail.is_empty() => "fork".to_owned(),
             Cause::Fork => format!("fork for {detail}"),
             Cause::Expiry => "expiry of keys".to_owned(),
             Cause::Eviction => "eviction of keys".to_owned(),
             Cause::Aof => "write to the AOF".to_owned(),
+            Cause::Defrag => "active defragmentation".to_owned(),
+            Cause::CpuQuota => format!("{likely}throttling by a CPU quota"),
             Cause::Network => "delay in the network".to_owned(),
+            Cause::PacketLoss => "packets lost in the network".to_owned(),
+            Cause::FullLink => "full link in the network".to_owned(),
             Cause::Silence => "server frozen, or network silent".to_owned(),
             Cause::Event => "event of the workload".to_owned(),
             Cause::Cachebench => "cachebench itself was delayed".to_owned(),
@@ -103,6 +131,33 @@ impl Blame {
         let text = match self.cause {
             Cause::Command => return Some(self.advice_on_command()),
             Cause::Event => return None,
+            Cause::Expiry if self.has_directive => {
+                "many keys expired at once. Add a random part to their TTLs"
+            }
+            Cause::Eviction if self.has_directive => {
+                "the server evicted many keys at once. Lower `maxmemory` only in small steps, and avoid very large writes"
+            }
+            Cause::Aof if self.has_directive => {
+                "the server waited for its append-only file. Use a faster disk or smaller values"
+            }
+            Cause::Unexplained if self.has_directive => {
+                "neither the server's counters nor its latency monitor show a cause. Look at its log and its machine"
+            }
+            Cause::Defrag => {
+                "the server moved keys to free fragmented memory. Lower `active-defrag-cycle-max`, or on Valkey `active-defrag-cycle-us`"
+            }
+            Cause::CpuQuota if self.is_likely => {
+                "these stalls end every 100 ms, as when a container has used up its CPU limit. Check `nr_throttled` in the server's `cpu.stat`"
+            }
+            Cause::CpuQuota => {
+                "the server used up the CPU limit of its container or service, and had to wait for the next period. Raise that limit"
+            }
+            Cause::PacketLoss => {
+                "TCP had to send packets again, often only after 200 ms. Check the network; a full link with a short queue drops packets too"
+            }
+            Cause::FullLink => {
+                "requests waited in the queue of a link. Use smaller values, fewer requests in flight or a faster link"
+            }
             Cause::Expiry => {
                 "many keys expired at once, or a large one. Add a random part to their TTLs; for large keys, set `lazyfree-lazy-expire yes`"
             }

@@ -2,6 +2,7 @@
 
 use super::*;
 use cachebench_model::recording::fixture::stall;
+use cachebench_model::recording::stalls::Stall;
 use cachebench_model::server_counters::ServerCounters;
 use cachebench_targets::polls::{Poll, Polls};
 
@@ -20,6 +21,11 @@ struct Case {
     answers_polls: bool,
     /// The share of a core that other programs take.
     taken_share: f64,
+    /// An event of the latency monitor, and its length in seconds.
+    spike: Option<(&'static str, f64)>,
+    has_own_logins: bool,
+    is_separate: bool,
+    has_retransmission: bool,
 }
 
 impl Case {
@@ -67,7 +73,11 @@ impl Case {
             };
             polls.add(poll, ServerCounters::parse(&self.info(executed_s)));
         }
-        let stall = stall(2.0..2.2);
+        let stall = Stall {
+            is_separate: self.is_separate,
+            has_retransmission: self.has_retransmission,
+            ..stall(2.0..2.2)
+        };
         let mut window =
             Window::around(&stall, &polls, &|during_s| !stall.overlaps(during_s)).unwrap();
         window.core_share = 1.0 - self.taken_share;
@@ -75,6 +85,15 @@ impl Case {
             absent_s: &|_| 0.0,
             is_sent: &|name| matches!(name, "get" | "wait"),
             logged_s: &|_| 0.0,
+            spikes: &|| {
+                let spikes = self.spike.iter().map(|(event, length_s)| Spike {
+                    event: (*event).to_owned(),
+                    ended_s: 0.0,
+                    length_s: *length_s,
+                });
+                spikes.collect()
+            },
+            has_own_logins: self.has_own_logins,
         };
         find(&window, &clues).map(|(cause, detail)| (cause, detail.map(str::to_owned)))
     }
@@ -202,4 +221,49 @@ fn an_idle_server_was_paused_or_its_replies_were_late() {
         ..Case::default()
     };
     delayed.must_be(Some((Cause::Network, None)));
+}
+
+#[test]
+fn a_pause_of_redis_6_shows_as_a_client_command_that_is_not_the_loads_own() {
+    let paused = with_command("client", 1, 5, 0.0);
+    paused.must_be(Some((Cause::Pause, Some(ANY_CLIENT))));
+    let connecting = Case {
+        has_own_logins: true,
+        ..paused
+    };
+    connecting.must_be(Some((Cause::Silence, None)));
+}
+
+#[test]
+fn defragmentation_is_named_by_its_steps_or_by_the_latency_monitor() {
+    working(&[("active_defrag_misses", 200_000)]).must_be(Some((Cause::Defrag, None)));
+    let monitored = |length_s, cpu_s| Case {
+        spike: Some(("active-defrag-cycle", length_s)),
+        cpu_s,
+        ..Case::default()
+    };
+    monitored(0.19, 0.2).must_be(Some((Cause::Defrag, None)));
+    monitored(0.03, 0.2).must_be(None);
+    monitored(0.19, 0.0).must_be(Some((Cause::Silence, None)));
+}
+
+#[test]
+fn the_wait_of_one_connection_is_not_blamed_on_the_whole_server() {
+    let separate = |case: Case| Case {
+        is_separate: true,
+        ..case
+    };
+    separate(Case::default()).must_be(None);
+    separate(with_command("keys", 1, 200_000, 0.2)).must_be(None);
+}
+
+#[test]
+fn a_retransmission_explains_a_wait_only_while_the_server_answers_the_polls() {
+    let retransmitting = |answers_polls| Case {
+        has_retransmission: true,
+        answers_polls,
+        ..Case::default()
+    };
+    retransmitting(true).must_be(Some((Cause::PacketLoss, None)));
+    retransmitting(false).must_be(Some((Cause::Silence, None)));
 }
