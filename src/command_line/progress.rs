@@ -306,14 +306,21 @@ impl Progress {
 }
 
 impl Observer for Progress {
-    fn on_distance(&mut self, round_trip_s: f64, length_s: f64) {
-        if length_s >= LONG_RUN_S && !matches!(self.style, Style::Silent) {
-            terminal::note(&format!(
-                "the round trip to the server is {}, so the run will take at least {}",
-                format::seconds(round_trip_s),
-                format::long_seconds(length_s.floor())
-            ));
+    fn on_distance(&mut self, round_trip_s: f64, length_s: f64, has_batches: bool) {
+        if matches!(self.style, Style::Silent) || length_s < LONG_RUN_S && !has_batches {
+            return;
         }
+        let batches = if has_batches {
+            "; speed does not count, so requests are sent in batches"
+        } else {
+            ""
+        };
+        let text = format!(
+            "the round trip to the server is {}, so the run will take at least {}{batches}",
+            format::seconds(round_trip_s),
+            format::long_seconds(length_s.floor().max(1.0))
+        );
+        terminal::note(&wrap(&text, "  ", terminal::stderr_columns()));
     }
 
     fn on_step(&mut self, name: &str) {

@@ -168,8 +168,9 @@ impl Observer for Observers {
         self.metrics.is_some()
     }
 
-    fn on_distance(&mut self, round_trip_s: f64, length_s: f64) {
-        self.progress.on_distance(round_trip_s, length_s);
+    fn on_distance(&mut self, round_trip_s: f64, length_s: f64, has_batches: bool) {
+        self.progress
+            .on_distance(round_trip_s, length_s, has_batches);
     }
 
     fn on_step(&mut self, name: &str) {

@@ -91,7 +91,9 @@ fn with_survival<'a>(table: TableOf<&'a str>, recording: &Recording) -> TableOf<
         literal(strip.unwrap_or_default())
     });
     let mut legend = survival_strip::LEGEND.to_owned();
-    if let Some(phase) = phases::measured(&recording.plan).pop() {
+    if !recording.is_batched()
+        && let Some(phase) = phases::measured(&recording.plan).pop()
+    {
         let mut noisy = Vec::new();
         for percentile in [50.0, 99.0] {
             let subject = Subject::of_phase(

@@ -87,7 +87,9 @@ fn cpu(recording: &Recording, record: &PhaseRecord) -> String {
 }
 
 fn network(record: &PhaseRecord) -> Option<String> {
-    let round_trip = format::seconds(record.network?.round_trip_s);
+    // A core that has been idle takes a moment to wake up, so requests can be quicker than the PINGs.
+    let quickest_s = record.network?.round_trip_s.min(record.latency.min_s);
+    let round_trip = format::seconds(quickest_s);
     let (sent, received) = record.bytes_per_s()?;
     Some(format!(
         "The idle round trip was {round_trip}; the load sent {}/s and received {}/s.",

@@ -101,14 +101,18 @@ impl Distance<'_> {
             .unwrap_or(0.0)
     }
 
-    /// How long the whole run takes at least.
-    fn run_length_s(self, judges_speed: bool) -> f64 {
-        let plan = self.plan;
-        let maxmemory_bytes = match plan.capacity {
+    /// About the `maxmemory` that the run will set; 0 if it sets none.
+    fn expected_limit(self) -> u64 {
+        match self.plan.capacity {
             Capacity::AsConfigured => 0,
             Capacity::Bytes(bytes) => bytes,
-            Capacity::Keys(keys) => keys.saturating_mul(data_bytes_per_key(plan)),
-        };
+            Capacity::Keys(keys) => keys.saturating_mul(data_bytes_per_key(self.plan)),
+        }
+    }
+
+    /// How long the whole run takes at least.
+    fn run_length_s(self, judges_speed: bool) -> f64 {
+        let (plan, maxmemory_bytes) = (self.plan, self.expected_limit());
         let phases = plan
             .phases
             .iter()
@@ -286,7 +290,7 @@ impl<'a> Run<'a> {
     /// Says what the distance to the servers means for this run, before it begins.
     pub(super) fn look_at_distances(&mut self) {
         let mut farthest = None;
-        let mut length_s = 0.0;
+        let (mut length_s, mut has_batches) = (0.0, false);
         let _ = self.with_each_plan(|run| {
             run.measure_round_trip(None);
             if let Some(distance) = run.distance() {
@@ -298,6 +302,9 @@ impl<'a> Run<'a> {
                         .filter_map(|goal| distance.out_of_reach(goal)),
                 );
                 farthest = farthest.max(Some(distance.round_trip));
+                has_batches |= !run.judges_speed
+                    && (0..run.plan.phases.len())
+                        .any(|index| run.batch(index, distance.expected_limit()).is_some());
                 // Each plan lists all variants, but has only its share of them.
                 length_s += distance.run_length_s(run.judges_speed) / run.all_plans().len() as f64;
             }
@@ -306,7 +313,7 @@ impl<'a> Run<'a> {
         if let Some(round_trip) = farthest {
             self.observer
                 .observer
-                .on_distance(round_trip.as_secs_f64(), length_s);
+                .on_distance(round_trip.as_secs_f64(), length_s, has_batches);
         }
     }
 

@@ -16,8 +16,9 @@ pub trait Observer {
     /// Precedes [`Event::Progress`] of a phase with requests. `servers` tells their state, to an observer that shows it.
     fn on_servers(&mut self, _progress: &Progress, _servers: &dyn Fn() -> ServersNow) {}
 
-    /// Learns before the first request that the server is across a network, and how long the run will therefore take at least.
-    fn on_distance(&mut self, _round_trip_s: f64, _length_s: f64) {}
+    /// Learns before the first request that the server is across a network, how long the run will therefore take at least, and
+    /// whether measured phases are sent in batches.
+    fn on_distance(&mut self, _round_trip_s: f64, _length_s: f64, _has_batches: bool) {}
 
     /// Whether it passes on the live latencies of every repetition, so that the run must measure them as the plan says.
     fn exports_speed(&self) -> bool {

@@ -4,6 +4,7 @@
 //! and CONFIG SET need a permission in the workload, and changes by CONFIG SET are undone at the end.
 
 use std::net::SocketAddr;
+use std::thread;
 
 use super::admin_connection::Control;
 use super::cluster_faults::{ClusterControl, Layout, layout_of};
@@ -188,8 +189,8 @@ pub(super) fn check_one_server(
     // A proxy that shards the keys may pass INFO on to any of its servers, but shows the same keys to all clients.
     let lacks_lease =
         |control: &mut Control| matches!(control.ask::<u64>(&["EXISTS", lease]), Ok(0));
-    let is_apart = |other: &mut Control| {
-        let is_other = id.is_some() && master_id(other).is_some_and(|other| Some(other) != id);
+    let is_apart = |(other, other_id): &mut (Control, Option<_>)| {
+        let is_other = id.is_some() && other_id.is_some() && *other_id != id;
         if !is_other && !is_memcached {
             return false;
         }
@@ -206,10 +207,22 @@ pub(super) fn check_one_server(
     } else {
         0
     };
-    // They stay open together, because a balancer may choose the server with the fewest connections.
-    let mut others: Vec<Control> = (0..count)
-        .map_while(|_| Control::open(access).ok())
-        .collect();
+    // They are opened together, which saves round trips. They also stay open together, because a balancer may choose the server with
+    // the fewest connections.
+    let open = || {
+        let mut other = Control::open(access).ok()?;
+        let other_id = id.as_ref().and_then(|_| master_id(&mut other));
+        Some((other, other_id))
+    };
+    let mut others: Vec<_> = thread::scope(|scope| {
+        let threads =
+            (0..count).filter_map(|_| thread::Builder::new().spawn_scoped(scope, open).ok());
+        let threads: Vec<_> = threads.collect();
+        threads
+            .into_iter()
+            .filter_map(|thread| thread.join().ok()?)
+            .collect()
+    });
     if !others.iter_mut().any(is_apart) {
         return Ok(());
     }

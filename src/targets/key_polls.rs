@@ -20,8 +20,8 @@ const PERIODS: (Duration, Duration) = (Duration::from_millis(100), Duration::fro
 /// Between two rounds, the keys that are about to expire are polled this often. Those that are evicted after their last poll count as
 /// expired, and if the eviction age is near the TTL, that is a percent of them in each tick.
 const TICK: Duration = Duration::from_millis(20);
-/// More commands at once would delay the requests of the load.
-const BATCH: usize = 50;
+/// The replies to more commands would not fit into the smallest reply buffer of Redis, and could evict keys.
+const BATCH: usize = 128;
 const NAME: &str = "MEMORY USAGE";
 
 /// A connection to each node, which the first poll there opens.
@@ -89,6 +89,14 @@ impl Poller {
         Ok(())
     }
 
+    /// Redis 7 frees the buffer of an idle connection, which would make room for more keys than in the calibration.
+    fn keep_buffers(&mut self) {
+        for node in &mut self.nodes {
+            // The next poll reports a server that does not answer.
+            let _ = node.ask::<()>(&["PING"]);
+        }
+    }
+
     fn run(
         &mut self,
         fates: &SharedFates,
@@ -128,9 +136,12 @@ impl Poller {
                         .for_each(|(key, is_present)| fates.looked_up(*key, when, is_present))
                 });
             };
-            // Without writes nothing is evicted, so the server is left alone during pauses and phases that only read.
+            // Without writes nothing is evicted, so no keys are polled during pauses and phases that only read.
             if polled_writes == writes {
                 tell(began, &keys, &[]);
+                if is_round {
+                    self.keep_buffers();
+                }
             } else {
                 self.poll(&keys, &mut tell)?;
             }

@@ -97,13 +97,11 @@ pub(super) fn allocate_histograms(control: &mut Control, key: &str) -> Result<()
         vec!["PEXPIRE", key, "60000"],
         vec!["DEL", key],
     ];
-    for words in commands {
-        match control.ask::<()>(&words) {
-            Ok(()) | Err(TargetError::Command { .. }) => {}
-            Err(error) => return Err(error),
-        }
-    }
-    Ok(())
+    let commands = commands.map(|words| words.into_iter().map(str::as_bytes).collect());
+    // A server that refuses some of them allocates nothing for these.
+    control
+        .pipeline(&commands, "the commands of the cleanup")
+        .map(drop)
 }
 
 #[cfg(test)]

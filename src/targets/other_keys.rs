@@ -1,15 +1,21 @@
 //! Counts the keys of an external server that a run must not lose.
 
-use super::admin_connection::{Control, Info};
+use std::collections::VecDeque;
+use std::ops::Range;
+
+use super::admin_connection::{Control, Info, rejected};
 use super::error::TargetError;
 use super::{lease, memcached};
 use cachebench_loadgen::Access;
 use cachebench_loadgen::AccessWireExt as _;
+use cachebench_loadgen::resp::value::{FromReply as _, Value};
 use cachebench_model::plan::{Endpoint, Plan};
 use cachebench_workload::permission::prefix_of;
 
 /// Number of databases in which keys are counted with DBSIZE, if the server does not report key counts in INFO.
 const DATABASES: u32 = 1024;
+/// The rest of the usual 16 databases, and the first one that does not exist.
+const DATABASES_TOGETHER: u32 = 15;
 /// Once a key of others is found, SCAN looks at no more than this many, because the rest only changes a number in a message.
 const LOOKED_AT_MAX: u64 = 10_000;
 
@@ -111,9 +117,19 @@ fn in_each_database(node: &Access, given_up: Option<u32>) -> Result<Option<u64>,
     // SELECT changes the database of a connection, so this function opens its own connection.
     let mut control = Control::open(node)?;
     let mut others = 0_u64;
+    let mut replies = VecDeque::new();
     for database in 0..DATABASES {
-        match control.ask::<()>(&["SELECT", &database.to_string()]) {
-            Ok(()) => {}
+        // A proxy may close the connection after SELECT. A server that has a second database is asked for the next ones together.
+        if database >= 2 && replies.is_empty() {
+            replies = ask_for_sizes(&mut control, database..database + DATABASES_TOGETHER)?.into();
+        }
+        let mut ask = |words: &[&str]| match replies.pop_front() {
+            Some(Value::Error(reply)) => Err(rejected(&words.join(" "), &reply)),
+            Some(reply) => Ok(reply),
+            None => control.ask::<Value>(words),
+        };
+        match ask(&["SELECT", &database.to_string()]) {
+            Ok(_) => {}
             // Some servers in cluster mode reject even SELECT 0, although they have this database.
             Err(TargetError::Command { .. }) if database == 0 => {}
             // This user has no permission for SELECT, so the keys in other databases cannot be counted.
@@ -121,12 +137,21 @@ fn in_each_database(node: &Access, given_up: Option<u32>) -> Result<Option<u64>,
             Err(TargetError::Command { .. }) => break,
             Err(error) => return Err(error),
         }
-        match control.ask::<u64>(&["DBSIZE"]) {
-            Ok(_) if given_up == Some(database) => {}
-            Ok(keys) => others += keys.saturating_sub(lease::count_on(&node.peer, database)),
-            Err(TargetError::Command { .. }) => return Ok(None),
+        match ask(&["DBSIZE"]).map(u64::from_reply) {
+            Ok(Some(_)) if given_up == Some(database) => {}
+            Ok(Some(keys)) => others += keys.saturating_sub(lease::count_on(&node.peer, database)),
+            Ok(None) | Err(TargetError::Command { .. }) => return Ok(None),
             Err(error) => return Err(error),
         }
     }
     Ok(Some(others))
+}
+
+/// Returns the replies to SELECT and DBSIZE for each of the `databases`.
+fn ask_for_sizes(control: &mut Control, databases: Range<u32>) -> Result<Vec<Value>, TargetError> {
+    let numbers: Vec<String> = databases.map(|database| database.to_string()).collect();
+    let pairs = numbers
+        .iter()
+        .flat_map(|number| [vec![&b"SELECT"[..], number.as_bytes()], vec![b"DBSIZE"]]);
+    control.pipeline(&pairs.collect::<Vec<_>>(), "DBSIZE")
 }

@@ -27,7 +27,10 @@ fn the_calibration_and_the_load_are_batched_and_leave_the_wanted_number_of_keys(
          compare: { maxmemory-policy: [allkeys-lru, noeviction] }\nsurvival: { groups: { saved: 0..6000 } }\n\
          expect: [ survival.saved > 66%, survival.saved < 67.4% ]",
     );
-    let line = format!("run workload.yaml --out out --allow config --target {}", url_at(&server, 5));
+    let line = format!(
+        "run workload.yaml --out out --allow config --target {}",
+        url_at(&server, 5)
+    );
     place.must_end(0, &line);
     let save = &place.json("out/recording.json")["cells"][0]["repetitions"][0]["phases"][0];
     assert!(save["network"]["round_trip_s"].as_f64().unwrap() >= 0.005);
@@ -43,15 +46,26 @@ fn an_objective_below_the_round_trip_needs_no_search() {
         return;
     };
     let (place, url) = (Place::with(""), url_at(&server, 5));
-    let ending = place.must_end(0, &format!("bench {url} -r 100 --out out --highest-rate p99<2ms"));
+    let ending = place.must_end(
+        0,
+        &format!("bench {url} -r 100 --out out --highest-rate p99<2ms"),
+    );
     let reason = "because the idle round trip to the server is";
-    assert!(in_one_line(&ending.stdout).contains(reason), "{}", ending.stdout);
+    assert!(
+        in_one_line(&ending.stdout).contains(reason),
+        "{}",
+        ending.stdout
+    );
     let mix = &place.json("out/recording.json")["cells"][0]["repetitions"][0]["phases"][1];
     assert_eq!(mix["search"]["trials"].as_array().unwrap().len(), 1);
 
     let place = Place::with("keys: 10\nphases: [ read ]\nexpect: [ read.latency.p99 < 2ms ]");
     let ending = place.must_end(3, &format!("run workload.yaml --out out --target {url}"));
-    assert!(in_one_line(&ending.stderr).contains(reason), "{}", ending.stderr);
+    assert!(
+        in_one_line(&ending.stderr).contains(reason),
+        "{}",
+        ending.stderr
+    );
 }
 
 #[test]
@@ -59,7 +73,10 @@ fn pings_find_a_stall_of_a_distant_server_and_write_nothing() {
     let Some(server) = Server::start(Kind::Redis, &["--enable-debug-command", "yes"]) else {
         return;
     };
-    let line = format!("bench {} -c 1 --rps 20 --duration 4 --out out ping", url_at(&server, 20));
+    let line = format!(
+        "bench {} -c 1 --rps 20 --duration 4 --out out ping",
+        url_at(&server, 20)
+    );
     let ending = thread::scope(|scope| {
         scope.spawn(|| {
             wait_until("the load has begun", || server.calls("ping") > 40);
@@ -67,6 +84,10 @@ fn pings_find_a_stall_of_a_distant_server_and_write_nothing() {
         });
         Place::with("").must_end(0, &line)
     });
-    assert!(in_one_line(&ending.stderr).contains("DEBUG from another client"), "{}", ending.stderr);
+    assert!(
+        in_one_line(&ending.stderr).contains("DEBUG from another client"),
+        "{}",
+        ending.stderr
+    );
     assert_eq!(server.info("rdb_changes_since_last_save"), 0);
 }
