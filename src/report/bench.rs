@@ -46,7 +46,7 @@ pub(super) fn added_to(mut report: Document, recording: &Recording, figures: &Fi
             .on_screen(2),
         Section::default()
             .with(Text::from(bottleneck::of_bench(recording, load, record)))
-            .on_screen(1),
+            .on_screen(0),
     ];
     report.sections.splice(..0, sections);
     report

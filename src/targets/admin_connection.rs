@@ -2,8 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::panic::resume_unwind;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::thread;
 use std::time::Duration;
 
 use tokio::runtime::{Builder, Runtime};
@@ -25,6 +27,8 @@ use cachebench_traffic::phase::encode::append_command;
 const TIMEOUT: Duration = Duration::from_secs(10);
 /// How often a command is sent if the server closes the connection.
 const ATTEMPTS: u32 = 3;
+/// Each takes a thread and a few open files.
+const NODES_AT_ONCE: usize = 16;
 
 /// The sections of INFO with the memory, the keys and the evictions.
 pub(super) const SAMPLED_SECTIONS: [&str; 5] =
@@ -357,6 +361,29 @@ pub impl Control {
             ..self
         }
     }
+}
+
+/// Calls `ask` for all `nodes` at the same time, so that their round trips do not add up. The results are in the same order.
+pub(super) fn at_once<T: Send>(nodes: &[Access], ask: impl Fn(&Access) -> T + Sync) -> Vec<T> {
+    let ask = &ask;
+    let together = |nodes: &[Access]| -> Vec<T> {
+        if let [only] = nodes {
+            return vec![ask(only)];
+        }
+        thread::scope(|scope| {
+            let start = |node| thread::Builder::new().spawn_scoped(scope, move || ask(node));
+            let threads: Vec<_> = nodes.iter().map(start).collect();
+            let results = threads
+                .into_iter()
+                .zip(nodes)
+                .map(|(thread, node)| match thread {
+                    Ok(thread) => thread.join().unwrap_or_else(|panic| resume_unwind(panic)),
+                    Err(_) => ask(node),
+                });
+            results.collect()
+        })
+    };
+    nodes.chunks(NODES_AT_ONCE).flat_map(together).collect()
 }
 
 fn ping() -> LoginCommand {

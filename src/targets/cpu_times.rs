@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::admin_connection::{Control, Info};
+use super::admin_connection::{Control, Info, at_once};
 use super::{Kind, RunningTarget};
 use cachebench_loadgen::AccessWireExt as _;
 use cachebench_loadgen::memcached::STATS;
@@ -119,11 +119,11 @@ pub impl RunningTarget {
             Kind::Spawned(_) => reported(&mut self.control),
             Kind::External(..) if self.access.cluster.is_none() => reported(&mut self.control),
             Kind::External(..) => {
-                let nodes = self.access.nodes().into_iter().filter_map(|node| {
-                    let times = reported(&mut Control::open(&node).ok()?)?;
+                let nodes = at_once(&self.access.nodes(), |node| {
+                    let times = reported(&mut Control::open(node).ok()?)?;
                     Some((node.peer.to_string(), times))
                 });
-                return CpuTimes(nodes.collect());
+                return CpuTimes(nodes.into_iter().flatten().collect());
             }
             Kind::Cluster(nodes) => {
                 let nodes = nodes.cpu_s_by_node().into_iter();

@@ -4,9 +4,8 @@
 //! and CONFIG SET need a permission in the workload, and changes by CONFIG SET are undone at the end.
 
 use std::net::SocketAddr;
-use std::thread;
 
-use super::admin_connection::Control;
+use super::admin_connection::{Control, at_once};
 use super::cluster_faults::{ClusterControl, Layout, layout_of};
 use super::error::TargetError;
 use super::other_keys::{self, Own};
@@ -207,22 +206,13 @@ pub(super) fn check_one_server(
     } else {
         0
     };
-    // They are opened together, which saves round trips. They also stay open together, because a balancer may choose the server with
-    // the fewest connections.
-    let open = || {
+    // They stay open together, because a balancer may choose the server with the fewest connections.
+    let opened = at_once(&vec![access.clone(); count], |access| {
         let mut other = Control::open(access).ok()?;
         let other_id = id.as_ref().and_then(|_| master_id(&mut other));
         Some((other, other_id))
-    };
-    let mut others: Vec<_> = thread::scope(|scope| {
-        let threads =
-            (0..count).filter_map(|_| thread::Builder::new().spawn_scoped(scope, open).ok());
-        let threads: Vec<_> = threads.collect();
-        threads
-            .into_iter()
-            .filter_map(|thread| thread.join().ok()?)
-            .collect()
     });
+    let mut others: Vec<_> = opened.into_iter().flatten().collect();
     if !others.iter_mut().any(is_apart) {
         return Ok(());
     }

@@ -1,7 +1,7 @@
 //! Determines how much memory is free on an external server, and how many keys it contains that cachebench has not
 //! written. When the memory is full, the server would evict these keys or reject writes of other clients.
 
-use super::admin_connection::{Control, Info};
+use super::admin_connection::{Control, Info, at_once};
 use super::error::TargetError;
 use super::memcached::slabs;
 use super::other_keys::{self, Own};
@@ -175,8 +175,8 @@ impl Sharing {
 
     pub(super) fn look(access: &Access, own: &Own) -> Result<Self, TargetError> {
         let (mut shared, mut masters) = (Vec::new(), 0);
-        for node in access.nodes() {
-            match look_at(&node, own) {
+        for found in at_once(&access.nodes(), |node| look_at(node, own)) {
+            match found {
                 Ok(None) => {}
                 Ok(Some(master)) => {
                     masters += 1;

@@ -12,7 +12,7 @@ use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
-use super::admin_connection::{Control, Info, SAMPLED_SECTIONS};
+use super::admin_connection::{Control, Info, SAMPLED_SECTIONS, at_once};
 use super::error::TargetError;
 use super::polls::{Poll, Polls};
 use cachebench_loadgen::Access;
@@ -159,10 +159,8 @@ impl Watch {
     /// When the server cannot be reached.
     pub(super) fn start(access: &Access, settings: Settings) -> Result<Self, TargetError> {
         let open = |node: &Access| Node::open(node, settings);
-        let mut nodes = access
-            .nodes()
-            .iter()
-            .map(open)
+        let mut nodes = at_once(&access.nodes(), open)
+            .into_iter()
             .collect::<Result<Vec<_>, _>>()?;
         if let Some(map) = access
             .cluster

@@ -503,7 +503,10 @@ impl RunningTarget {
         let ask = |node: &Access| Control::open(node).ok()?.info().ok();
         match self.access.cluster {
             None => self.control.info().into_iter().collect(),
-            Some(_) => self.access.nodes().iter().filter_map(ask).collect(),
+            Some(_) => admin_connection::at_once(&self.access.nodes(), ask)
+                .into_iter()
+                .flatten()
+                .collect(),
         }
     }
 

@@ -89,5 +89,6 @@ fn pings_find_a_stall_of_a_distant_server_and_write_nothing() {
         "{}",
         ending.stderr
     );
+    assert!(!ending.stderr.contains("[0m"), "{}", ending.stderr);
     assert_eq!(server.info("rdb_changes_since_last_save"), 0);
 }

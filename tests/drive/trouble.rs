@@ -3,7 +3,6 @@
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::PathBuf;
 use std::process::Command;
-use std::thread;
 use std::time::{Duration, Instant};
 
 use cachebench::gate::unanswered::decide;
@@ -13,7 +12,7 @@ use cachebench::runner::{Event, StopFlag};
 use cachebench::workload;
 use cachebench::workload::plan::{Address, Directive, Target};
 
-use crate::common::{Server, program_or_skip};
+use crate::common::program_or_skip;
 use crate::{Allow, Each, assert_closed, phases, plan_for, redis, run};
 
 const OPEN: &str = "

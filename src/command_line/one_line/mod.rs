@@ -21,6 +21,7 @@ use super::password::PasswordArgs;
 use super::report::{Output, describe_files};
 use super::run::{self, Observers};
 use super::{exit_code, open_files_limit, password, provenance, resources, terminal};
+use anstream::adapter::strip_str;
 use cachebench_model::limits;
 use cachebench_model::plan::{Plan, Target};
 use cachebench_model::recording::records::{Outcome, Recording};
@@ -373,7 +374,7 @@ impl OwnArgs {
                     if !is_quiet {
                         stalls_text(&recording, terminal::stderr_columns())
                             .iter()
-                            .for_each(|stalls| terminal::note(&format!("\n{stalls}")));
+                            .for_each(|stalls| terminal::note(&format!("\n{}", strip_str(stalls))));
                         terminal::note(&format!("\n{}", describe_files(folder, files)));
                     }
                     Ok(())

@@ -173,8 +173,10 @@ impl ByteCosts {
             self.unknown_growth.bytes = free_bytes;
         }
         let (settled_bytes, answered) = (self.settled.0, self.settled.1 + unbounded);
-        if unbounded > 0 {
-            let in_period = own_bytes.saturating_sub(self.own_bytes) / unbounded;
+        if let Some(in_period) = own_bytes
+            .saturating_sub(self.own_bytes)
+            .checked_div(unbounded)
+        {
             // A server can show the effect of a request a period before its reply is read.
             let since_settled = own_bytes.saturating_sub(settled_bytes) / answered;
             // Other writes count here too, so an old observation must not last.

@@ -59,14 +59,22 @@ impl SlowLimit {
     }
 
     /// The limit for the part of a wait that exceeds `round_trip_s`.
-    pub fn of_phase_beyond(phase: &PhaseRecord, round_trip_s: f64) -> Self {
+    fn of_phase_beyond(phase: &PhaseRecord, round_trip_s: f64) -> Self {
         let service_times = phase.service_time.as_ref().unwrap_or(&phase.latency);
         service_times
             .histogram()
             .map_or(Self::above(0.0), |times| Self::beyond(&times, round_trip_s))
     }
 
-    /// Likewise, for a server with these service times in nanoseconds.
+    /// The limit for the stalls of `phase`. The queue of a full link is no wait for the server, and it varies little, so a request is
+    /// slow already if it waits three times as long.
+    pub fn for_stalls(phase: &PhaseRecord) -> Self {
+        let usual = Self::of_phase_beyond(phase, phase.round_trip_s());
+        let queue_s = phase.network.and_then(|network| network.queue_s);
+        queue_s.map_or(usual, |queue_s| Self::above(3.0 * queue_s / SLOW_FACTOR))
+    }
+
+    /// For a server with these service times in nanoseconds, the limit for the part of a wait that exceeds `round_trip_s`.
     pub fn beyond(times: &Histogram<u64>, round_trip_s: f64) -> Self {
         let usual_s = times.value_at_quantile(USUAL_QUANTILE) as f64 / 1e9;
         Self::above((usual_s - round_trip_s).max(0.0))
@@ -274,6 +282,7 @@ impl Recording {
 mod tests {
     use super::*;
     use crate::recording::fixture::stall;
+    use crate::recording::network::Network;
 
     fn in_ms(stalls: &Stalls) -> Vec<[u64; 3]> {
         let times = |stall: &Stall| [stall.at_s, stall.ended_s, stall.length_s];
@@ -301,6 +310,25 @@ mod tests {
         let mut times = Histogram::new(3).unwrap();
         times.record(20_500_000).unwrap();
         assert_eq!(SlowLimit::beyond(&times, 0.02).seconds(), 0.02);
+    }
+
+    #[test]
+    fn a_full_link_hides_no_freeze() {
+        let mut times = Histogram::new(3).unwrap();
+        times.record(62_000_000).unwrap();
+        let limit_s = |queue_s| {
+            let phase = PhaseRecord {
+                latency: Latency::of(&times),
+                network: Some(Network {
+                    round_trip_s: 0.002,
+                    batch: None,
+                    queue_s,
+                }),
+                ..PhaseRecord::default()
+            };
+            SlowLimit::for_stalls(&phase).seconds()
+        };
+        assert_eq!([limit_s(None), limit_s(Some(0.06))], [0.64, 0.16]);
     }
 
     #[test]

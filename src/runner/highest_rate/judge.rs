@@ -9,6 +9,7 @@ use cachebench_model::plan::Side;
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure, Topic};
 use cachebench_model::plan::search::Search;
 use cachebench_model::plan::{Expectation, Plan, Unit};
+use cachebench_model::recording::bottleneck::Bottleneck;
 use cachebench_model::recording::delay::Delay;
 use cachebench_model::recording::metric::{Scope, Selector};
 use cachebench_model::recording::network::DISTANT_S;
@@ -87,9 +88,15 @@ impl<'a> Judge<'a> {
         let stalls = deciding.iter().filter(|stall| !stall.is_own()).count() as u64;
         let is_own_fault =
             stalls == 0 && !deciding.is_empty() && answered_rate > CLEARLY_LESS * rate;
+        // These signs hold also if the machine was busy.
+        let has_server_sign = matches!(
+            Bottleneck::of(&record, 1),
+            Bottleneck::CpuQuota | Bottleneck::Link
+        );
         let missed =
             (!is_met).then(
                 || match self.cause(record, answered_rate / rate, kept_up, queued) {
+                    _ if has_server_sign => Limit::Server,
                     Limit::Server if is_own_fault => Limit::Machine,
                     cause => cause,
                 },

@@ -81,6 +81,8 @@ impl Run<'_> {
             .then(|| History::new(search, &trials).conclusion());
         let (conclusion, bottleneck) =
             explained(conclusion, is_out_of_reach, &trials, &bottlenecks);
+        // Trials far above the bandwidth overflow the queue of the link, which says nothing about the server.
+        longest_stall.take_if(|_| bottleneck == Some(Bottleneck::Link));
         let Some(sent) = ended_early.or(kept.map(|(_, sent)| sent)) else {
             return Ok(());
         };

@@ -197,13 +197,12 @@ impl Evidence<'_> {
             blame: mut shown,
             was_never_stopped,
         } = shown.clone().unwrap_or_default();
-        // A long stall among many short ones may have a cause of its own.
+        // A long stall in a series may have a cause of its own.
         if !shown.as_ref().is_some_and(is_servers_own)
             && series.length_s > stall.length_s
             && stall.length_s >= LONG_S
         {
-            let own = self.of_server(stall, phase).unwrap_or_default().blame;
-            shown = own.filter(is_servers_own).or(shown);
+            shown = self.of_server(stall, phase).unwrap_or_default().blame;
         }
         let shown = shown.unwrap_or_default();
         let outside = &stall.blame;

@@ -36,7 +36,7 @@ pub(crate) fn add_to(record: &mut PhaseRecord, driven: &PhaseResult, nodes: &[Pe
     let mut is_touched = vec![false; driven.measured.intervals.list.len()];
     let mut parts = Vec::new();
     let round_trip_s = record.round_trip_s();
-    let of_phase = SlowLimit::of_phase_beyond(record, round_trip_s);
+    let of_phase = SlowLimit::for_stalls(record);
     for place in waits.places() {
         // A node is judged by its own latency, so that a distant one is slow, but not in one endless stall.
         let (node, limit) = match place {
@@ -46,7 +46,10 @@ pub(crate) fn add_to(record: &mut PhaseRecord, driven: &PhaseResult, nodes: &[Pe
             ),
             Place::Cachebench | Place::Server => (None, None),
         };
-        let limit = limit.map_or(of_phase, |limit| limit.max(of_phase));
+        let limit = match limit {
+            Some(limit) if !record.has_full_link() => limit.max(of_phase),
+            _ => of_phase,
+        };
         let spans = waits.spans(place, limit);
         let mut has_delayed = vec![place != Place::Cachebench; spans.len()];
         for ((from_ns, to_ns, interval), is_touched) in lives(driven).zip(&mut is_touched) {

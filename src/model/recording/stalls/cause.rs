@@ -31,9 +31,12 @@ pub enum Cause {
     Unexplained,
 }
 
+/// Whether a value of a directive is already the advised one, or better.
+type IsAdvised = fn(&str) -> bool;
+
 impl Cause {
-    /// The directive that the advice on this cause would change, and whether a value of it is already the advised one or better.
-    pub fn directive(self) -> Option<(&'static str, fn(&str) -> bool)> {
+    /// The directive that the advice on this cause would change.
+    pub fn directive(self) -> Option<(&'static str, IsAdvised)> {
         Some(match self {
             Self::Expiry => ("lazyfree-lazy-expire", |value| value == "yes"),
             Self::Eviction => ("lazyfree-lazy-eviction", |value| value == "yes"),
@@ -142,6 +145,9 @@ impl Blame {
             }
             Cause::Unexplained if self.has_directive => {
                 "neither the server's counters nor its latency monitor show a cause. Look at its log and its machine"
+            }
+            Cause::Pause if self.is_likely => {
+                "this server does not tell which CLIENT command it got just before. If no tool has paused its clients, it stood still for another reason"
             }
             Cause::Defrag => {
                 "the server moved keys to free fragmented memory. Lower `active-defrag-cycle-max`, or on Valkey `active-defrag-cycle-us`"
