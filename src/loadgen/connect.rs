@@ -188,8 +188,14 @@ async fn greeted(
         .iter()
         .filter(|login| wanted(login))
         .collect();
-    if !logins.is_empty() {
-        let greeted = greet(&mut stream, &logins, access).await;
+    // A proxy may close the connection after a wrong password. If it had not read the next commands, its reply would get lost.
+    let alone = logins.first().is_some_and(|first| first.is_needed);
+    let (first, rest) = logins.split_at(usize::from(alone));
+    for together in [first, rest]
+        .into_iter()
+        .filter(|logins| !logins.is_empty())
+    {
+        let greeted = greet(&mut stream, together, access).await;
         greeted.map_err(|fault| (fault, Stage::Login))?;
     }
     socket_counters::connected(began.elapsed());

@@ -5,7 +5,6 @@
 
 use std::time::Duration;
 
-use super::Run;
 use super::key_memory::data_bytes_per_key;
 use cachebench_loadgen::IN_FLIGHT_BYTES;
 use cachebench_model::OperationExt as _;
@@ -14,12 +13,10 @@ use cachebench_model::plan::metric::{AnyMetric, Topic};
 use cachebench_model::plan::{
     Action, Capacity, Comparison, Effect, Expectation, Load, LostReplies, Phase, Plan, Rate, Side,
 };
-use cachebench_model::recording::network::DISTANT_S;
 use cachebench_model::recording::records::FigureKind;
 use cachebench_model::recording::warning::Warning;
 use cachebench_model::stats::format;
 use cachebench_targets::calibrate_maxmemory::SMALL_MAXMEMORY;
-use cachebench_targets::{RunningTarget, round_trip};
 
 /// The round trip to a server on the same machine.
 const NEAR_S: f64 = 50e-6;
@@ -41,7 +38,7 @@ const SET_UP_ROUND_TRIPS: f64 = 50.0;
 
 /// A server across a network.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Distance<'a> {
+pub(crate) struct Distance<'a> {
     pub(super) plan: &'a Plan,
     pub(super) round_trip: Duration,
 }
@@ -66,20 +63,24 @@ impl Distance<'_> {
     }
 
     /// Like [`Self::depth`], for a phase whose results allow batches.
-    fn batch(self, index: usize, judges_speed: bool, maxmemory_bytes: u64) -> Option<u32> {
+    pub(super) fn batch(
+        self,
+        index: usize,
+        judges_speed: bool,
+        maxmemory_bytes: u64,
+    ) -> Option<u32> {
         let load = self.plan.phases.get(index)?.load()?;
-        let is_allowed =
-            is_preparation(self.plan, index) || !judges_speed && self.is_worth_batching();
-        (is_allowed && keeps_its_effect(self.plan, index))
+        let wait_s = |load: &Load| self.length_s(load, load.pipeline);
+        let waits_s = if !judges_speed {
+            self.plan.loads().map(wait_s).sum()
+        } else if is_preparation(self.plan, index) {
+            wait_s(load)
+        } else {
+            return None;
+        };
+        let is_worth_it = waits_s * repetitions(self.plan) >= WORTH_BATCHING_S;
+        (is_worth_it && keeps_its_effect(self.plan, index))
             .then(|| self.depth(load, maxmemory_bytes))?
-    }
-
-    fn is_worth_batching(self) -> bool {
-        let waits_s = self
-            .plan
-            .loads()
-            .map(|load| self.length_s(load, load.pipeline));
-        waits_s.sum::<f64>() * repetitions(self.plan) >= WORTH_BATCHING_S
     }
 
     /// How long `load` takes at least with this pipeline `depth`.
@@ -102,7 +103,7 @@ impl Distance<'_> {
     }
 
     /// About the `maxmemory` that the run will set; 0 if it sets none.
-    fn expected_limit(self) -> u64 {
+    pub(super) fn expected_limit(self) -> u64 {
         match self.plan.capacity {
             Capacity::AsConfigured => 0,
             Capacity::Bytes(bytes) => bytes,
@@ -111,7 +112,7 @@ impl Distance<'_> {
     }
 
     /// How long the whole run takes at least.
-    fn run_length_s(self, judges_speed: bool) -> f64 {
+    pub(super) fn run_length_s(self, judges_speed: bool) -> f64 {
         let (plan, maxmemory_bytes) = (self.plan, self.expected_limit());
         let phases = plan
             .phases
@@ -139,7 +140,7 @@ impl Distance<'_> {
     }
 
     /// Says so if `expectation` wants a latency below the round trip.
-    fn out_of_reach(self, expectation: &Expectation) -> Option<Warning> {
+    pub(super) fn out_of_reach(self, expectation: &Expectation) -> Option<Warning> {
         // The local cache of an application answers without the network.
         let is_below = self.plan.application.is_none()
             && latency_limit_s(expectation)? < self.round_trip.as_secs_f64();
@@ -253,78 +254,6 @@ fn keeps_its_effect(plan: &Plan, index: usize) -> bool {
             .all(|operation| operation.follow.is_none() && !operation.blocks())
 }
 
-impl<'a> Run<'a> {
-    /// The idle round trip to the current target, once it has been measured.
-    pub(super) fn round_trip(&self) -> Option<Duration> {
-        self.round_trips
-            .get(&self.plan.target_name())
-            .copied()
-            .flatten()
-    }
-
-    /// `None` for a server on this machine.
-    pub(super) fn distance(&self) -> Option<Distance<'a>> {
-        let round_trip = self.round_trip()?;
-        let is_distant = self.plan.target.is_external() && round_trip.as_secs_f64() >= DISTANT_S;
-        is_distant.then_some(Distance {
-            plan: self.plan,
-            round_trip,
-        })
-    }
-
-    /// Measures the round trip once for each target, so that all its repetitions are sent alike. Without a running `server`, only an
-    /// external one can be asked.
-    pub(super) fn measure_round_trip(&mut self, server: Option<&mut RunningTarget>) {
-        let (plan, interrupt) = (self.plan, self.interrupt);
-        if plan.target.has_virtual_clock() || server.is_none() && !plan.target.is_external() {
-            return;
-        }
-        self.round_trips
-            .entry(plan.target_name())
-            .or_insert_with(|| match server {
-                Some(server) => round_trip::measure(server.control()),
-                None => round_trip::to_endpoint(plan, interrupt),
-            });
-    }
-
-    /// Says what the distance to the servers means for this run, before it begins.
-    pub(super) fn look_at_distances(&mut self) {
-        let mut farthest = None;
-        let (mut length_s, mut has_batches) = (0.0, false);
-        let _ = self.with_each_plan(|run| {
-            run.measure_round_trip(None);
-            if let Some(distance) = run.distance() {
-                run.warn(
-                    distance
-                        .plan
-                        .expect
-                        .iter()
-                        .filter_map(|goal| distance.out_of_reach(goal)),
-                );
-                farthest = farthest.max(Some(distance.round_trip));
-                has_batches |= !run.judges_speed
-                    && (0..run.plan.phases.len())
-                        .any(|index| run.batch(index, distance.expected_limit()).is_some());
-                // Each plan lists all variants, but has only its share of them.
-                length_s += distance.run_length_s(run.judges_speed) / run.all_plans().len() as f64;
-            }
-            Ok::<_, ()>(())
-        });
-        if let Some(round_trip) = farthest {
-            self.observer
-                .observer
-                .on_distance(round_trip.as_secs_f64(), length_s, has_batches);
-        }
-    }
-
-    /// The pipeline depth that replaces the one of the phase `index`.
-    pub(super) fn batch(&self, index: usize, maxmemory_bytes: u64) -> Option<u32> {
-        self.distance()
-            .filter(|_| self.may_batch)?
-            .batch(index, self.judges_speed, maxmemory_bytes)
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -364,7 +293,7 @@ mod tests {
         let phases = "phases: [ save, read ]";
         let large = format!("values: 1000b\n{phases}");
         assert_eq!(batches(&large, false, 0), [Some(256), Some(256)]);
-        assert_eq!(batches(&large, false, 8 * MIB), [Some(256), Some(14)]);
+        assert_eq!(batches(&large, false, 8 * MIB), [Some(256), Some(15)]);
         assert_eq!(batches(&large, false, 2 * MIB), [None, None]);
         assert_eq!(
             batches(&format!("values: 1mb\n{phases}"), false, 0),
@@ -378,6 +307,12 @@ mod tests {
         assert_eq!(batches(phases, true, 0), [Some(256), None]);
         let asking = format!("{phases}\nexpect: [ save.latency.p99 < 1s ]");
         assert_eq!(batches(&asking, true, 0), [None, None]);
+    }
+
+    #[test]
+    fn a_short_run_keeps_its_single_requests() {
+        let phases = "values: 10b\nphases: [ save: { keys: 0..40 }, read: { keys: 0..40 } ]";
+        assert_eq!(batches(phases, false, 0), [None, None]);
     }
 
     #[test]

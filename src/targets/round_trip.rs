@@ -27,5 +27,7 @@ pub fn measure(control: &mut Control) -> Option<Duration> {
 /// Like [`measure`], for an external server before the run. The run itself reports a server that cannot be reached.
 pub fn to_endpoint(plan: &Plan, interrupt: &StopFlag) -> Option<Duration> {
     let (_, mut control, _) = reach(plan.target.endpoint()?, &plan.timeouts, interrupt).ok()?;
+    // Like all administrative connections, it sends INFO. So its PINGs can be told from a load of PINGs in MONITOR.
+    control.cpu_info();
     measure(&mut control)
 }

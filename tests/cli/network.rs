@@ -32,7 +32,8 @@ fn the_calibration_and_the_load_are_batched_and_leave_the_wanted_number_of_keys(
         url_at(&server, 5)
     );
     place.must_end(0, &line);
-    let save = &place.json("out/recording.json")["cells"][0]["repetitions"][0]["phases"][0];
+    let recording = place.json("out/recording.json");
+    let save = &recording["cells"][0]["repetitions"][0]["phases"][0];
     assert!(save["network"]["round_trip_s"].as_f64().unwrap() >= 0.005);
     assert!(save["network"]["batch"].as_u64().unwrap() >= 100);
     assert!(in_one_line(&place.text("out/report.html")).contains("were sent in batches"));

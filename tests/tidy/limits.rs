@@ -58,6 +58,7 @@ XZ_DICTIONARY_MAX traces/trace/decompress.rs trace | dictionary of an xz file
 NODES_MAX loadgen/cluster/slot_map.rs cluster | nodes that the load generator knows
 REDIRECTIONS_MAX loadgen/cluster/redirect.rs cluster | redirections of a request
 LISTED_MAX model/recording/stalls.rs phase | listed stalls of the servers
+SPANS_MAX loadgen/stalls.rs phase | stalls of single connections
 SIZE_MAX_BYTES stored/read.rs recording | size of `recording.json`
 SIZE_MAX runner/parts/place.rs `run --part` | parts
 KEYS_MAX simulator/error.rs `simulate` | keys of a workload

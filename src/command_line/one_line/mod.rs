@@ -372,9 +372,7 @@ impl OwnArgs {
                     };
                     print(text)?;
                     if !is_quiet {
-                        stalls_text(&recording, terminal::stderr_columns())
-                            .iter()
-                            .for_each(|stalls| terminal::note(&format!("\n{}", strip_str(stalls))));
+                        note_stalls(&recording);
                         terminal::note(&format!("\n{}", describe_files(folder, files)));
                     }
                     Ok(())
@@ -420,6 +418,13 @@ impl OwnArgs {
 fn warn(text: &str) {
     let width = terminal::stderr_columns().saturating_sub("warning: ".len());
     terminal::warning(&wrap(text, "  ", width));
+}
+
+/// The summary of another tool has no place for the stalls, so they follow it on stderr.
+fn note_stalls(recording: &Recording) {
+    if let Some(stalls) = stalls_text(recording, terminal::stderr_columns()) {
+        terminal::note(&format!("\n{}", strip_str(&stalls)));
+    }
 }
 
 /// Prints what the table of another tool cannot say about `recording`.

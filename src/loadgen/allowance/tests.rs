@@ -4,7 +4,7 @@ use std::task::Waker;
 use std::time::{Duration, Instant};
 
 use super::batch::{Batch, Client};
-use super::bytes::ByteCosts;
+use super::bytes::{ByteCosts, Observed};
 use super::ledger::{Debts, Ledger};
 use super::request::{Places, Request};
 use super::{Free, Shortage, SlabClass, Slabs, Stranding};
@@ -69,7 +69,8 @@ fn the_growth_by_a_script_counts_although_the_server_shows_it_before_the_reply_i
     for scripts in 1..=20 {
         assert_eq!(admit(&mut ledger, &mut debts, &script, 1), 1);
         renew(&mut ledger, after(scripts), Duration::ZERO);
-        ledger.settle(&mut debts, scripts, &[]);
+        let (_, question) = debts.questions.pop_front().unwrap();
+        ledger.settle(&mut debts, scripts, &[Observed { question, bytes: 5 }]);
         renew(&mut ledger, after(scripts), Duration::ZERO);
     }
     // Each counts twice its 100 kB, and 6 MB are free.

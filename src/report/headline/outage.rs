@@ -673,6 +673,7 @@ mod tests {
             }]);
             phases[0].started_s = -30.0;
             phases[0].elapsed_s = 29.0;
+            phases[0].errors.insert("timeout".to_owned(), 1);
             crate::headline::of(&recording)
                 .sentences
                 .join(" ")

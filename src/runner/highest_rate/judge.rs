@@ -88,11 +88,12 @@ impl<'a> Judge<'a> {
         let stalls = deciding.iter().filter(|stall| !stall.is_own()).count() as u64;
         let is_own_fault =
             stalls == 0 && !deciding.is_empty() && answered_rate > CLEARLY_LESS * rate;
-        // These signs hold also if the machine was busy.
-        let has_server_sign = matches!(
-            Bottleneck::of(&record, 1),
-            Bottleneck::CpuQuota | Bottleneck::Link
-        );
+        // A busy machine changes neither these signs, nor a result that is not about time, such as the hit ratio.
+        let has_server_sign =
+            matches!(
+                Bottleneck::of(&record, 1),
+                Bottleneck::CpuQuota | Bottleneck::Link
+            ) || self.latency.is_none() && record.failed() == 0 && !self.holds(&variant);
         let missed =
             (!is_met).then(
                 || match self.cause(record, answered_rate / rate, kept_up, queued) {

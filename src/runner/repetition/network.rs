@@ -1,16 +1,89 @@
-//! Watches the way to the server during a phase, and adds what it has seen to the record of the phase.
+//! Measures the way to the server before a run and during its phases, and adds that to their records.
+
+use std::time::Duration;
 
 use super::RepetitionState;
-use crate::distance::is_preparation;
+use crate::distance::{Distance, is_preparation};
 use crate::to_recording::{self, Seen};
 use crate::{Run, stalls};
 use cachebench_loadgen::PhaseResult;
 use cachebench_loadgen::handshakes::LinkWatch;
 use cachebench_model::plan::Load;
-use cachebench_model::recording::network::Network;
+use cachebench_model::recording::network::{DISTANT_S, Network};
 use cachebench_model::recording::records::PhaseRecord;
+use cachebench_targets::{RunningTarget, round_trip};
 
-impl Run<'_> {
+impl<'a> Run<'a> {
+    /// The idle round trip to the current target, once it has been measured.
+    pub(crate) fn round_trip(&self) -> Option<Duration> {
+        self.round_trips
+            .get(&self.plan.target_name())
+            .copied()
+            .flatten()
+    }
+
+    /// `None` for a server on this machine.
+    pub(crate) fn distance(&self) -> Option<Distance<'a>> {
+        let round_trip = self.round_trip()?;
+        let is_distant = self.plan.target.is_external() && round_trip.as_secs_f64() >= DISTANT_S;
+        is_distant.then_some(Distance {
+            plan: self.plan,
+            round_trip,
+        })
+    }
+
+    /// Measures the round trip once for each target, so that all its repetitions are sent alike. Without a running `server`, only an
+    /// external one can be asked.
+    pub(crate) fn measure_round_trip(&mut self, server: Option<&mut RunningTarget>) {
+        let (plan, interrupt) = (self.plan, self.interrupt);
+        if plan.target.has_virtual_clock() || server.is_none() && !plan.target.is_external() {
+            return;
+        }
+        self.round_trips
+            .entry(plan.target_name())
+            .or_insert_with(|| match server {
+                Some(server) => round_trip::measure(server.control()),
+                None => round_trip::to_endpoint(plan, interrupt),
+            });
+    }
+
+    /// Says what the distance to the servers means for this run, before it begins.
+    pub(crate) fn look_at_distances(&mut self) {
+        let mut farthest = None;
+        let (mut length_s, mut has_batches) = (0.0, false);
+        let _ = self.with_each_plan(|run| {
+            run.measure_round_trip(None);
+            if let Some(distance) = run.distance() {
+                run.warn(
+                    distance
+                        .plan
+                        .expect
+                        .iter()
+                        .filter_map(|goal| distance.out_of_reach(goal)),
+                );
+                farthest = farthest.max(Some(distance.round_trip));
+                has_batches |= !run.judges_speed
+                    && (0..run.plan.phases.len())
+                        .any(|index| run.batch(index, distance.expected_limit()).is_some());
+                // Each plan lists all variants, but has only its share of them.
+                length_s += distance.run_length_s(run.judges_speed) / run.all_plans().len() as f64;
+            }
+            Ok::<_, ()>(())
+        });
+        if let Some(round_trip) = farthest {
+            self.observer
+                .observer
+                .on_distance(round_trip.as_secs_f64(), length_s, has_batches);
+        }
+    }
+
+    /// The pipeline depth that replaces the one of the phase `index`.
+    pub(crate) fn batch(&self, index: usize, maxmemory_bytes: u64) -> Option<u32> {
+        self.distance()
+            .filter(|_| self.may_batch)?
+            .batch(index, self.judges_speed, maxmemory_bytes)
+    }
+
     /// A server needs memory for each connection, so there are no handshakes where only the keys count.
     pub(super) fn link_watch(&self, state: &RepetitionState, index: usize) -> Option<LinkWatch> {
         let is_wanted = self.judges_speed
@@ -38,7 +111,8 @@ impl Run<'_> {
             queue_s: handshakes.and_then(|handshakes| handshakes.queue_s(&record)),
         });
         let is_log = load.recorded.as_ref().is_some_and(|trace| trace.is_log());
-        record.batched = self.takes_turns() && is_log || batch.is_some() && !self.judges_speed;
+        record.batched =
+            self.takes_turns() && is_log || batch.is_some() && !is_preparation(self.plan, index);
         stalls::add_to(&mut record, driven, &state.nodes());
         record
     }

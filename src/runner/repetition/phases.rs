@@ -366,12 +366,7 @@ impl Run<'_> {
         let replays = self.replays(&jobs)?;
         (replays.iter().flatten()).for_each(|replay| state.prepare(replay, self.takes_turns()));
         let mut untimed = read_traces(&mut jobs, &replays, self.plan.nominal_rate);
-        let data = OwnData::of(self.plan).map_err(LoadError::Trace)?;
-        let batch = self.batch(index, state.evicting_limit());
-        for job in &mut jobs {
-            job.data.clone_from(&data);
-            job.batch = batch;
-        }
+        self.complete(&mut jobs, self.batch(index, state.evicting_limit()))?;
         let mut link = self.link_watch(state, index);
         let is_first = self.is_first();
         let publishes = phases.iter().any(Phase::publishes);
@@ -422,6 +417,15 @@ impl Run<'_> {
         self.note_left_out(state, &replays);
         self.warn(untimed);
         driven
+    }
+
+    fn complete(&self, jobs: &mut [Job<'_>], batch: Option<u32>) -> Result<(), LoadError> {
+        let data = OwnData::of(self.plan).map_err(LoadError::Trace)?;
+        for job in jobs {
+            job.data.clone_from(&data);
+            job.batch = batch;
+        }
+        Ok(())
     }
 
     fn replays(&self, jobs: &[Job<'_>]) -> Result<Vec<Option<TraceReplay>>, LoadError> {

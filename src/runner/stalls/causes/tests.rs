@@ -264,6 +264,9 @@ fn a_retransmission_explains_a_wait_only_while_the_server_answers_the_polls() {
         answers_polls,
         ..Case::default()
     };
-    retransmitting(true).must_be(Some((Cause::PacketLoss, None)));
+    assert_eq!(
+        retransmitting(true).found(),
+        Some((Cause::PacketLoss, None))
+    );
     retransmitting(false).must_be(Some((Cause::Silence, None)));
 }
