@@ -3,7 +3,6 @@
 use super::cells::{count, mean, range_note, with_latency, with_range};
 use super::document::{Cell, Column, RowStyle, Section, TableOf, either};
 use super::figures::{KindFigures, LoadFigures, SpaceFigures, VariantFigures};
-use cachebench_model::recording::records::PhaseRecord;
 use cachebench_model::recording::records::Recording;
 use cachebench_model::stats::format;
 
@@ -26,15 +25,14 @@ pub(super) fn batch_note(recording: &Recording) -> Option<&'static str> {
     if recording.is_batched() {
         return Some(BATCHED);
     }
-    let has_batch =
-        |phase: &PhaseRecord| phase.network.is_some_and(|network| network.batch.is_some());
-    recording.any_phase(has_batch).then_some(BATCHED_FILL)
+    recording
+        .any_phase(|phase| phase.batch().is_some())
+        .then_some(BATCHED_WARM_UP)
 }
 
 pub(super) const BATCHED: &str = "The requests were sent in batches, so latency and throughput are not those of single commands. To \
                                   measure those, name a latency in `answer` or `expect`.";
-const BATCHED_FILL: &str =
-    "To save round trips, the phases that only fill the cache or warm it up were sent in batches.";
+const BATCHED_WARM_UP: &str = "To save round trips, the warm-up was sent in batches.";
 
 /// The terminal compares several variants by all of their phases together. Pages compare them in the `measured` phases, and fold
 /// the rest. If the variants have different loads, the terminal also leaves out the phases that prepare them.

@@ -206,19 +206,13 @@ fn sizes(plan: &Plan, load: &Load) -> Option<(u64, u64)> {
         .then_some((request_bytes, FRAME_BYTES + largest * value_bytes))
 }
 
-/// Whether the phase `index` only fills the cache or warms it up for a later one, and nothing asks for its speed.
+/// Whether the phase `index` is a warm-up, and nothing asks for its speed.
 pub(super) fn is_preparation(plan: &Plan, index: usize) -> bool {
-    let Some((phase, later)) = plan.phases.get(index..).and_then(<[Phase]>::split_first) else {
-        return false;
-    };
-    let is_fill = phase.load().is_some_and(Load::saves_each_key)
-        && !phase.is_flood()
-        && later.iter().any(|phase| phase.load().is_some());
     let asks_for_speed = |metric: AnyMetric| {
         matches!(metric, AnyMetric::Phase(named, ..) if named == index)
             && metric.definition().kind == FigureKind::Speed
     };
-    (phase.is_warm_up || is_fill)
+    plan.phases.get(index).is_some_and(|phase| phase.is_warm_up)
         && plan.stop_if.is_empty()
         && !plan.named_metrics().any(asks_for_speed)
 }
@@ -302,8 +296,12 @@ mod tests {
     }
 
     #[test]
-    fn only_a_fill_is_batched_if_speed_counts() {
-        let phases = "values: 10b\nphases: [ save, read ]";
+    fn only_a_warm_up_is_batched_if_speed_counts() {
+        assert_eq!(
+            batches("values: 10b\nphases: [ save, read ]", true, 0),
+            [None, None]
+        );
+        let phases = "values: 10b\nphases: [ save: { warm_up: true }, read ]";
         assert_eq!(batches(phases, true, 0), [Some(256), None]);
         let asking = format!("{phases}\nexpect: [ save.latency.p99 < 1s ]");
         assert_eq!(batches(&asking, true, 0), [None, None]);
@@ -325,7 +323,7 @@ mod tests {
 
     #[test]
     fn the_length_of_a_run_counts_its_round_trips() {
-        let text = "values: 10b\nsettle: 1s\nrepeat: 2\nphases: [ save, read: { count: 5000, clients: 2 } ]";
+        let text = "values: 10b\nsettle: 1s\nrepeat: 2\nphases: [ save: { warm_up: true }, read: { count: 5000, clients: 2 } ]";
         let plan = parse(&format!("{KEYS}{text}")).unwrap();
         // Setting up takes 50 round trips, the fill 40, and the reads 2,500.
         let length_s = at(&plan, 20).run_length_s(true);

@@ -43,6 +43,11 @@ impl PhaseRecord {
         self.network.map_or(0.0, |network| network.round_trip_s)
     }
 
+    /// See [`Network::batch`].
+    pub fn batch(&self) -> Option<u32> {
+        self.network?.batch
+    }
+
     pub fn has_full_link(&self) -> bool {
         self.network
             .is_some_and(|network| network.queue_s.is_some())

@@ -242,10 +242,7 @@ fn without_work<'a>(window: &Window<'a>, clues: &Clues<'_>) -> Option<Finding<'a
     }
     // With a single connection, only the polls show that the server has served others.
     let stall = window.stall;
-    if stall.has_retransmission
-        && stall.length_s >= RETRANSMISSION_S
-        && window.has_quick_poll_within()
-    {
+    if stall.has_retransmission && stall.length_s >= RETRANSMISSION_S && !window.has_slow_poll() {
         return Some((Cause::PacketLoss, None));
     }
     // Without a timer for the AOF, a wait for its disk looks the same.

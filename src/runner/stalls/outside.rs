@@ -32,13 +32,8 @@ pub(super) fn blame_loss(stall: &mut Stall, span: &Span, packets: &LostPackets) 
         stall.has_retransmission && stall.length_s >= RETRANSMISSION_S
             || packets.during(&nearby).lost >= LOSSY
     } else {
-        // The timeout doubles with each loss of the same packet.
-        let losses_each = (stall.length_s / (2.0 * RETRANSMISSION_S))
-            .log2()
-            .max(0.0)
-            .ceil()
-            + 1.0;
-        meanwhile.lost as f64 >= span.waits as f64 * losses_each
+        // A longer wait needs several losses of the same packet, which the counts of a lossy network cannot tell from a freeze.
+        meanwhile.lost >= span.waits as i64 && stall.length_s < 2.0 * RETRANSMISSION_S
     };
     if is_lost && !stall.is_own() {
         stall.blame = Cause::PacketLoss.into();
@@ -50,7 +45,7 @@ pub(super) fn blame(stalls: &mut [Stall], phase: &PhaseRecord) {
     let mut by_node = BTreeMap::<Option<String>, Vec<&mut Stall>>::new();
     for stall in stalls.iter_mut().filter(|stall| !stall.is_own()) {
         // A link drops packets when its queue is full.
-        if phase.has_full_link() && stall.blame.cause == Cause::PacketLoss {
+        if phase.has_full_link() && (stall.is_separate || stall.blame.cause == Cause::PacketLoss) {
             stall.blame = Cause::FullLink.into();
         } else if stall.blame.cause == Cause::Unexplained && !stall.is_separate {
             by_node.entry(stall.node.clone()).or_default().push(stall);
@@ -139,23 +134,23 @@ mod tests {
     }
 
     #[test]
-    fn a_few_losses_do_not_explain_a_long_wait_of_a_single_connection() {
-        let cause = |lost| {
-            let span = Span {
-                from_ns: 1000 * MS,
-                to_ns: 2000 * MS,
-                longest_wait_ns: 1000 * MS,
-                waits: 1,
-            };
-            let mut stall = stall(1.0..2.0);
-            let packets = Packets {
-                retransmitted: lost,
-                lost,
-            };
-            blame_loss(&mut stall, &span, &LostPackets(vec![(2050 * MS, packets)]));
-            stall.blame.cause
+    fn losses_do_not_explain_a_long_wait_of_a_single_connection() {
+        let span = Span {
+            from_ns: 1000 * MS,
+            to_ns: 2000 * MS,
+            longest_wait_ns: 1000 * MS,
+            waits: 1,
         };
-        assert_eq!([2, 3].map(cause), [Cause::Unexplained, Cause::PacketLoss]);
+        let mut stall = stall(1.0..2.0);
+        let packets = Packets {
+            retransmitted: 5,
+            lost: 5,
+        };
+        blame_loss(&mut stall, &span, &LostPackets(vec![(2050 * MS, packets)]));
+        assert_eq!(
+            (stall.blame.cause, stall.has_retransmission),
+            (Cause::Unexplained, true)
+        );
     }
 
     /// The number of stalls of 60 ms with these ends that are blamed on a quota, and how many of them as likely.

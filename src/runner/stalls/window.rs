@@ -163,13 +163,6 @@ impl<'a> Window<'a> {
         steps.any(|step| step.after.round_trip_s() >= self.quickest_s + SLOW_MIN_S)
     }
 
-    /// Whether the server has answered a poll at once while the requests were waiting, and has kept none waiting.
-    pub(super) fn has_quick_poll_within(&self) -> bool {
-        let within_s = self.stall.at_s + SLOW_MIN_S..self.stall.ended_s - SLOW_MIN_S;
-        let mut steps = self.steps.iter();
-        !self.has_slow_poll() && steps.any(|step| within_s.contains(&step.after.sent_s))
-    }
-
     /// Whether the server has used so much CPU time that it cannot have stood still for even half of the stall.
     pub(super) fn was_never_stopped(&self) -> bool {
         self.length_s() - self.growth(&Counter::CpuTime) < self.stall.length_s / 2.0
