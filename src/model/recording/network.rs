@@ -3,8 +3,6 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::records::PhaseRecord;
-
 /// A server with a longer idle round trip is across a network. One on the same machine answers several times as fast.
 pub const DISTANT_S: f64 = 0.0004;
 
@@ -34,31 +32,5 @@ impl Network {
                 .chain(other.queue_s)
                 .reduce(f64::max),
         }
-    }
-}
-
-impl PhaseRecord {
-    /// The idle round trip; 0 if it was not measured.
-    pub fn round_trip_s(&self) -> f64 {
-        self.network.map_or(0.0, |network| network.round_trip_s)
-    }
-
-    /// See [`Network::batch`].
-    pub fn batch(&self) -> Option<u32> {
-        self.network?.batch
-    }
-
-    pub fn has_full_link(&self) -> bool {
-        self.network
-            .is_some_and(|network| network.queue_s.is_some())
-    }
-
-    /// The bytes per second that were sent and received.
-    pub fn bytes_per_s(&self) -> Option<(f64, f64)> {
-        let bytes = self.bytes.filter(|_| self.elapsed_s > 0.0)?;
-        Some((
-            bytes.sent as f64 / self.elapsed_s,
-            bytes.received as f64 / self.elapsed_s,
-        ))
     }
 }

@@ -648,6 +648,30 @@ pub(super) fn is_zero(count: &u64) -> bool {
 }
 
 impl PhaseRecord {
+    /// The idle round trip; 0 if it was not measured.
+    pub fn round_trip_s(&self) -> f64 {
+        self.network.map_or(0.0, |network| network.round_trip_s)
+    }
+
+    /// See [`super::network::Network::batch`].
+    pub fn batch(&self) -> Option<u32> {
+        self.network?.batch
+    }
+
+    pub fn has_full_link(&self) -> bool {
+        self.network
+            .is_some_and(|network| network.queue_s.is_some())
+    }
+
+    /// The bytes per second that were sent and received.
+    pub fn bytes_per_s(&self) -> Option<(f64, f64)> {
+        let bytes = self.bytes.filter(|_| self.elapsed_s > 0.0)?;
+        Some((
+            bytes.sent as f64 / self.elapsed_s,
+            bytes.received as f64 / self.elapsed_s,
+        ))
+    }
+
     /// Returns the number of failed requests, with or without an error reply.
     #[must_use]
     pub fn failed(&self) -> u64 {
