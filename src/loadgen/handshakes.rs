@@ -37,7 +37,7 @@ struct Handshake {
 #[derive(Debug, Clone, Default)]
 pub struct Handshakes {
     round_trip_s: f64,
-    /// The time in which the requests were too quick for a handshake.
+    /// The time without handshakes, because the latency was close to the idle round trip.
     calm_s: f64,
     timed: Vec<Handshake>,
 }

@@ -21,7 +21,7 @@ thread_local! {
 /// What the kernel has counted in some time.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Packets {
-    /// Also those whose reply was lost, or whose acknowledgement was only late.
+    /// Includes spurious retransmissions, where only the reply or the ACK was lost or late.
     pub retransmitted: i64,
     /// In either direction. It is negative if a retransmission from before has turned out to be needless.
     pub lost: i64,

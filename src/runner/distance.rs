@@ -1,7 +1,7 @@
 //! Saves round trips to a server across a network, and says how long they will take.
 //!
 //! Where speed does not count, a client keeps so many requests in flight that it is about as fast as beside the server. The requests
-//! and their order stay the same, and so does their pace on the server's LRU clock. So the same keys survive.
+//! and their order stay the same, and they arrive at about the rate that they would on loopback, so LRU and LFU evict about the same keys.
 
 use std::time::Duration;
 
@@ -113,7 +113,8 @@ impl Distance<'_> {
 
     /// How long the whole run takes at least.
     pub(super) fn run_length_s(self, judges_speed: bool) -> f64 {
-        let (plan, maxmemory_bytes) = (self.plan, self.expected_limit());
+        let plan = self.plan;
+        let maxmemory_bytes = self.expected_limit();
         let phases = plan
             .phases
             .iter()

@@ -13,7 +13,7 @@ pub struct Spike {
     pub length_s: f64,
 }
 
-/// Returns nothing if the server refuses LATENCY. LATENCY LATEST has only the last spike of each event, so their histories follow.
+/// Returns nothing if the server refuses LATENCY. LATENCY LATEST names the events, and LATENCY HISTORY gives all spikes of each.
 pub fn read(control: &mut Control) -> Vec<Spike> {
     let Ok(Value::List(latest)) = control.ask(&["LATENCY", "LATEST"]) else {
         return Vec::new();

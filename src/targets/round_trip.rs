@@ -15,7 +15,8 @@ const ENOUGH: Duration = Duration::from_millis(60);
 
 /// Returns `None` if the server does not answer PING.
 pub fn measure(control: &mut Control) -> Option<Duration> {
-    let (began, mut times) = (Instant::now(), Vec::new());
+    let began = Instant::now();
+    let mut times = Vec::new();
     while times.len() < PINGS_MIN || times.len() < PINGS_MAX && began.elapsed() < ENOUGH {
         let sent = Instant::now();
         control.ask::<()>(&["PING"]).ok()?;

@@ -28,7 +28,7 @@ pub enum Bottleneck {
     Cachebench,
     /// cachebench has waited for a core.
     Machine,
-    /// Also a name of a later version.
+    /// No sign applies, or the file has a name that this version does not know.
     #[serde(other)]
     Unknown,
 }
@@ -67,7 +67,10 @@ impl Bottleneck {
     /// `None` unless stalls have taken a considerable part of the connections' time.
     fn of_stalls(phase: &PhaseRecord, connections: u32) -> Option<Self> {
         let stalls = phase.stalls.as_ref()?;
-        let (mut listed_s, mut lost_s, mut by_loss_s, mut by_quota_s) = (0.0, 0.0, 0.0, 0.0);
+        let mut listed_s = 0.0;
+        let mut lost_s = 0.0;
+        let mut by_loss_s = 0.0;
+        let mut by_quota_s = 0.0;
         for stall in stalls.of_servers() {
             let share = if stall.is_separate {
                 1.0 / f64::from(connections.max(1))

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// A server with a longer idle round trip is across a network. One on the same machine answers several times as fast.
+/// From this idle round-trip time on, a server counts as remote. On loopback, it is usually below 0.1 ms.
 pub const DISTANT_S: f64 = 0.0004;
 
 /// What a phase has seen of the network.

@@ -663,9 +663,12 @@ impl PhaseRecord {
             .is_some_and(|network| network.queue_s.is_some())
     }
 
-    /// The bytes per second that were sent and received.
+    /// Returns (sent, received).
     pub fn bytes_per_s(&self) -> Option<(f64, f64)> {
-        let bytes = self.bytes.filter(|_| self.elapsed_s > 0.0)?;
+        if self.elapsed_s <= 0.0 {
+            return None;
+        }
+        let bytes = self.bytes?;
         Some((
             bytes.sent as f64 / self.elapsed_s,
             bytes.received as f64 / self.elapsed_s,

@@ -35,7 +35,8 @@ impl<'a> Run<'a> {
     /// Measures the round trip once for each target, so that all its repetitions are sent alike. Without a running `server`, only an
     /// external one can be asked.
     pub(crate) fn measure_round_trip(&mut self, server: Option<&mut RunningTarget>) {
-        let (plan, interrupt) = (self.plan, self.interrupt);
+        let plan = self.plan;
+        let interrupt = self.interrupt;
         if plan.target.has_virtual_clock() || server.is_none() && !plan.target.is_external() {
             return;
         }
@@ -50,7 +51,8 @@ impl<'a> Run<'a> {
     /// Says what the distance to the servers means for this run, before it begins.
     pub(crate) fn look_at_distances(&mut self) {
         let mut farthest = None;
-        let (mut length_s, mut has_batches) = (0.0, false);
+        let mut length_s = 0.0;
+        let mut has_batches = false;
         let _ = self.with_each_plan(|run| {
             run.measure_round_trip(None);
             if let Some(distance) = run.distance() {
@@ -79,8 +81,10 @@ impl<'a> Run<'a> {
 
     /// The pipeline depth that replaces the one of the phase `index`.
     pub(crate) fn batch(&self, index: usize, maxmemory_bytes: u64) -> Option<u32> {
-        self.distance()
-            .filter(|_| self.may_batch)?
+        if !self.may_batch {
+            return None;
+        }
+        self.distance()?
             .batch(index, self.judges_speed, maxmemory_bytes)
     }
 

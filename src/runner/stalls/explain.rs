@@ -21,7 +21,8 @@ use cachebench_workload::permission::prefix_of;
 /// Another trial of a search has had its rate for about this long around a stall.
 const TRIAL_S: f64 = 0.5;
 
-/// A polled server. It is asked for more only if a stall needs that, and only now: the first use of a command takes memory of the server.
+/// A server whose INFO was polled. SLOWLOG, LATENCY and CONFIG GET are sent only if a stall needs them, and only after the run, because
+/// Redis allocates memory at the first use of a command.
 struct Server<'a> {
     polled: &'a Polled,
     access: Access,

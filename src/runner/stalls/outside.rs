@@ -9,7 +9,7 @@ use cachebench_loadgen::stalls::Span;
 use cachebench_model::recording::records::PhaseRecord;
 use cachebench_model::recording::stalls::{Blame, Cause, Stall};
 
-/// Linux sends a packet again after at least 200 ms if no later one shows that it is lost.
+/// Just below the minimum retransmission timeout (RTO) of Linux, which is 200 ms.
 pub(super) const RETRANSMISSION_S: f64 = 0.19;
 /// The counters of TCP are read ten times a second, and a needless retransmission shows a round trip later.
 const LOOK_NS: u64 = 150_000_000;
@@ -18,7 +18,7 @@ const LOSSY: i64 = 3;
 const NEARBY_NS: u64 = 1_000_000_000;
 /// The period of a CPU quota, unless it was changed.
 const PERIOD_S: f64 = 0.1;
-/// Ends at random times reach this score of Rayleigh's test once in about e^7, or 1,000, phases.
+/// The score of Rayleigh's test from which stalls count as periodic. Stalls at random times reach it in about one phase of 1,000.
 const RHYTHM_MIN: f64 = 7.0;
 /// How far from the end of a period a stall may end. The replies of one node take a moment.
 const OFF_BEAT_S: f64 = 0.015;
