@@ -73,7 +73,7 @@ impl Distance<'_> {
         let wait_s = |load: &Load| self.length_s(load, load.pipeline);
         let waits_s = if !judges_speed {
             self.plan.loads().map(wait_s).sum()
-        } else if is_preparation(self.plan, index) {
+        } else if is_unjudged_warm_up(self.plan, index) {
             wait_s(load)
         } else {
             return None;
@@ -208,7 +208,7 @@ fn sizes(plan: &Plan, load: &Load) -> Option<(u64, u64)> {
 }
 
 /// Whether the phase `index` is a warm-up, and nothing asks for its speed.
-pub(super) fn is_preparation(plan: &Plan, index: usize) -> bool {
+pub(super) fn is_unjudged_warm_up(plan: &Plan, index: usize) -> bool {
     let asks_for_speed = |metric: AnyMetric| {
         matches!(metric, AnyMetric::Phase(named, ..) if named == index)
             && metric.definition().kind == FigureKind::Speed

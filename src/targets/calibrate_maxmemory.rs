@@ -10,7 +10,7 @@ use crate::RunningTargetExt as _;
 mod own_phases;
 mod pages;
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
@@ -55,6 +55,8 @@ const LEAST: u64 = 20_000;
 /// Across a network, fewer writes take as long as those.
 const LEAST_TIME: Duration = Duration::from_secs(1);
 
+/// Redis 7 frees the buffer of a connection that has been idle for two seconds.
+const KEEP_ALIVE: Duration = Duration::from_secs(1);
 /// Two runs of a server's cron at the default `hz`, and time to connect.
 const BUFFER_SHRINK_TIME: Duration = Duration::from_millis(250);
 /// With a larger `maxmemory`, the buffer of a connection takes the room of less than 1% of the keys.
@@ -125,6 +127,7 @@ pub fn calibrate(
     let trial = Trial {
         batching,
         maxmemory_bytes: Cell::new(0),
+        poller: RefCell::new(None),
         plan,
         variant,
         keys: &plan.keys,
@@ -271,6 +274,8 @@ struct Trial<'a> {
     batching: Option<Batching<'a>>,
     /// The limit of the server that was started last.
     maxmemory_bytes: Cell<u64>,
+    /// The connection that would poll keys in the run.
+    poller: RefCell<Option<Poller>>,
     interrupt: &'a StopFlag,
 }
 
@@ -279,7 +284,7 @@ impl Trial<'_> {
     fn guess(&self, wanted: u64) -> Result<(u64, f64), TargetError> {
         let mut server = self.start(0)?;
         let before = counted_memory(&server.idle_memory_info()?);
-        self.write(&server, wanted, false)?;
+        self.write(&mut server, wanted, false)?;
         let info = server.idle_memory_info()?;
         let after = counted_memory(&info);
         let key_bytes = after.saturating_sub(before) as f64 / info.keys().max(1) as f64;
@@ -293,11 +298,15 @@ impl Trial<'_> {
         // The run will have a connection for sampling INFO, which needs memory, so the trial has one too.
         let watch = server.watch(Instant::now(), Duration::ZERO)?;
         let has_polls = self.plan.may_poll_keys() && !server.reports_keys();
-        let poller = has_polls.then(|| Poller::open(server.access(), &self.plan.keys));
+        if has_polls {
+            // A server that rejects polls gets none in the run either.
+            self.poller
+                .replace(Poller::open(server.access(), &self.plan.keys).ok());
+        }
         let requests = self.least_writes().max(2 * wanted);
         let evicted_before = server.control().info()?.count("evicted_keys");
-        let written = self.write(&server, requests, true);
-        drop((watch.stop(), poller));
+        let written = self.write(&mut server, requests, true);
+        drop((watch.stop(), self.poller.take()));
         let is_refused = written?;
         let info = server.idle_memory_info()?;
         let is_full = is_refused || info.count("evicted_keys") > evicted_before;
@@ -342,16 +351,17 @@ impl Trial<'_> {
         directives.push(limit);
         let target = self.plan.target_of(self.variant);
         let seed = self.plan.seed;
-        let server = RunningTarget::launch(self.plan, &target, &directives, seed, self.interrupt)?;
+        let mut server =
+            RunningTarget::launch(self.plan, &target, &directives, seed, self.interrupt)?;
         if self.counts_overhead() {
-            self.send_each_command(&server)?;
+            self.send_each_command(&mut server)?;
         }
         Ok(server)
     }
 
     /// Sends each command of the plan once that neither writes nor waits. Redis and Valkey allocate a latency histogram at the
     /// first use of a command, which takes the room of hundreds of small keys.
-    fn send_each_command(&self, server: &RunningTarget) -> Result<(), TargetError> {
+    fn send_each_command(&self, server: &mut RunningTarget) -> Result<(), TargetError> {
         let mut sent = BTreeSet::new();
         for operation in self.plan.operations() {
             let is_harmless = operation.only_reads() || operation.effect == Effect::Delete;
@@ -371,7 +381,12 @@ impl Trial<'_> {
 
     /// Writes the first `count` keys of the key space. If there is a trace, replays its start instead: the requests for
     /// the wanted number of keys, or for all counted keys if `all` is set. Returns whether writes were rejected.
-    fn write(&self, server: &RunningTarget, count: u64, all: bool) -> Result<bool, TargetError> {
+    fn write(
+        &self,
+        server: &mut RunningTarget,
+        count: u64,
+        all: bool,
+    ) -> Result<bool, TargetError> {
         let load = match self.trace {
             Some(trace) => self.replay(trace, all),
             None => self.load(count),
@@ -387,7 +402,7 @@ impl Trial<'_> {
     /// Sends the requests of `traffic`. Returns whether the server rejected any for lack of memory.
     fn send(
         &self,
-        server: &RunningTarget,
+        server: &mut RunningTarget,
         traffic: PhaseTraffic<'_>,
         virtual_time: Option<VirtualTime>,
     ) -> Result<bool, TargetError> {
@@ -408,8 +423,9 @@ impl Trial<'_> {
                 Default::default(),
             ),
         };
+        let access = server.access().clone();
         let mut job = Job {
-            access: server.access(),
+            access: &access,
             batch: self.batch(traffic.load),
             round_trip: Duration::ZERO,
             traffic,
@@ -430,11 +446,29 @@ impl Trial<'_> {
             None => None,
         };
         job.replay = replaying.as_ref();
-        let driven = drive(&job, KeyHistory::default(), self.interrupt, &mut |_| ())?;
+        let mut used = Instant::now();
+        let driven = drive(&job, KeyHistory::default(), self.interrupt, &mut |_| {
+            if used.elapsed() >= KEEP_ALIVE {
+                self.keep_buffers(server);
+                used = Instant::now();
+            }
+        })?;
         match driven.fault {
             Some(fault) => Err(fault.into()),
             None if driven.interrupted => Err(LoadError::Cancelled.into()),
             None => Ok(driven.measured.errors().contains_key("OOM")),
+        }
+    }
+
+    /// Uses the connections that the run keeps busy. Otherwise a long trial would have their buffers' room for keys.
+    fn keep_buffers(&self, server: &mut RunningTarget) {
+        if self.plan.target_of(self.variant).is_embedded() {
+            return;
+        }
+        // The load reports a server that does not answer.
+        let _ = server.control().ask::<()>(&["PING"]);
+        if let Some(poller) = self.poller.borrow_mut().as_mut() {
+            poller.keep_buffers();
         }
     }
 

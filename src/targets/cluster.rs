@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use super::admin_connection::{Control, Info};
+use super::admin_connection::{Control, Info, at_once};
 use super::cluster_faults::Layout;
 use super::error::TargetError;
 use cachebench_loadgen::cluster::Map;
@@ -135,31 +135,28 @@ fn check_cluster_state(
     shards: &[Shard],
     patience: Duration,
 ) -> Result<(), TargetError> {
-    let mut seen: Vec<&Peer> = Vec::new();
-    for Shard { master, .. } in shards {
-        if seen.contains(&master) {
-            continue;
-        }
-        seen.push(master);
-        let node = Access {
-            peer: master.clone(),
-            ..access.alone()
-        };
-        let mut control = open_announced(&node)?;
-        let told = match control.ask::<String>(&["CLUSTER", "INFO"]) {
+    let masters = layout(shards).into_iter().map(|(peer, _)| Access {
+        peer,
+        ..access.alone()
+    });
+    let check = |master: &Access| {
+        let told = match open_announced(master)?.ask::<String>(&["CLUSTER", "INFO"]) {
             // The server may not know CLUSTER INFO, or may not allow it for this user.
-            Err(TargetError::Command { .. }) => continue,
+            Err(TargetError::Command { .. }) => return Ok(()),
             answer => Info::parse(&answer?),
         };
         if told.text("cluster_state") == "fail" {
             return Err(TargetError::NotServing {
-                node: master.to_string(),
+                node: master.peer.to_string(),
                 slots: told.count("cluster_slots_ok"),
                 within: patience,
             });
         }
-    }
-    Ok(())
+        Ok(())
+    };
+    at_once(&masters.collect::<Vec<_>>(), check)
+        .into_iter()
+        .collect()
 }
 
 /// Connects to a node at the address that the cluster announces.

@@ -90,7 +90,7 @@ impl Poller {
     }
 
     /// Redis 7 frees the buffer of an idle connection, which would make room for more keys than in the calibration.
-    fn keep_buffers(&mut self) {
+    pub(super) fn keep_buffers(&mut self) {
         for node in &mut self.nodes {
             // The next poll reports a server that does not answer.
             let _ = node.ask::<()>(&["PING"]);

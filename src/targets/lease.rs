@@ -459,6 +459,10 @@ fn is_full(error: &TargetError) -> bool {
     error.code() == Some("OOM")
 }
 
+fn has_never_evicted(info: &Info) -> bool {
+    info.has_field("evicted_keys") && info.count("evicted_keys") == 0
+}
+
 struct Lease {
     access: Access,
     at: Peer,
@@ -564,11 +568,11 @@ impl Lease {
         Ok(Seen::Still)
     }
 
-    /// Waits for more than a second after this run has written a new lease. The server may have evicted the lease of an
+    /// Waits for more than a second after this run has written a new lease, if the server may have evicted the lease of an
     /// active run, which would write it again within that time.
     fn confirm(&mut self, interrupt: &StopFlag) -> Result<Taken, TargetError> {
         let info = self.control.info()?;
-        if info.has_field("maxmemory") && !info.evicts() {
+        if info.has_field("maxmemory") && !info.evicts() || has_never_evicted(&info) {
             return Ok(Taken::Free);
         }
         if interrupt.wait(RENEWAL_INTERVAL + 2 * LOOK) {
@@ -667,9 +671,11 @@ impl Lease {
     /// Whether a missing lease must have been deleted by a flush, because neither an eviction nor a failover can have
     /// removed it.
     fn must_have_been_flushed(&mut self) -> bool {
-        let never_evicted =
-            |info: Info| info.has_field("evicted_keys") && info.count("evicted_keys") == 0;
-        self.access.cluster.is_none() && self.control.info().is_ok_and(never_evicted)
+        self.access.cluster.is_none()
+            && self
+                .control
+                .info()
+                .is_ok_and(|info| has_never_evicted(&info))
     }
 
     /// If the cluster node with the lease is down, connects to another node, which then redirects to the new owner of

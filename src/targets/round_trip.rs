@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use super::admin_connection::Control;
 use super::external::reach;
 use cachebench_loadgen::StopFlag;
-use cachebench_model::plan::Plan;
+use cachebench_model::plan::{Endpoint, Plan};
 
 /// A busy machine delays some of the PINGs, so the shortest of many counts.
 const PINGS_MAX: usize = 30;
@@ -27,7 +27,11 @@ pub fn measure(control: &mut Control) -> Option<Duration> {
 
 /// Like [`measure`], for an external server before the run. The run itself reports a server that cannot be reached.
 pub fn to_endpoint(plan: &Plan, interrupt: &StopFlag) -> Option<Duration> {
-    let (_, mut control, _) = reach(plan.target.endpoint()?, &plan.timeouts, interrupt).ok()?;
+    let first_node = Endpoint {
+        cluster: false,
+        ..plan.target.endpoint()?.clone()
+    };
+    let (_, mut control, _) = reach(&first_node, &plan.timeouts, interrupt).ok()?;
     // Like all administrative connections, it sends INFO. So its PINGs can be told from a load of PINGs in MONITOR.
     control.cpu_info();
     measure(&mut control)

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::RepetitionState;
-use crate::distance::{Distance, is_preparation};
+use crate::distance::{Distance, is_unjudged_warm_up};
 use crate::to_recording::{self, Seen};
 use crate::{Run, stalls};
 use cachebench_loadgen::PhaseResult;
@@ -11,6 +11,7 @@ use cachebench_loadgen::handshakes::LinkWatch;
 use cachebench_model::plan::Load;
 use cachebench_model::recording::network::{DISTANT_S, Network};
 use cachebench_model::recording::records::PhaseRecord;
+use cachebench_model::recording::warning::Warning;
 use cachebench_targets::{RunningTarget, round_trip};
 
 impl<'a> Run<'a> {
@@ -36,16 +37,25 @@ impl<'a> Run<'a> {
     /// external one can be asked.
     pub(crate) fn measure_round_trip(&mut self, server: Option<&mut RunningTarget>) {
         let plan = self.plan;
-        let interrupt = self.interrupt;
-        if plan.target.has_virtual_clock() || server.is_none() && !plan.target.is_external() {
+        let name = plan.target_name();
+        if plan.target.has_virtual_clock() || self.round_trips.contains_key(&name) {
             return;
         }
-        self.round_trips
-            .entry(plan.target_name())
-            .or_insert_with(|| match server {
-                Some(server) => round_trip::measure(server.control()),
-                None => round_trip::to_endpoint(plan, interrupt),
-            });
+        let round_trip = match server {
+            Some(server) => round_trip::measure(server.control()),
+            None => match round_trip::to_endpoint(plan, self.interrupt) {
+                // The first repetition tries again.
+                None => return,
+                measured => measured,
+            },
+        };
+        if round_trip.is_none() {
+            self.warn([Warning::remark(&format!(
+                "{name} did not answer PING before the run, so its round trip is unknown: requests are not batched, and the report cannot \
+                 tell whether the network was the limit"
+            ))]);
+        }
+        self.round_trips.insert(name, round_trip);
     }
 
     /// Says what the distance to the servers means for this run, before it begins.
@@ -92,7 +102,7 @@ impl<'a> Run<'a> {
     pub(super) fn link_watch(&self, state: &RepetitionState, index: usize) -> Option<LinkWatch> {
         let is_wanted = self.judges_speed
             && self.plan.target.is_external()
-            && !is_preparation(self.plan, index);
+            && !is_unjudged_warm_up(self.plan, index);
         let round_trip = state.round_trip?;
         is_wanted.then(|| LinkWatch::new(state.server.access(), round_trip))
     }
@@ -115,8 +125,8 @@ impl<'a> Run<'a> {
             queue_s: handshakes.and_then(|handshakes| handshakes.queue_s(&record)),
         });
         let is_log = load.recorded.as_ref().is_some_and(|trace| trace.is_log());
-        record.batched =
-            self.takes_turns() && is_log || batch.is_some() && !is_preparation(self.plan, index);
+        record.batched = self.takes_turns() && is_log
+            || batch.is_some() && !is_unjudged_warm_up(self.plan, index);
         stalls::add_to(&mut record, driven, &state.nodes());
         record
     }

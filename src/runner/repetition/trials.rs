@@ -44,8 +44,11 @@ impl Run<'_> {
         let mut bottlenecks = Vec::new();
         let mut is_out_of_reach = false;
         let ended_early = loop {
+            if is_out_of_reach {
+                break None;
+            }
             let history = History::new(search, &trials);
-            let Some(step) = history.next().filter(|_| !is_out_of_reach) else {
+            let Some(step) = history.next() else {
                 break None;
             };
             let mut own = load_of(step, load, search, state.application.is_some());

@@ -127,11 +127,9 @@ pub(crate) fn explain(
             let shown = evidence.of_server(&series, unexplained);
             for stall in members {
                 stall.blame = evidence.blame(stall, (&series, &shown), unexplained);
-                why = why.or(shown
-                    .as_ref()
-                    .err()
-                    .filter(|_| stall.blame.cause == Cause::Unexplained)
-                    .copied());
+                if stall.blame.cause == Cause::Unexplained {
+                    why = why.or(shown.as_ref().err().copied());
+                }
             }
         }
         if let Some(stalls) = &mut phase.stalls {
@@ -150,12 +148,12 @@ fn in_series<'a>(stalls: impl Iterator<Item = &'a mut Stall>) -> Vec<(Stall, Vec
     });
     let mut all: Vec<(Stall, Vec<&mut Stall>)> = Vec::new();
     for stall in stalls {
-        let is_absorbed = all
-            .last_mut()
-            .is_some_and(|(series, _)| series.absorb(stall, APART_S));
-        match all.last_mut().filter(|_| is_absorbed) {
-            Some((_, members)) => members.push(stall),
-            None => all.push((stall.clone(), vec![stall])),
+        if let Some((series, members)) = all.last_mut()
+            && series.absorb(stall, APART_S)
+        {
+            members.push(stall);
+        } else {
+            all.push((stall.clone(), vec![stall]));
         }
     }
     all

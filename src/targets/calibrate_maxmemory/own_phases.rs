@@ -127,7 +127,8 @@ impl Trial<'_> {
             let load = shortened(load, most);
             let traffic = PhaseTraffic::of(self.plan, &load, index, 0, 1);
             // Which kinds of keys stay depends on the policy, and that needs a clock that advances.
-            let is_refused = self.send(server, traffic, server.virtual_time_of(self.plan))?;
+            let virtual_time = server.virtual_time_of(self.plan);
+            let is_refused = self.send(server, traffic, virtual_time)?;
             let info = server.idle_memory_info()?;
             let is_full = is_refused || info.count("evicted_keys") > evicted;
             evicted = info.count("evicted_keys");

@@ -17,7 +17,7 @@ impl Trial<'_> {
         count: u64,
     ) -> Result<Calibration, TargetError> {
         let mut server = self.start(0)?;
-        self.write(&server, wanted.min(count), false)?;
+        self.write(&mut server, wanted.min(count), false)?;
         let info = server.control().info()?;
         drop(server);
         let pages_per_key = used_pages(&info).unwrap_or(1) as f64 / info.keys().max(1) as f64;

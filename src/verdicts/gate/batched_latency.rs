@@ -1,29 +1,56 @@
 //! What the latency of batches says about a limit for single commands.
 //!
 //! A command alone takes at most as long as its batch, and at least its share of the batch's time. Across a
-//! network, batches also multiply the throughput.
+//! network, batches also multiply the throughput, at most by their depth.
 
 use super::expectations::holds;
 use super::failed_latency;
 use cachebench_model::limits;
-use cachebench_model::plan::metric::{AnyMetric, Topic};
+use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, Topic};
 use cachebench_model::plan::{Comparison, Expectation, Plan, Side};
 use cachebench_model::recording::records::{FigureKind, PhaseRecord, VariantRecord, Verdict};
 
-/// Whether `expectation` is about a speed that batches to a distant server improve, so that meeting it proves nothing.
-pub(super) fn is_flattered(expectation: &Expectation, variant: &VariantRecord) -> bool {
-    expectation.metrics().any(|metric| {
-        let AnyMetric::Phase(index, _, measure) = metric else {
-            return false;
+/// The deepest batch that the phase `index` has sent to a distant server.
+fn depth(variant: &VariantRecord, index: usize) -> Option<u32> {
+    let phases = variant
+        .repetitions
+        .iter()
+        .filter_map(|repetition| repetition.phases.get(index));
+    phases.filter_map(PhaseRecord::batch).max()
+}
+
+/// Whether `expectation`, whose sides have these `values`, may only be met because batches to a distant server improve a speed.
+pub(super) fn is_flattered(
+    expectation: &Expectation,
+    variant: &VariantRecord,
+    values: [Option<f64>; 2],
+) -> bool {
+    // The lowest and the highest value that each side can have with single commands.
+    let range = |side: usize| {
+        let value = values[side]?;
+        let Side::Metric(metric @ AnyMetric::Phase(index, _, measure)) = expectation.sides[side]
+        else {
+            return Some([value; 2]);
         };
-        let mut phases = variant
-            .repetitions
+        let is_improved =
+            metric.definition().kind == FigureKind::Speed && measure.topic() != Topic::Latency;
+        match depth(variant, index) {
+            Some(depth) if measure == PhaseMeasure::Throughput => {
+                Some([value / f64::from(depth), value])
+            }
+            Some(_) if is_improved => None,
+            _ => Some([value; 2]),
+        }
+    };
+    let (Some(lefts), Some(rights)) = (range(0), range(1)) else {
+        return true;
+    };
+    let fails_with = |left| {
+        rights
             .iter()
-            .filter_map(|repetition| repetition.phases.get(index));
-        metric.definition().kind == FigureKind::Speed
-            && measure.topic() != Topic::Latency
-            && phases.any(|phase| phase.batch().is_some())
-    })
+            .any(|right| !holds(left, expectation.comparison, *right))
+    };
+    lefts.into_iter().any(fails_with)
 }
 
 /// Whether batches have missed a limit for latency that single commands may have met, or met one that those may have missed.
@@ -33,9 +60,11 @@ pub fn is_inconclusive(
     variant: &VariantRecord,
     verdict: &Verdict,
 ) -> bool {
-    if is_flattered(expectation, variant) {
-        let sides = verdict.left.zip(verdict.right);
-        return sides.is_some_and(|(left, right)| holds(left, expectation.comparison, right));
+    let sides = verdict.left.zip(verdict.right);
+    if sides.is_some_and(|(left, right)| holds(left, expectation.comparison, right))
+        && is_flattered(expectation, variant, [verdict.left, verdict.right])
+    {
+        return true;
     }
     let (side, batch, limit) = match expectation.comparison {
         Comparison::Less | Comparison::AtMost => (0, verdict.left, verdict.right),
@@ -51,11 +80,8 @@ pub fn is_inconclusive(
         .repetitions
         .iter()
         .filter_map(|repetition| repetition.phases.get(index));
-    let depths = phases.clone().filter_map(PhaseRecord::batch);
-    let batch_limit = limit
-        * depths
-            .max()
-            .map_or(limits::BATCH_COMMANDS as f64, f64::from);
+    let batch_limit =
+        limit * depth(variant, index).map_or(limits::BATCH_COMMANDS as f64, f64::from);
     let mut for_batches = expectation.clone();
     for_batches.sides[1 - side] = Side::Number(batch_limit);
     !verdict.held
@@ -75,7 +101,8 @@ mod tests {
     use cachebench_workload::parse;
 
     #[test]
-    fn the_throughput_of_batches_to_a_distant_server_passes_no_limit() {
+    fn the_throughput_of_batches_to_a_distant_server_passes_only_limits_that_single_commands_meet()
+    {
         let mut recording = zipf_read();
         let plan = &parse("keys: 10\nphases: [ save, read: { name: mix } ]").unwrap();
         let variant = &mut recording.variants[0];
@@ -83,23 +110,23 @@ mod tests {
             batch: Some(100),
             ..Network::default()
         });
-        let judged = |text| {
+        let judged = |text: &str| {
             let limit = objective("", text, plan).unwrap().remove(0);
-            let verdict = verdict(plan, &limit, variant);
+            verdict(plan, &limit, variant)
+        };
+        let batched = judged("mix.throughput > 1/s").left.unwrap();
+        let outcomes = [0.009, 0.011, 1.1].map(|share| {
+            let text = format!("mix.throughput > {:.0}/s", share * batched);
+            let limit = objective("", &text, plan).unwrap().remove(0);
+            let verdict = judged(&text);
             (
                 verdict.held,
                 is_inconclusive(plan, &limit, variant, &verdict),
             )
-        };
-        assert_eq!(
-            [
-                "mix.throughput > 1/s",
-                "mix.throughput > 1000M/s",
-                "mix.latency.p50 < 9s"
-            ]
-            .map(judged),
-            [(false, true), (false, false), (true, false)]
-        );
+        });
+        assert_eq!(outcomes, [(true, false), (false, true), (false, false)]);
+        assert!(judged("mix.latency.p50 < 9s").held);
+        assert!(!judged("mix.bytes_sent_per_second > 1b").held);
     }
 
     #[test]

@@ -53,7 +53,7 @@ pub fn verdict(plan: &Plan, expectation: &Expectation, variant: &VariantRecord) 
     let held = is_met(left, right);
     let held = held && super::failed_latency::missed(plan, expectation, variant).is_none();
     let held = held && open_range(plan, expectation, variant).is_none();
-    let held = held && !super::batched_latency::is_flattered(expectation, variant);
+    let held = held && !super::batched_latency::is_flattered(expectation, variant, [left, right]);
     Verdict {
         text: expectation.text.clone(),
         variant: variant.label.clone(),
