@@ -188,19 +188,6 @@ pub(super) fn check_one_server(
     // A proxy that shards the keys may pass INFO on to any of its servers, but shows the same keys to all clients.
     let lacks_lease =
         |control: &mut Control| matches!(control.ask::<u64>(&["EXISTS", lease]), Ok(0));
-    let is_apart = |(other, other_id): &mut (Control, Option<_>)| {
-        let is_other = id.is_some() && other_id.is_some() && *other_id != id;
-        if !is_other && !is_memcached {
-            return false;
-        }
-        // The first connection reads the lease key again, so that its eviction between two reads is not taken for a second server.
-        let (first, second, again) = (
-            lacks_lease(control),
-            lacks_lease(other),
-            lacks_lease(control),
-        );
-        is_other && (first || second) || first == again && first != second
-    };
     let count = if id.is_some() || is_memcached {
         CONNECTIONS_COMPARED
     } else {
@@ -210,10 +197,28 @@ pub(super) fn check_one_server(
     let opened = at_once(&vec![access.clone(); count], |access| {
         let mut other = Control::open(access).ok()?;
         let other_id = id.as_ref().and_then(|_| master_id(&mut other));
-        Some((other, other_id))
+        let is_other = other_id.is_some() && other_id != id;
+        Some((other, is_other))
     });
     let mut others: Vec<_> = opened.into_iter().flatten().collect();
-    if !others.iter_mut().any(is_apart) {
+    if !is_memcached && others.iter().all(|(_, is_other)| !is_other) {
+        return Ok(());
+    }
+    let first = lacks_lease(control);
+    let seconds: Vec<_> = others
+        .iter_mut()
+        .map(|(other, is_other)| (lacks_lease(other), *is_other))
+        .collect();
+    // The first connection reads the lease key again, so that its eviction between two reads is not taken for a second server.
+    let again = lacks_lease(control);
+    let is_apart = |(second, is_other)| {
+        if is_other {
+            first || second
+        } else {
+            is_memcached && first == again && first != second
+        }
+    };
+    if !seconds.into_iter().any(is_apart) {
         return Ok(());
     }
     let example = if is_memcached {

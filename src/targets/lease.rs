@@ -215,6 +215,10 @@ pub fn reserve(plans: &[&Plan], interrupt: &StopFlag) -> Result<Reservation, Tar
         let of_keys = (endpoint.database, key_of(plan));
         let of_settings = (0, SETTINGS.to_owned());
         for (database, key) in [of_keys, of_settings] {
+            // No run can change the settings of a memcached.
+            if key == SETTINGS && plan.is_on_memcached() {
+                continue;
+            }
             let endpoint = Endpoint {
                 database,
                 ..endpoint.clone()

@@ -1,5 +1,6 @@
 //! Reads what a server says about the keys that it has lost, so that a run can compare it with its own count.
 
+use super::admin_connection::at_once;
 use super::{Control, Info, KeyNumbers, Kind, RunningTarget, TargetError};
 use cachebench_loadgen::memcached::STATS;
 use cachebench_loadgen::{Access, StopFlag, run_for_keys};
@@ -90,7 +91,9 @@ pub impl RunningTarget {
         let of_node = |node: &Access| read(&mut Control::open(node).ok()?);
         let nodes: Vec<Info> = match self.access.cluster {
             None => vec![read(&mut self.control)?],
-            Some(_) => (self.access.nodes().iter().map(of_node)).collect::<Option<_>>()?,
+            Some(_) => at_once(&self.access.nodes(), of_node)
+                .into_iter()
+                .collect::<Option<_>>()?,
         };
         let masters = nodes
             .into_iter()
