@@ -311,7 +311,7 @@ impl Observer for Progress {
             return;
         }
         let batches = if has_batches {
-            "; speed does not count, so requests are sent in batches"
+            "; speed does not count, so requests are sent in batches where possible"
         } else {
             ""
         };

@@ -75,6 +75,8 @@ pub struct Job<'a> {
     pub round_trip: Duration,
     /// A pipeline depth that replaces a lower one of the load.
     pub batch: Option<u32>,
+    /// A lower number of clients that replaces the one of the load. Each worker keeps at least one, so the requests stay the same.
+    pub fewer_clients: Option<u32>,
 }
 
 impl Job<'_> {

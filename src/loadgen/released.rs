@@ -74,6 +74,7 @@ impl<'a> Job<'a> {
             run_id: Default::default(),
             round_trip: Default::default(),
             batch: None,
+            fewer_clients: None,
         }
     }
 }

@@ -179,7 +179,8 @@ pub(super) fn work(
 
 /// Opens the connections of a worker.
 async fn connect(job: &Job<'_>, line: &Line<'_>) -> Result<Vec<Connection>, LoadError> {
-    let clients = u64::from(job.traffic.load.clients).max(1);
+    let clients = job.fewer_clients.unwrap_or(job.traffic.load.clients);
+    let clients = u64::from(clients).max(job.traffic.worker_count());
     let share = |worker| worker_share(clients, worker, job.traffic.worker_count()) as usize;
     let first = (0..line.worker).map(share).sum();
     tokio::select! {

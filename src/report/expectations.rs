@@ -126,7 +126,8 @@ fn observed(recording: &Recording, verdict: &Verdict, expectation: Option<&Expec
     {
         return format!("the log allows any value from {}", range.text());
     }
-    let not = if verdict.held || expectation.is_none() {
+    // A verdict can fail although its values compare as asked, if they are those of batches.
+    let not = if verdict.held || expectation.is_none_or(|one| holds(left, one.comparison, right)) {
         ""
     } else {
         ", not"

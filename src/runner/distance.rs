@@ -20,9 +20,11 @@ use cachebench_targets::calibrate_maxmemory::SMALL_MAXMEMORY;
 
 /// The round trip to a server on the same machine.
 const NEAR_S: f64 = 50e-6;
-const DEPTH_MAX: u64 = 256;
+const DEPTH_MAX: u64 = 512;
 /// A shorter wait for round trips is not worth the loss of the latencies of single requests.
 const WORTH_BATCHING_S: f64 = 2.0;
+/// Many TCP connections on a slow link each get too few packets to repair a loss, and time out. So few share it without that.
+const FILL_CLIENTS: u32 = 8;
 /// A command besides its key and value, and the longest reply to a write, which is the error OOM.
 const FRAME_BYTES: u64 = 64;
 /// Redis has a buffer of up to this size for the replies of each connection, and takes further memory for more.
@@ -62,6 +64,27 @@ impl Distance<'_> {
         (depth > load.pipeline).then_some(depth)
     }
 
+    /// The number of clients that replaces a higher one of the phase `index`, if that only fills the cache.
+    pub(super) fn fewer_clients(self, index: usize) -> Option<u32> {
+        let load = self.plan.phases.get(index)?.load()?;
+        let is_fill = load.saves_each_key()
+            && load.cycle.is_none()
+            && is_unjudged_warm_up(self.plan, index)
+            && keeps_its_effect(self.plan, index);
+        // A calibrated limit has room for the buffers of all clients.
+        let is_calibrated = matches!(self.plan.capacity, Capacity::Keys(_));
+        (is_fill && !is_calibrated && load.clients > FILL_CLIENTS).then_some(FILL_CLIENTS)
+    }
+
+    /// The load of the phase `index`, with the clients that send it.
+    fn load(self, index: usize) -> Option<Load> {
+        let load = self.plan.phases.get(index)?.load()?;
+        Some(Load {
+            clients: self.fewer_clients(index).unwrap_or(load.clients),
+            ..load.clone()
+        })
+    }
+
     /// Like [`Self::depth`], for a phase whose results allow batches.
     pub(super) fn batch(
         self,
@@ -69,7 +92,7 @@ impl Distance<'_> {
         judges_speed: bool,
         maxmemory_bytes: u64,
     ) -> Option<u32> {
-        let load = self.plan.phases.get(index)?.load()?;
+        let load = &self.load(index)?;
         let wait_s = |load: &Load| self.length_s(load, load.pipeline);
         let waits_s = if !judges_speed {
             self.plan.loads().map(wait_s).sum()
@@ -102,31 +125,31 @@ impl Distance<'_> {
             .unwrap_or(0.0)
     }
 
-    /// About the `maxmemory` that the run will set; 0 if it sets none.
-    pub(super) fn expected_limit(self) -> u64 {
+    /// The highest `maxmemory` that the run may set; 0 if it sets none. A calibration has not found its limit yet.
+    pub(super) fn highest_limit(self) -> u64 {
         match self.plan.capacity {
             Capacity::AsConfigured => 0,
             Capacity::Bytes(bytes) => bytes,
-            Capacity::Keys(keys) => keys.saturating_mul(data_bytes_per_key(self.plan)),
+            Capacity::Keys(_) => u64::MAX,
         }
     }
 
     /// How long the whole run takes at least.
     pub(super) fn run_length_s(self, judges_speed: bool) -> f64 {
         let plan = self.plan;
-        let maxmemory_bytes = self.expected_limit();
+        let maxmemory_bytes = self.highest_limit();
         let phases = plan
             .phases
             .iter()
             .enumerate()
             .filter(|(_, phase)| !phase.beside);
         let lengths_s: Vec<f64> = phases
-            .map(|(index, phase)| match &phase.action {
-                Action::Pause(length) => length.as_secs_f64(),
-                Action::Load(load) => {
+            .map(|(index, phase)| match (&phase.action, self.load(index)) {
+                (Action::Pause(length), _) => length.as_secs_f64(),
+                (_, load) => load.map_or(0.0, |load| {
                     let batch = self.batch(index, judges_speed, maxmemory_bytes);
-                    self.length_s(load, batch.unwrap_or(load.pipeline))
-                }
+                    self.length_s(&load, batch.unwrap_or(load.pipeline))
+                }),
             })
             .collect();
         let set_up_s = SET_UP_ROUND_TRIPS * self.round_trip.as_secs_f64();
@@ -279,7 +302,7 @@ mod tests {
         let load = plan.loads().next().unwrap();
         assert_eq!(
             [1, 5, 50].map(|ms| at(&plan, ms).depth(load, 0)),
-            [20, 100, 256].map(Some)
+            [20, 100, 512].map(Some)
         );
     }
 
@@ -287,7 +310,7 @@ mod tests {
     fn a_batch_fits_into_the_buffers_that_the_server_has_anyway() {
         let phases = "phases: [ save, read ]";
         let large = format!("values: 1000b\n{phases}");
-        assert_eq!(batches(&large, false, 0), [Some(256), Some(256)]);
+        assert_eq!(batches(&large, false, 0), [Some(400), Some(400)]);
         assert_eq!(batches(&large, false, 8 * MIB), [Some(256), Some(15)]);
         assert_eq!(batches(&large, false, 2 * MIB), [None, None]);
         assert_eq!(
@@ -303,9 +326,25 @@ mod tests {
             [None, None]
         );
         let phases = "values: 10b\nphases: [ save: { warm_up: true }, read ]";
-        assert_eq!(batches(phases, true, 0), [Some(256), None]);
+        assert_eq!(batches(phases, true, 0), [Some(400), None]);
         let asking = format!("{phases}\nexpect: [ save.latency.p99 < 1s ]");
         assert_eq!(batches(&asking, true, 0), [None, None]);
+    }
+
+    #[test]
+    fn only_a_fill_gets_fewer_clients() {
+        let phases = "phases: [ save: { warm_up: true, clients: 50 }, save: { clients: 50 }, read: { warm_up: true, clients: 50 } ]";
+        let plan = parse(&format!("{KEYS}{phases}")).unwrap();
+        let clients = [0, 1, 2].map(|index| at(&plan, 20).fewer_clients(index));
+        assert_eq!(clients, [Some(8), None, None]);
+    }
+
+    #[test]
+    fn a_limit_that_is_not_calibrated_yet_does_not_lengthen_the_estimate() {
+        let text = "values: 1000b\ncapacity: { keys: 3000 }\nphases: [ save ]";
+        let plan = parse(&format!("{KEYS}{text}")).unwrap();
+        // Setting up takes 1 s, the two trials 2 s each, and 40 batches 0.8 s.
+        assert_eq!((10.0 * at(&plan, 20).run_length_s(false)).round(), 58.0);
     }
 
     #[test]
@@ -318,7 +357,7 @@ mod tests {
     fn requests_that_depend_on_replies_or_on_time_are_not_batched() {
         for phase in ["{ on_miss: set }", "{ rate: 100/s }", "{ for: 9s }"] {
             let phases = format!("values: 10b\nphases: [ save, read: {phase} ]");
-            assert_eq!(batches(&phases, false, 0), [Some(256), None], "{phase}");
+            assert_eq!(batches(&phases, false, 0), [Some(400), None], "{phase}");
         }
     }
 
@@ -326,11 +365,11 @@ mod tests {
     fn the_length_of_a_run_counts_its_round_trips() {
         let text = "values: 10b\nsettle: 1s\nrepeat: 2\nphases: [ save: { warm_up: true }, read: { count: 5000, clients: 2 } ]";
         let plan = parse(&format!("{KEYS}{text}")).unwrap();
-        // Setting up takes 50 round trips, the fill 40, and the reads 2,500.
+        // Setting up takes 50 round trips, the fill 25, and the reads 2,500.
         let length_s = at(&plan, 20).run_length_s(true);
         assert_eq!(
             (10.0 * length_s).round(),
-            10.0 * 2.0 * (1.0 + 0.8 + 1.0 + 50.0)
+            10.0 * 2.0 * (1.0 + 0.5 + 1.0 + 50.0)
         );
     }
 

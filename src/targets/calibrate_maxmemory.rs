@@ -427,6 +427,7 @@ impl Trial<'_> {
         let mut job = Job {
             access: &access,
             batch: self.batch(traffic.load),
+            fewer_clients: None,
             round_trip: Duration::ZERO,
             traffic,
             data,

@@ -310,6 +310,7 @@ pub(super) fn tell_unexplained(run: &Run<'_>, draft: &mut Draft) {
     };
     // The first screen of `bench` has the stall in a table instead.
     if let Some(due) = found.requests
+        && due.all() > 0
         && (!is_bench || longest.symptom != Symptom::Silence)
     {
         draft.has_due_requests = true;

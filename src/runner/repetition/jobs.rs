@@ -66,6 +66,7 @@ pub(crate) fn job<'a>(
         run_id: state.run_id.clone(),
         round_trip: state.round_trip.unwrap_or_default(),
         batch: None,
+        fewer_clients: None,
     }
 }
 

@@ -6,8 +6,8 @@ use super::RepetitionState;
 use crate::distance::{Distance, is_unjudged_warm_up};
 use crate::to_recording::{self, Seen};
 use crate::{Run, stalls};
-use cachebench_loadgen::PhaseResult;
 use cachebench_loadgen::handshakes::LinkWatch;
+use cachebench_loadgen::{Job, PhaseResult};
 use cachebench_model::plan::Load;
 use cachebench_model::recording::network::{DISTANT_S, Network};
 use cachebench_model::recording::records::PhaseRecord;
@@ -76,7 +76,7 @@ impl<'a> Run<'a> {
                 farthest = farthest.max(Some(distance.round_trip));
                 has_batches |= !run.judges_speed
                     && (0..run.plan.phases.len())
-                        .any(|index| run.batch(index, distance.expected_limit()).is_some());
+                        .any(|index| run.batch(index, distance.highest_limit()).is_some());
                 // Each plan lists all variants, but has only its share of them.
                 length_s += distance.run_length_s(run.judges_speed) / run.all_plans().len() as f64;
             }
@@ -96,6 +96,23 @@ impl<'a> Run<'a> {
         }
         self.distance()?
             .batch(index, self.judges_speed, maxmemory_bytes)
+    }
+
+    /// Gives the `jobs` of the phase `index` their batches and their clients.
+    pub(super) fn adapt_to_distance(
+        &self,
+        jobs: &mut [Job<'_>],
+        index: usize,
+        maxmemory_bytes: u64,
+    ) {
+        if !self.may_batch {
+            return;
+        }
+        let distance = self.distance();
+        for job in jobs {
+            job.batch = self.batch(index, maxmemory_bytes);
+            job.fewer_clients = distance.and_then(|distance| distance.fewer_clients(index));
+        }
     }
 
     /// A server needs memory for each connection, so there are no handshakes where only the keys count.

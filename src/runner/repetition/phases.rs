@@ -366,7 +366,8 @@ impl Run<'_> {
         let replays = self.replays(&jobs)?;
         (replays.iter().flatten()).for_each(|replay| state.prepare(replay, self.takes_turns()));
         let mut untimed = read_traces(&mut jobs, &replays, self.plan.nominal_rate);
-        self.complete(&mut jobs, self.batch(index, state.evicting_limit()))?;
+        self.add_own_data(&mut jobs)?;
+        self.adapt_to_distance(&mut jobs, index, state.evicting_limit());
         let mut link = self.link_watch(state, index);
         let is_first = self.is_first();
         let publishes = phases.iter().any(Phase::publishes);
@@ -419,11 +420,10 @@ impl Run<'_> {
         driven
     }
 
-    fn complete(&self, jobs: &mut [Job<'_>], batch: Option<u32>) -> Result<(), LoadError> {
+    fn add_own_data(&self, jobs: &mut [Job<'_>]) -> Result<(), LoadError> {
         let data = OwnData::of(self.plan).map_err(LoadError::Trace)?;
         for job in jobs {
             job.data.clone_from(&data);
-            job.batch = batch;
         }
         Ok(())
     }

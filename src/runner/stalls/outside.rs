@@ -27,13 +27,19 @@ const OFF_BEAT_S: f64 = 0.015;
 pub(super) fn blame_loss(stall: &mut Stall, span: &Span, packets: &LostPackets) {
     let meanwhile = packets.during(&(span.from_ns..span.to_ns + LOOK_NS));
     stall.has_retransmission = meanwhile.retransmitted > 0;
+    let is_lossy = |within_ns: u64| {
+        let nearby = span.from_ns.saturating_sub(within_ns)..span.to_ns + within_ns;
+        packets.during(&nearby).lost >= LOSSY
+    };
+    let has_timed_out = stall.has_retransmission && stall.length_s >= RETRANSMISSION_S;
     let is_lost = if stall.is_separate {
-        let nearby = span.from_ns.saturating_sub(NEARBY_NS)..span.to_ns + NEARBY_NS;
-        stall.has_retransmission && stall.length_s >= RETRANSMISSION_S
-            || packets.during(&nearby).lost >= LOSSY
+        has_timed_out || is_lossy(NEARBY_NS)
     } else {
+        // TCP does not count the loss of a short reply. A single connection meets few losses, because it waits after each.
+        let is_reply_lost = span.waits == 1 && has_timed_out && is_lossy(10 * NEARBY_NS);
         // A longer wait needs several losses of the same packet, which the counts of a lossy network cannot tell from a freeze.
-        meanwhile.lost >= span.waits as i64 && stall.length_s < 2.0 * RETRANSMISSION_S
+        (meanwhile.lost >= span.waits as i64 || is_reply_lost)
+            && stall.length_s < 2.0 * RETRANSMISSION_S
     };
     if is_lost && !stall.is_own() {
         stall.blame = Cause::PacketLoss.into();
@@ -131,6 +137,30 @@ mod tests {
         assert_eq!(cause(false, 16, 16, 0), Cause::Unexplained);
         assert_eq!(cause(false, 16, 2, 2), Cause::Unexplained);
         assert_eq!(cause(false, 16, 16, 16), Cause::PacketLoss);
+    }
+
+    #[test]
+    fn the_only_connection_waits_for_a_lost_reply_on_a_lossy_network() {
+        let span = Span {
+            from_ns: 1000 * MS,
+            to_ns: 1210 * MS,
+            longest_wait_ns: 210 * MS,
+            waits: 1,
+        };
+        let packets = |retransmitted, lost| Packets {
+            retransmitted,
+            lost,
+        };
+        let causes = [0, 3].map(|lost_before| {
+            let mut stall = stall(1.0..1.21);
+            let looks = vec![
+                (500 * MS, packets(0, lost_before)),
+                (1300 * MS, packets(1, 0)),
+            ];
+            blame_loss(&mut stall, &span, &LostPackets(looks));
+            stall.blame.cause
+        });
+        assert_eq!(causes, [Cause::Unexplained, Cause::PacketLoss]);
     }
 
     #[test]
