@@ -341,8 +341,8 @@ mod tests {
 
     #[test]
     fn a_limit_that_is_not_calibrated_yet_does_not_lengthen_the_estimate() {
-        let text = "values: 1000b\ncapacity: { keys: 3000 }\nphases: [ save ]";
-        let plan = parse(&format!("{KEYS}{text}")).unwrap();
+        let text = "keys: 10000\nvalues: 1000b\ncapacity: { keys: 3000 }\nphases: [ save ]";
+        let plan = parse(text).unwrap();
         // Setting up takes 1 s, the two trials 2 s each, and 40 batches 0.8 s.
         assert_eq!((10.0 * at(&plan, 20).run_length_s(false)).round(), 58.0);
     }
