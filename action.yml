@@ -4,7 +4,7 @@ description: Runs a cache workload or reads a trace of your tests, and fails if 
 
 inputs:
   workload:
-    description: The workload file; leave it out to gate a trace
+    description: The workload file, or a folder of them; leave it out to gate a trace
     default: ""
   test-command:
     description: A shell command such as `pytest`, whose traffic to REDIS_URL is recorded into the file `trace`
@@ -92,7 +92,7 @@ runs:
         ARGUMENTS: ${{ inputs.arguments }}
         BASE: ${{ github.event.pull_request.base.sha || github.event.merge_group.base_sha }}
       run: |
-        if [ -e cachebench-baseline/recording.json ]; then exit 0; fi
+        if [ -e cachebench-baseline/recording.json ] || [ -e cachebench-baseline/tests.json ]; then exit 0; fi
         repository() { git -C "$(dirname "$WORKLOAD")" "$@"; }
         name=$(basename "$WORKLOAD")
         repository ls-files --error-unmatch -- "$name" > /dev/null || exit 0
@@ -113,7 +113,9 @@ runs:
         while IFS= read -r word; do arguments+=("$word"); done < <(words)
         CACHEBENCH_COMMIT=$BASE CACHEBENCH_BRANCH=${GITHUB_BASE_REF:-base} GITHUB_STEP_SUMMARY=/dev/null \
             cachebench gate "$tree/$file" "${arguments[@]}" > /dev/null || [[ $? = [34] ]] || rm -rf cachebench-baseline
-        grep -qsF '"server":{"target":"embedded' cachebench-baseline/recording.json || rm -rf cachebench-baseline
+        mkdir -p cachebench-baseline
+        others=$(find cachebench-baseline -name recording.json -exec grep -LF '"server":{"target":"embedded' {} \;)
+        if [ -n "$others" ]; then rm -rf cachebench-baseline; fi
         repository worktree remove --force "$tree"
 
     - name: Gate
@@ -138,7 +140,7 @@ runs:
             if [ -e "$again" ]; then arguments+=(--baseline "$again"); fi
           done
         fi
-        if [ -n "$BASELINE" ] || [ -e cachebench-baseline/recording.json ]; then
+        if [ -n "$BASELINE" ] || [ -e cachebench-baseline/recording.json ] || [ -e cachebench-baseline/tests.json ]; then
             arguments+=(--baseline "${BASELINE:-cachebench-baseline}")
             while IFS= read -r word; do arguments+=("$word"); done < <(words)
         else

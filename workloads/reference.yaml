@@ -179,7 +179,7 @@ values: { fixed: 100b }         # (default) generated data of a fixed size. Or:
                                 # Next to a size:
                                 #   rising_over: all, for `uniform` sizes that grow with the number of the key
                                 #   new_each_write: bytes, or size for new bytes and a new size    (default: nothing)
-                                #   contents: text, random, or { compressible: 3 }          (default: text)
+                                #   contents: text, random, repeated, or { compressible: 3 } (default: text)
                                 #   verify: true        add a checksum to each value, and count reads of corrupt and foreign values
 
 clean_up: always                # (default) the keys of the workload are deleted from an external server before and after the run.
@@ -223,6 +223,8 @@ phases:
       cluster_pipeline: split   # (default) a client's pipeline is split among the masters. one_master: each client sends whole pipelines to
                                 # one, as in redis-benchmark. each_master: it has a whole pipeline for each, as in memtier_benchmark
                                 # reconnect_every: 100    requests after which a client opens a new connection. Default: never
+                                # values: 1kb             the values that this phase writes. Default: those of the workload
+                                # keys_after: 1k          the run ends with an error unless it has stored this many keys by now
 
   - read:
       keys: { uniform: { range: all } }               # range: all is the default
@@ -263,6 +265,8 @@ phases:
       clients: 1                # (default) number of publishing connections
       pipeline: 64              # default: 1
       rate: 2k/s                # default: closed
+
+  - setup: { name: setup, send: ["SADD colours red green"] }    # sends each command once, as a warm-up; an error ends the run
 
   - pause: { name: pause, for: 500ms }                # or pause: 500ms
 

@@ -6,13 +6,17 @@ use std::path::{Path, PathBuf};
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use super::exit_code::{self, Exit};
 use super::output_format::Format;
+use super::test_files::Selection;
+use super::test_runs::reason_to_skip;
 use super::workload_args::WorkloadArgs;
-use super::{Exit, exit_code, resources, run, terminal};
+use super::{resources, runs, terminal};
 use cachebench_model::plan::Plan;
 use cachebench_runner::needs::Needs;
 use cachebench_stored::plan::frozen;
 use cachebench_support::input::BadInput;
+use cachebench_support::words::counted;
 use cachebench_traces::Traces;
 use cachebench_traces::check_traces::look;
 use cachebench_traces::trace_summary::{TraceSummary, summaries};
@@ -24,11 +28,13 @@ const SCHEMA: &str = "cachebench.check/1";
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
-    /// The workload files, examples or traces to check
+    /// The workload files, folders of them, examples or traces to check
     #[arg(value_name = "WORKLOAD.yaml", required = true)]
     files: Vec<PathBuf>,
     #[command(flatten)]
     changes: WorkloadArgs,
+    #[command(flatten)]
+    selection: Selection,
     #[command(flatten)]
     format: Format,
 }
@@ -51,8 +57,11 @@ struct Finding {
     plan: Option<frozen::Plan>,
     /// The memory and the disk space that a run needs, if the file is valid.
     needs: Option<Needs>,
-    /// All errors in the file; empty if it is valid.
+    /// All errors in the file; empty if it is valid or skipped.
     problems: Vec<String>,
+    /// Why cachebench cannot run this test of Redis's benchmark suite; absent for other files.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    skipped: Option<String>,
     /// Suggestions for improving the workload.
     advice: Vec<String>,
     /// How each trace that the workload replays is read.
@@ -62,17 +71,41 @@ struct Finding {
 /// Checks every workload file, even if one before it is invalid.
 pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     let (mut worst, mut findings) = (Exit::Done, Vec::new());
-    for (index, file) in arguments.files.iter().enumerate() {
+    let is_brief = arguments.selection.is_needed(&arguments.files);
+    let mut files = arguments.files.clone();
+    if is_brief {
+        files = arguments
+            .selection
+            .choose(&files)?
+            .files
+            .into_iter()
+            .map(|file| file.path)
+            .collect();
+    }
+    for (index, file) in files.iter().enumerate() {
         let plan = arguments.changes.load_any(file);
         let is_trace = matches!(plan, Ok((_, true)));
         let loaded = plan.and_then(|(plan, _)| with_traces(plan, arguments.changes.traces()));
-        if !arguments.format.is_json() {
+        // Of a single file, the user wants to know whether it runs.
+        let is_skipped = files.len() > 1
+            && loaded
+                .as_ref()
+                .is_err_and(|error| reason_to_skip(error).is_some());
+        let is_only_counted = is_skipped || is_brief && loaded.is_ok();
+        if !arguments.format.is_json() && !is_only_counted {
             print_result(index, &loaded, is_trace)?;
         }
-        if let Err(error) = &loaded {
+        if let Err(error) = &loaded
+            && !is_skipped
+        {
             worst = exit_code::of(error);
         }
         findings.push(finding(file, loaded));
+    }
+    if !arguments.format.is_json()
+        && (is_brief || files.len() > 1 && findings.iter().any(|finding| finding.skipped.is_some()))
+    {
+        terminal::result(&summary(&findings))?;
     }
     if arguments.format.is_json() {
         arguments.format.print(&Findings {
@@ -83,6 +116,39 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     Ok(worst)
 }
 
+/// Lists the skipped files, and counts all.
+fn summary(findings: &[Finding]) -> String {
+    let skipped = findings.iter().filter_map(|finding| {
+        Some(format!(
+            "skipped {}: {}\n",
+            finding.file,
+            finding.skipped.as_ref()?
+        ))
+    });
+    let skipped: Vec<String> = skipped.collect();
+    let valid = findings
+        .iter()
+        .filter(|finding| finding.plan.is_some())
+        .count();
+    let advised = findings
+        .iter()
+        .filter(|finding| !finding.advice.is_empty())
+        .count();
+    let warnings = match advised {
+        0 => String::new(),
+        _ => format!(
+            " Files with warnings: {advised}; check a single file to see them and its plan."
+        ),
+    };
+    format!(
+        "{}{valid} of {} can run. Skipped: {}. With errors: {}.{warnings}",
+        skipped.concat(),
+        counted(findings.len() as u64, "file"),
+        skipped.len(),
+        findings.len() - valid - skipped.len()
+    )
+}
+
 /// The plan of a valid workload, suggestions for improving the workload, and how its traces are read.
 type Checked = (Plan, Vec<String>, Vec<TraceSummary>);
 
@@ -90,7 +156,7 @@ fn with_traces(mut plan: Plan, traces: &Traces) -> anyhow::Result<Checked> {
     plan.try_change_all(cachebench_runner::own_data::describe_value_files)
         .map_err(BadInput)?;
     let look = look(&plan, traces).map_err(BadInput)?;
-    let too_large = resources::warnings(&plan, &Needs::of(&plan), Path::new(run::REPORTS_FOLDER));
+    let too_large = resources::warnings(&plan, &Needs::of(&plan), Path::new(runs::REPORTS_FOLDER));
     let flushes: BTreeSet<_> = plan
         .own_plans()
         .iter()
@@ -129,7 +195,9 @@ fn print_result(
 }
 
 fn finding(file: &Path, loaded: anyhow::Result<Checked>) -> Finding {
+    let skipped = loaded.as_ref().err().and_then(reason_to_skip);
     let (plan, advice, traces, problems) = match loaded {
+        Err(_) if skipped.is_some() => Default::default(),
         Ok((plan, advice, traces)) => (Some(plan.masked()), advice, traces, Vec::new()),
         Err(error) => (
             None,
@@ -148,5 +216,6 @@ fn finding(file: &Path, loaded: anyhow::Result<Checked>) -> Finding {
         plan: plan.as_ref().map(Into::into),
         traces,
         problems,
+        skipped,
     }
 }

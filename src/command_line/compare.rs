@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use super::output_format::ReportFormat;
 use super::png_args::PngArgs;
-use super::{Exit, run};
+use super::{Exit, runs};
 use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_report::ComparisonFiguresExt as _;
 use cachebench_report::ComparisonFiguresSectionsExt as _;
@@ -70,7 +70,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     require_comparable(&recordings, &arguments.allow)?;
     let mut figures = ComparisonFigures::new(&recordings);
     let name = format!("compare-{}", figures.workload);
-    let folder = run::folder(arguments.out.as_deref(), &name);
+    let folder = runs::folder(arguments.out.as_deref(), &name);
     let files = comparison::write(
         &recordings,
         &commits,
@@ -82,7 +82,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         .iter()
         .map(|file| file.display().to_string())
         .collect();
-    let written = super::report::describe_files(&folder, &files);
+    let written = super::report_output::describe_files(&folder, &files);
     let output = WithAnswer::of(&recordings, figures);
     let report = output.figures.describe(&output.answer, &commits, &[]);
     arguments.format.print(&output, &report, Some(written))?;

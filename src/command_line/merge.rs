@@ -1,14 +1,16 @@
-//! `cachebench merge`: adds the recordings of load generators that ran at the same time.
+//! `cachebench merge`: adds the recordings of load generators that ran at the same time, or joins the results of shards.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
+use super::gate::CiFiles;
 use super::key_patterns::NameArgs;
-use super::report::Output;
-use super::{Exit, run};
+use super::report_output::Output;
+use super::{Exit, exit_code, runs, test_runs};
 use cachebench_model::recording::merge::{add_recording, have_common_run};
 use cachebench_model::recording::records::{MergedRecord, PartRecord, Recording};
 use cachebench_model::stats::format::seconds;
+use cachebench_report::gate::many::{RESULTS_FILE, TestResults};
 use cachebench_stored::read;
 use cachebench_support::input::BadInput;
 use cachebench_traces::Traces;
@@ -23,7 +25,7 @@ const TOGETHER: f64 = 0.9;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
-    /// Results of the same workload, as recording.json files or their folders
+    /// Results of the same workload, as recording.json files or their folders; or the results of all jobs of `--shard`
     #[arg(value_name = "RESULTS", required = true, num_args = 2..=RECORDINGS_MAX)]
     recordings: Vec<PathBuf>,
     /// Folder for the results [default: reports/NAME-TIME]
@@ -33,10 +35,61 @@ pub(super) struct Arguments {
     output: Output,
     #[command(flatten)]
     names: NameArgs,
+    #[command(flatten)]
+    for_ci: CiFiles,
+}
+
+/// Returns the file with the results of several workloads that `path` stands for.
+fn shard_file(path: &Path) -> Option<PathBuf> {
+    let file = if path.is_dir() {
+        path.join(RESULTS_FILE)
+    } else {
+        path.to_owned()
+    };
+    (file.ends_with(RESULTS_FILE) && file.exists()).then_some(file)
+}
+
+fn join_shards(arguments: &Arguments) -> anyhow::Result<Exit> {
+    let read = |path: &PathBuf| {
+        let wrong = |why: String| {
+            BadInput(format!(
+                "{}: {why}; give `merge` the folders of --out of all jobs",
+                path.display()
+            ))
+        };
+        let file = shard_file(path).ok_or_else(|| wrong(format!("there is no {RESULTS_FILE}")))?;
+        test_runs::read(&file).map_err(wrong)
+    };
+    let shards = arguments
+        .recordings
+        .iter()
+        .map(read)
+        .collect::<Result<_, _>>()?;
+    let results = TestResults::join(shards).map_err(BadInput)?;
+    let folder = runs::folder(arguments.out.as_deref(), &results.name);
+    let written = results.write(&folder, arguments.output.png.wanted());
+    let for_ci = arguments.for_ci.write_tests(&results, &folder);
+    exit_code::unless_reader_left(arguments.output.print_tests(&results, &folder))?;
+    written?;
+    for_ci.map(|()| test_runs::exit(&results))
 }
 
 /// Adds the recordings, and writes the sum and its report. The exit code is that of a run with these results.
 pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
+    if arguments
+        .recordings
+        .iter()
+        .any(|path| shard_file(path).is_some())
+    {
+        return join_shards(arguments);
+    }
+    if arguments.for_ci.is_any() {
+        return Err(BadInput(
+            "--junit, --markdown and --report-url are for the results of --shard; leave them out"
+                .to_owned(),
+        )
+        .into());
+    }
     let (mut recordings, mut provenances) = (Vec::new(), Vec::new());
     for path in &arguments.recordings {
         let (recording, provenance) =
@@ -70,9 +123,9 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     whole.merged = merged;
     whole.sum_up_warnings();
     whole.expectations = expectations::verdicts(&whole.plan, &whole.variants);
-    let folder = run::folder(arguments.out.as_deref(), &whole.plan.name);
+    let folder = runs::folder(arguments.out.as_deref(), &whole.plan.name);
     let common = provenances.into_iter().reduce(|all, one| all.common(&one));
-    run::save_and_report(
+    runs::save_and_report(
         &whole,
         &Traces::default(),
         &common.unwrap_or_default(),

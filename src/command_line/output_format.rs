@@ -8,6 +8,7 @@ use super::terminal;
 use cachebench_report::document::one_screen::{self, Screen};
 use cachebench_report::document::terminal::SCREEN_LINES;
 use cachebench_report::document::{self, Document};
+use cachebench_report::gate::many::{PAGE_FILE, RESULTS_FILE, TestResults};
 
 /// The `--output-format` option, shared by the subcommands that print a result.
 #[derive(Debug, Clone, Copy, clap::Args)]
@@ -63,6 +64,15 @@ impl ReportFormat {
         matches!(self.output_format, ReportChoice::Text)
     }
 
+    /// Prints the common result of several workloads, whose files are in `folder`.
+    pub(super) fn print_tests(self, results: &TestResults, folder: &Path) -> anyhow::Result<()> {
+        let written = format!(
+            "Written to {}: {PAGE_FILE}, {RESULTS_FILE}",
+            folder.display()
+        );
+        self.print(results, &results.describe(), Some(written))
+    }
+
     /// Prints `figures` as JSON, or else `report`. In the terminal, `written` follows it and says where the files are.
     ///
     /// # Errors
@@ -106,6 +116,11 @@ pub(super) struct ScreenFormat {
 impl ScreenFormat {
     pub(super) fn is_text(self) -> bool {
         self.format.is_text()
+    }
+
+    /// The same format for a result that has no form for one screen.
+    pub(super) fn whole(self) -> ReportFormat {
+        self.format
     }
 
     pub(super) fn is_verbose(self) -> bool {

@@ -37,6 +37,10 @@ pub(super) struct PartArgs {
 }
 
 impl PartArgs {
+    pub(super) fn is_given(&self) -> bool {
+        self.part.is_some() || self.meet.is_some() || self.wait.is_some()
+    }
+
     /// Meets the other parts if this process is a part of a run.
     ///
     /// # Errors

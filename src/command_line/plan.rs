@@ -7,7 +7,7 @@ use super::long_step::LongStep;
 use super::output_format::ScreenFormat;
 use super::plan_sources::{Known, SourceArgs, policy, rate};
 use super::png_args::PngArgs;
-use super::{Exit, plan_sale, run, terminal};
+use super::{Exit, plan_sale, runs, terminal};
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_planning::figures;
 use cachebench_planning::files::Sampled;
@@ -137,7 +137,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         .as_deref()
         .and_then(Path::file_stem);
     let name = name.map_or("figures".into(), |name| name.to_string_lossy());
-    let folder = run::folder(arguments.out.as_deref(), &format!("plan-{name}"));
+    let folder = runs::folder(arguments.out.as_deref(), &format!("plan-{name}"));
     let step = LongStep::begin("analysing the traffic", false);
     let loaded = match known(arguments)? {
         Known::Keys(loaded) => loaded,

@@ -5,22 +5,15 @@ use std::path::{Path, PathBuf};
 use super::exit_code::Exit;
 use super::key_patterns::NameArgs;
 use super::long_step::LongStep;
-use super::output_format::ScreenFormat;
-use super::png_args::PngArgs;
-use super::{file_kind, key_patterns, plan_sources, terminal};
-use cachebench_model::recording::records::Recording;
+use super::report_output::{Output, describe_files, write_report};
+use super::{file_kind, key_patterns, plan_sources};
 use cachebench_planning::contents;
 use cachebench_planning::files::Files;
 use cachebench_report as report;
-use cachebench_report::FiguresExt as _;
 use cachebench_report::contents::ContentsReport;
 use cachebench_report::document::Document;
-use cachebench_report::metric_values::WithMetrics;
-use cachebench_report::plot_files::Pngs;
-use cachebench_report::{Figures, ReportError};
 use cachebench_stored::read;
 use cachebench_support::input::BadInput;
-use cachebench_traces::usage::table::KeyTable;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
@@ -38,15 +31,6 @@ pub(super) struct Arguments {
     output: Output,
     #[command(flatten)]
     names: NameArgs,
-}
-
-/// How the result is printed.
-#[derive(Debug, clap::Args)]
-pub(super) struct Output {
-    #[command(flatten)]
-    pub(super) png: PngArgs,
-    #[command(flatten)]
-    format: ScreenFormat,
 }
 
 /// Creates the report again. The recording is read first: if it is invalid, nothing is written.
@@ -133,7 +117,7 @@ fn publish(
         arguments.output.png.ignore("this report has no plots");
     }
     let format = arguments.output.format;
-    let folder = super::run::folder(
+    let folder = super::runs::folder(
         arguments.out.as_deref(),
         &key_patterns::name(&arguments.recording),
     );
@@ -144,86 +128,10 @@ fn publish(
     Ok(Exit::Done)
 }
 
-/// Writes the tables, the plots and the page of `recording`, and shows the progress.
-pub(super) fn write_report(
-    recording: &Recording,
-    tables: &[KeyTable],
-    folder: &Path,
-    pngs: Pngs,
-    is_quiet: bool,
-) -> Result<Vec<PathBuf>, ReportError> {
-    let step = LongStep::begin("writing the report", is_quiet);
-    report::write_with_progress(recording, tables, folder, pngs, &mut |share| {
-        step.reached(share)
-    })
-}
-
 fn folder_of(recording: &Path) -> PathBuf {
     if recording.is_dir() {
         recording.to_owned()
     } else {
         recording.parent().map(Path::to_owned).unwrap_or_default()
     }
-}
-
-impl Output {
-    pub(super) fn is_verbose(&self) -> bool {
-        self.format.is_verbose()
-    }
-
-    pub(super) fn is_text(&self) -> bool {
-        self.format.is_text()
-    }
-
-    /// Prints the summary of `recording` and the names of the `files` in `folder`.
-    ///
-    /// # Errors
-    /// When stdout is closed.
-    pub(super) fn print(
-        &self,
-        recording: &Recording,
-        tables: &[KeyTable],
-        folder: &Path,
-        files: &[PathBuf],
-    ) -> anyhow::Result<()> {
-        let mut figures = Figures::new(recording);
-        let names = files.iter().map(|file| file.display().to_string());
-        figures.files = names.collect();
-        let report = report::describe(recording, &figures, None);
-        let report = report::key_patterns::added_to(report, tables);
-        let mut json = WithMetrics::of(recording, figures);
-        json.key_patterns = tables.to_vec();
-        self.format.print(
-            &json,
-            &report,
-            describe_files(folder, files),
-            &folder.join(report::PAGE_FILE),
-        )
-    }
-}
-
-/// Lists the written files with the page first: `Written to reports/x: report.html, recording.json, 5 plots`.
-pub(super) fn describe_files(folder: &Path, files: &[PathBuf]) -> String {
-    if files.is_empty() {
-        return String::new();
-    }
-    let plots = folder.join("plots");
-    let is_plot = |file: &&PathBuf| file.starts_with(&plots);
-    let names = files
-        .iter()
-        .rev()
-        .filter(|file| !is_plot(file))
-        .filter_map(|file| file.file_name());
-    let mut names: Vec<String> = names
-        .map(|name| name.to_string_lossy().into_owned())
-        .collect();
-    for format in ["svg", "png"] {
-        let has_format = |file: &&PathBuf| file.extension().is_some_and(|ending| ending == format);
-        let count = files.iter().filter(is_plot).filter(has_format).count();
-        if count > 0 {
-            names.push(format!("plots/*.{format} ({count})"));
-        }
-    }
-    let text = format!("Written to {}: {}", folder.display(), names.join(", "));
-    report::text::wrap(&text, "  ", terminal::columns())
 }

@@ -12,6 +12,7 @@ use super::{Exit, terminal};
 use cachebench_report::comparison::WithAnswer;
 use cachebench_report::contents::ContentsReport;
 use cachebench_report::gate::Explained;
+use cachebench_report::gate::many::TestResults;
 use cachebench_report::metric_values::WithMetrics;
 use cachebench_report::schema_of;
 use cachebench_report::trend::History;
@@ -52,6 +53,8 @@ enum Of {
     Comparison,
     /// JSON output of `cachebench gate`
     Gate,
+    /// JSON output of `cachebench run` and `gate` for several workloads, and their file tests.json
+    Tests,
     /// JSON output of `cachebench trend`
     Trend,
     /// JSON output of `cachebench simulate`
@@ -82,6 +85,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         Of::Init => schema_of::<Copied>().to_value(),
         Of::Comparison => schema_of::<WithAnswer>().to_value(),
         Of::Gate => schema_of::<Explained>().to_value(),
+        Of::Tests => schema_of::<TestResults>().to_value(),
         Of::Trend => schema_of::<History>().to_value(),
         Of::Simulation => schema_of::<SimulationOutput>().to_value(),
         Of::Plan => schema_of::<DetailedAnswer>().to_value(),

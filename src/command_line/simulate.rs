@@ -15,7 +15,7 @@ use super::trace_args::TraceArgs;
 use super::workload_args::{read_plan, warn_of_replaced};
 use super::workload_source::is_workload;
 use super::zipf_line::ZipfArgs;
-use super::{Exit, run, simulate_capture, size_objective, steadiness, terminal};
+use super::{Exit, runs, simulate_capture, size_objective, steadiness, terminal};
 use cachebench_model::plan::{Capacity, Directive, MEMORY_LIKE, Plan, Target};
 use cachebench_model::recording::records::Recording;
 use cachebench_model::recording::steady_state::SteadyState;
@@ -249,7 +249,7 @@ fn record(
                 None => computed::recording_with_curves(caches)?,
             };
             Recording {
-                command: run::own_command(),
+                command: runs::own_command(),
                 ..recording
             }
         } else {
@@ -262,7 +262,7 @@ fn record(
                 arguments.trace.traces(),
                 settings,
                 method.share,
-                run::own_command(),
+                runs::own_command(),
                 &|share| step.reached(share),
             )?
         };
@@ -307,7 +307,7 @@ fn of_capture(arguments: &Arguments, source: &Path, sources: &SourceArgs) -> any
     let plots = prediction.plots();
     let report = prediction.describe(&plots);
     let name = source.file_stem().unwrap_or_default();
-    let folder = run::folder(arguments.out.as_deref(), &name.to_string_lossy());
+    let folder = runs::folder(arguments.out.as_deref(), &name.to_string_lossy());
     let pngs = arguments.png.wanted();
     let files = report::plan::write_page(&report, &plots, &folder, report::PAGE_FILE, pngs);
     let output = SimulationOutput {
@@ -330,7 +330,7 @@ fn of_capture(arguments: &Arguments, source: &Path, sources: &SourceArgs) -> any
     };
     let format = arguments.format;
     let files = files.map_err(|error| format.print_unsaved(&output, &report, error.into()))?;
-    let written = super::report::describe_files(&folder, &files);
+    let written = super::report_output::describe_files(&folder, &files);
     format.print(&output, &report, written, &folder.join(report::PAGE_FILE))?;
     Ok(
         match output.expectations.iter().all(|verdict| verdict.held) {
@@ -341,8 +341,8 @@ fn of_capture(arguments: &Arguments, source: &Path, sources: &SourceArgs) -> any
 }
 
 fn save_and_print(recording: &Recording, arguments: &Arguments) -> anyhow::Result<Exit> {
-    let folder = run::folder(arguments.out.as_deref(), &recording.plan.name);
-    let saved = run::save(recording, &super::provenance::here(), &folder);
+    let folder = runs::folder(arguments.out.as_deref(), &recording.plan.name);
+    let saved = runs::save(recording, &super::provenance::here(), &folder);
     let path = saved.as_ref().ok().map(|saved| saved.path.clone());
     let folder = path
         .as_deref()
@@ -351,7 +351,7 @@ fn save_and_print(recording: &Recording, arguments: &Arguments) -> anyhow::Resul
     let key_patterns =
         super::key_patterns::save(recording, arguments.trace.traces(), folder, arguments.names);
     let drawn = saved.map_err(anyhow::Error::from).and_then(|_| {
-        Ok(super::report::write_report(
+        Ok(super::report_output::write_report(
             recording,
             &key_patterns,
             folder,
@@ -375,7 +375,7 @@ fn save_and_print(recording: &Recording, arguments: &Arguments) -> anyhow::Resul
         report
     };
     let report = report::key_patterns::added_to(report, &key_patterns);
-    let written = super::report::describe_files(folder, &files);
+    let written = super::report_output::describe_files(folder, &files);
     let output = SimulationOutput {
         watch: None,
         steady_state: recording
@@ -398,7 +398,7 @@ fn save_and_print(recording: &Recording, arguments: &Arguments) -> anyhow::Resul
     arguments
         .format
         .print(&output, &report, written, &folder.join(report::PAGE_FILE))?;
-    Ok(run::exit_of(recording))
+    Ok(runs::exit_of(recording))
 }
 
 impl Arguments {

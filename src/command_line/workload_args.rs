@@ -3,6 +3,9 @@
 use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 
+use anyhow::Context as _;
+
+use super::one_line::memtier::redis_test;
 use super::outside_files::{self, OutsideFiles};
 use super::password::PasswordArgs;
 use super::terminal;
@@ -19,6 +22,7 @@ use cachebench_traces::Traces;
 use cachebench_workload as workload;
 use cachebench_workload::ProblemsExt as _;
 use cachebench_workload::examples::BuiltIn;
+use cachebench_workload::redis_test::RedisTest;
 use cachebench_workload::{Overrides, load_with_support, unused};
 
 /// The workload overrides on the command line.
@@ -67,6 +71,10 @@ pub(super) struct WorkloadArgs {
     /// Change a setting of the workload file, for example keys.count=1M or phases.mix.rate=10k/s; may be repeated
     #[arg(long, value_name = "PATH=VALUE")]
     set: Vec<String>,
+    /// For tests of Redis's benchmark suite, the topology to run, such as oss-cluster-3-primaries; tests without it are skipped
+    /// [default: oss-standalone, or else the first that cachebench can start]
+    #[arg(long, value_name = "NAME")]
+    topology: Option<String>,
     #[command(flatten)]
     replay: ReplayArgs,
 }
@@ -143,7 +151,7 @@ impl WorkloadArgs {
             .allow
             .iter()
             .any(|name| name == outside_files::PERMISSION);
-        read_guarded(file, overrides, is_permitted)
+        read_guarded(file, overrides, is_permitted, self.topology.as_deref())
     }
 
     /// Like [`Self::with_cache`], and gives automatic warm-ups their length.
@@ -274,6 +282,7 @@ impl WorkloadArgs {
             || self.rate.is_some()
             || self.repeat.is_some()
             || self.seed.is_some()
+            || self.topology.is_some()
             || !self.set.is_empty()
             || !self.allow.is_empty()
             || self.replay.is_any()
@@ -355,13 +364,14 @@ fn replacement<'a>(
 ///
 /// As [`WorkloadArgs::load`].
 pub(super) fn read_plan(file: &Path, overrides: &Overrides) -> anyhow::Result<Plan> {
-    read_guarded(file, overrides, false)
+    read_guarded(file, overrides, false, None)
 }
 
 fn read_guarded(
     file: &Path,
     overrides: &Overrides,
     shows_outside_files: bool,
+    topology: Option<&str>,
 ) -> anyhow::Result<Plan> {
     let file = &match WorkloadSource::find(file)? {
         WorkloadSource::File(file) => file,
@@ -380,14 +390,31 @@ fn read_guarded(
     if !file.starts_with("/dev") {
         outside.note(&name, file, &text);
     }
-    let loaded = load_with_support(
-        &name,
-        &text,
-        overrides,
-        &beside,
-        &targets::directive_support,
-    );
-    Ok(outside.hide_in(loaded)?)
+    let load = |name: &str, text: &str| {
+        outside.hide_in(load_with_support(
+            name,
+            text,
+            overrides,
+            &beside,
+            &targets::directive_support,
+        ))
+    };
+    let Some(test) = RedisTest::read(&text) else {
+        let plan = load(&name, &text)?;
+        if topology.is_some() {
+            terminal::ignored(
+                "--topology",
+                "it applies only to tests of Redis's benchmark suite",
+            );
+        }
+        return Ok(plan);
+    };
+    let stem = file.file_stem().unwrap_or_default().to_string_lossy();
+    let test = test.map_err(|why| BadInput(format!("{name}: {why}")))?;
+    let translated = redis_test::translate(&stem, &test, topology).context(name.clone())?;
+    let mut plan = load(&format!("{name} (as a workload)"), &translated.text)?;
+    translated.complete(&mut plan).context(name)?;
+    Ok(plan)
 }
 
 /// Returns the plan of an example, and the built-in files that it refers to. Other paths, as `--set` gives them, start at the

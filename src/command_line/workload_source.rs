@@ -73,7 +73,7 @@ pub(super) fn is_named_like_a_trace(file: &Path) -> bool {
     has_ending(file, &endings) && !begins_like_a_workload(file)
 }
 
-fn has_ending(file: &Path, endings: &[&str]) -> bool {
+pub(super) fn has_ending(file: &Path, endings: &[&str]) -> bool {
     let ending = file.extension().unwrap_or_default();
     endings
         .iter()

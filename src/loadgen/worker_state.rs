@@ -145,7 +145,8 @@ impl State {
 
     /// Prepares commands that belong together, and data that does not follow from the number of its key.
     fn with_options(mut self, job: &Job<'_>) -> Self {
-        let (traffic, data) = (&job.traffic, &job.data);
+        let traffic = &job.traffic;
+        let data = &job.data.with(&traffic.load.options.values);
         let (operations, options) = (&traffic.load.operations, &traffic.load.options);
         let mut is_cluster = false;
         for connection in self.connections.iter_mut().flatten() {

@@ -13,6 +13,8 @@ pub const ALIASED_BYTES: usize = 16 << 20;
 pub const DEPTH: usize = 32;
 /// The maximum number of keys in a workload.
 pub const KEYS: u64 = 1_000_000_000;
+/// The maximum number of keys of a workload that only goes through them in order.
+pub const KEYS_IN_SEQUENCE: u64 = 1_000_000_000_000;
 /// The maximum number of key spaces in a workload.
 pub const SPACES: usize = 64;
 /// The maximum number of classes of keys in a key space.

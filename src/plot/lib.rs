@@ -53,6 +53,7 @@ pub mod svg;
     reason = "only tests use it"
 )]
 pub mod svg_checks;
+pub mod test_changes;
 #[cfg(test)]
 mod tests;
 mod text_width;

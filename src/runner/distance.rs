@@ -201,6 +201,9 @@ fn sizes(plan: &Plan, load: &Load) -> Option<(u64, u64)> {
     if load.recorded.is_some() {
         return Some((RECORDED_BYTES, RECORDED_BYTES));
     }
+    if plan.loads().any(|load| load.options.values.own.is_some()) {
+        return None;
+    }
     let values_of = |load: &Load| {
         let operations = load.operations.iter().enumerate();
         let values = operations.map(|(index, operation)| {

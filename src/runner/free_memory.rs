@@ -283,7 +283,10 @@ fn certain_keys(plan: &Plan) -> Vec<Range<u64>> {
         let is_set =
             |one: &Operation| one.words == Operation::set(false).words && one.space.is_none();
         let covers = matches!(load.until, PhaseEnd::Count(count) if count >= load.keys.end - load.keys.start);
-        covers && load.order == KeyDistribution::Sequential && load.operations.iter().all(is_set)
+        covers
+            && load.options.values.own.is_none()
+            && load.order == KeyDistribution::Sequential
+            && load.operations.iter().all(is_set)
     };
     let keeps = |load: &Load| saves(load) || load.operations.iter().all(Operation::only_reads);
     let mut ranges: Vec<Range<u64>> = Vec::new();

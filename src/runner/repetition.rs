@@ -16,6 +16,7 @@ pub(super) mod initial_keys;
 pub(super) mod jobs;
 mod network;
 mod phases;
+mod preparation;
 mod staggered;
 mod state;
 mod statistics;
@@ -209,6 +210,7 @@ impl Run<'_> {
             // A server that does not report its memory limit may have one, so it may evict keys.
             may_evict: maxmemory_bytes != Some(0),
             had_keys,
+            keys_before: preparation::count_keys(self.plan, &mut server),
             repetition,
             ..self.state(variant, number, server, origin)
         })
@@ -296,6 +298,7 @@ impl Run<'_> {
             has_uncounted: false,
             evicted_by_reads: 0,
             had_keys: false,
+            keys_before: None,
             workers: parts.map_or(threads, |parts| parts.workers()),
             own_workers: parts.map(|parts| parts.own_workers()),
             spare_cores: Vec::new(),

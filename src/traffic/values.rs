@@ -83,6 +83,13 @@ impl ValueGenerator {
         Self::Spaces(own.collect())
     }
 
+    /// Lets each value consist of the letter `x`, as in memtier_benchmark.
+    pub(crate) fn repeat_one_letter(&mut self) {
+        if let Self::GeneratedValues { filler, .. } = self {
+            filler.fill(PLAIN[0]);
+        }
+    }
+
     /// Returns the length in bytes of the value of `key`.
     #[inline]
     pub fn length(&self, key: u64) -> usize {
@@ -142,8 +149,10 @@ impl ValueGenerator {
             Self::GeneratedValues { filler, sealed, .. } => {
                 let start = buffer.len();
                 append_filler(filler, word, length, buffer);
+                let is_repeated = filler.starts_with(&PLAIN);
+                let letters = if is_repeated { 0 } else { 10 };
                 // The generated data has too few start positions to make every value new, so the last bytes spell the random number.
-                for (place, byte) in buffer[start..].iter_mut().rev().take(10).enumerate() {
+                for (place, byte) in buffer[start..].iter_mut().rev().take(letters).enumerate() {
                     *byte = LETTERS[(word >> (6 * place)) as usize % LETTERS.len()];
                 }
                 if *sealed {
@@ -266,6 +275,15 @@ mod tests {
 
     fn sized(sizes: SizeDistribution) -> ValueGenerator {
         ValueGenerator::new(&Values::Sized(GeneratedValues::of(sizes)), 42)
+    }
+
+    #[test]
+    fn repeated_values_have_one_letter_also_if_they_are_new() {
+        let mut values = sized(SizeDistribution::Fixed(20));
+        values.repeat_one_letter();
+        let mut bytes = written(&values, 7);
+        values.append_new((7, 0), (12_345, 30), &mut bytes);
+        assert_eq!(bytes, [b'x'; 50]);
     }
 
     fn written(values: &ValueGenerator, key: u64) -> Vec<u8> {

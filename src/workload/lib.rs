@@ -36,6 +36,7 @@ mod problem;
 mod properties;
 mod quantity;
 mod rate;
+pub mod redis_test;
 mod replaced;
 mod reply_check;
 pub mod schema;

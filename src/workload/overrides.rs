@@ -144,7 +144,7 @@ pub(super) fn phases_with<'a>(tree: &'a mut Node, key: &str) -> Vec<(String, &'a
     let mut phases = child(tree, "phases").map(phases_in).unwrap_or_default();
     phases.retain(|(kind, _)| match (kind.as_str(), key) {
         ("replay", "rate") | ("fan_out" | "traffic", "ttl") => false,
-        (kind, _) => kind != "pause",
+        (kind, _) => kind != "pause" && kind != "setup",
     });
     phases
 }

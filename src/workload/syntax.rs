@@ -304,8 +304,8 @@ settings! {
     OneKind "one_kind", "a map with `count` and optionally `name`, as in { count: 10000 }" {
         /// The name of each key, such as `user:{i}`. `{i}` stands for the number of the key.
         name: Template = "key-{i}";
-        /// The number of keys. It is required unless every phase replays a trace.
-        count: Count, in 1..=limits::KEYS;
+        /// The number of keys. It is required unless every phase replays a trace. With more than a billion, all phases must be `sequential`.
+        count: Count, in 1..=limits::KEYS_IN_SEQUENCE;
         /// Whether the keys are already in the server. They are then only read, get no prefix, and are not deleted. With `true`, they
         /// have the `name` above. With `{ match: "user:*" }`, SCAN finds their names, at most `count` of them.
         existing: Existing = false;
@@ -485,6 +485,20 @@ settings! {
         /// How clients use the masters of a cluster, or sharded servers: a client's pipeline is `split` among all of them, each client
         /// sends whole pipelines to `one_master` as in redis-benchmark, or it has a whole pipeline for `each_master` as in memtier_benchmark.
         cluster_pipeline: ClusterPipeline = "split";
+        /// The values that this phase writes, such as `1kb`. The default is the `values` of the workload.
+        values: Values;
+        /// The number of keys that the run must have stored at the end of this phase. With another number, the run ends with an error.
+        keys_after: Count;
+    }
+
+    /// Commands that prepare the server for the next phases.
+    Setup "setup", "a map with the commands of a setup, as in { send: [\"SADD colours red green\"] }" {
+        /// The name of the phase. The default is `setup`, with a number if necessary.
+        name: Name;
+        /// The commands. Each is sent once, after the reply to the one before. An error ends the run.
+        send: Commands, missing "`send` is missing; write the commands, as in send: [\"SADD colours red green\"]";
+        /// The number of keys that the run must have stored at the end of this phase. With another number, the run ends with an error.
+        keys_after: Count;
     }
 
     /// Sends the requests of a recorded trace again.
@@ -994,6 +1008,8 @@ choice! {
         "flood" => Flood(Load),
         /// Sends several operations, chosen at random by their shares.
         "mix" => Mix(Load),
+        /// Sends a list of commands once, as a warm-up.
+        "setup" => Setup(Setup),
         /// Sends the traffic that the key spaces describe with `rate`, `new` or `classes`.
         "traffic" => Traffic(Traffic),
         /// Sends the requests of a recorded trace again.
@@ -1013,6 +1029,8 @@ choice! {
         "text" => Text,
         /// Random bytes. They do not compress.
         "random" => Random,
+        /// The letter `x` throughout, as memtier_benchmark writes it. Such values compress almost entirely.
+        "repeated" => Repeated,
         /// Random bytes and zeros, which compress by this ratio: `{ compressible: 3 }` to a third of their size.
         "compressible" => Compressible(Spanned<Number>),
     }

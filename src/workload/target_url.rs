@@ -508,6 +508,7 @@ mod tests {
                 "memcached://a:11211?protocol=text",
                 1,
             ),
+            ("memcached:///run/a.sock", "memcached:///run/a.sock", 1),
             ("memcached://a,b", "memcached://a:11211,b:11211", 2),
         ] {
             let parsed = endpoint(text).unwrap();

@@ -231,6 +231,18 @@ impl Job {
 }
 
 #[test]
+fn the_action_gates_a_folder() {
+    let job = Job::new();
+    let run = |step: &str| job.step(step, &[("WORKLOAD", "bench/")]);
+    run("Record the baseline").must_be(0, &[]);
+    run("Gate").must_be(0, &[]);
+    job.write_workload("keys: { count: 50 }\ncapacity: { keys: 9 }\nphases: [ save, read ]");
+    run("Gate").must_be(3, &[]);
+    let verdict = job.comment();
+    assert!(verdict.contains("Of 1 test, 1 failed."), "{verdict}");
+}
+
+#[test]
 fn the_action_gates_a_pull_request() {
     let job = Job::new();
     let run = |step: &str, arguments: &str| job.step(step, &[("ARGUMENTS", arguments)]);

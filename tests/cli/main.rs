@@ -34,6 +34,7 @@ mod hostile;
 mod judging;
 mod key_traffic;
 mod large_runs;
+mod many_tests;
 mod memcached;
 mod metrics;
 mod mishaps;

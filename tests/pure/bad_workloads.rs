@@ -40,7 +40,7 @@ fn a_misspelt_key_of_a_phase() {
 phases:
   - save: { keys: all, clinets: 5 }"#,
         r#"
-w.yaml:3:24: unknown key `clinets`; known: name, warm_up, keys, order, operations, cycle, count, for, clients, pipeline, rate, ttl, on_miss, read_from, lost_replies, reconnect_every, cluster_pipeline; did you mean `clients`?
+w.yaml:3:24: unknown key `clinets`; known: name, warm_up, keys, order, operations, cycle, count, for, clients, pipeline, rate, ttl, on_miss, read_from, lost_replies, reconnect_every, cluster_pipeline, values, keys_after; did you mean `clients`?
   |
 3 |   - save: { keys: all, clinets: 5 }
   |                        ^^^^^^^
@@ -55,7 +55,7 @@ fn a_misspelt_phase() {
 phases:
   - sav: { keys: all }"#,
         r#"
-w.yaml:3:5: unknown phase `sav`; known: save, read, flood, mix, traffic, replay, fan_out, pause, parallel; did you mean `save`?
+w.yaml:3:5: unknown phase `sav`; known: save, read, flood, mix, setup, traffic, replay, fan_out, pause, parallel; did you mean `save`?
   |
 3 |   - sav: { keys: all }
   |     ^^^
@@ -682,7 +682,7 @@ w.yaml:3:57: `keys` already contains a distribution; remove `order`, or write on
 #[test]
 fn counts_beyond_the_limits() {
     refused(
-        r#"keys: { count: 100G }
+        r#"keys: { count: 9000G }
 phases:
   - save: { clients: 0 }
   - save: { clients: 20k, pipeline: 20k }
@@ -690,10 +690,10 @@ phases:
   - pause: 99d
 repeat: 5000"#,
         r#"
-w.yaml:1:16: `count` is 100000000000; it must be from 1 to 1000000000
+w.yaml:1:16: `count` is 9000000000000; it must be from 1 to 1000000000000
   |
-1 | keys: { count: 100G }
-  |                ^^^^
+1 | keys: { count: 9000G }
+  |                ^^^^^
 w.yaml:3:22: `clients` is 0; it must be from 1 to 10000
   |
 3 |   - save: { clients: 0 }
@@ -814,7 +814,7 @@ phases:
   - save:
     keys: all"#,
         r#"
-w.yaml:3:5: found 2 keys at the same level, but the phase must have exactly one (save, read, flood, mix, traffic, replay, fan_out, pause or parallel); indent the settings of `save` further than `save`
+w.yaml:3:5: found 2 keys at the same level, but the phase must have exactly one (save, read, flood, mix, setup, traffic, replay, fan_out, pause or parallel); indent the settings of `save` further than `save`
   |
 3 |   - save:
   |     ^
@@ -1993,7 +1993,7 @@ fn values_without_sense() {
         ),
         (
             "values: { contents: randon }",
-            "w.yaml:1:21: unknown contents `randon`; known: text, random, compressible; did you mean `random`?",
+            "w.yaml:1:21: unknown contents `randon`; known: text, random, repeated, compressible; did you mean `random`?",
         ),
         (
             "values: { histogram: [ { size: 1kb } ] }",

@@ -11,6 +11,7 @@ ALIASED_BYTES model/limits.rs workload | text that anchors and aliases repeat
 DEPTH model/limits.rs workload | levels of lists and maps
 NAME_CHARACTERS model/limits.rs workload | characters of a name
 KEYS model/limits.rs workload | keys in all key spaces
+KEYS_IN_SEQUENCE model/limits.rs workload | keys if all phases are `sequential`
 PROBED_KEYS model/limits.rs workload | keys with `survival` or `read_back`
 KEYS_PROBED_UNASKED model/limits.rs workload | keys whose survival a `flood` checks unasked
 FOLLOWED_KEYS model/limits.rs workload | keys whose fates are followed

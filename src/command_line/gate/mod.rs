@@ -8,6 +8,7 @@ mod ab;
 mod baseline;
 mod inputs;
 mod link;
+mod many;
 mod output;
 mod traces;
 mod unmeasured;
@@ -16,12 +17,14 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+pub(super) use self::output::CiFiles;
 use super::long_step::LongStep;
 use super::open_files_limit::raise_open_files_limit;
 use super::progress::Progress;
+use super::test_files::Selection;
 use super::workload_args::WorkloadArgs;
 use super::workload_source::WorkloadSource;
-use super::{Exit, password, provenance, run, signals, terminal};
+use super::{Exit, password, provenance, runs, signals, terminal, test_runs};
 use cachebench_files::write::RECORDING_FILE;
 use cachebench_model::plan::{Expectation, Plan};
 use cachebench_model::recording::provenance::Provenance;
@@ -45,11 +48,19 @@ use cachebench_workload::{objectives, unused};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
-    /// A workload or example to run, the results of an earlier run, or a trace of your application
+    /// A workload or example to run, a folder of workloads, the results of an earlier run, or a trace of your application
     #[arg(value_name = "WORKLOAD.yaml|RESULTS|TRACE")]
     subject: PathBuf,
+    /// More workloads; all get one verdict together
+    #[arg(value_name = "MORE")]
+    more: Vec<PathBuf>,
     #[command(flatten)]
     changes: WorkloadArgs,
+    #[command(flatten)]
+    selection: Selection,
+    /// Present if this is one of several gates.
+    #[arg(skip)]
+    company: Option<Company>,
     /// The results or trace to compare with; with --candidate, the target to compare with
     ///
     /// Repeat it with traces of the same code, so that the gate learns what varies by itself.
@@ -97,6 +108,14 @@ pub(super) struct Arguments {
     quiet: bool,
 }
 
+/// What the gates of several workloads share.
+#[derive(Debug, Clone)]
+struct Company {
+    interrupt: StopFlag,
+    /// The number of A/B tests that share the chance of a false alarm.
+    suites: usize,
+}
+
 /// What the gate checks.
 enum Subject {
     /// The gate checks an existing recording. The notes say what that lacks for the objectives.
@@ -137,10 +156,19 @@ pub(super) fn run(mut arguments: Arguments) -> anyhow::Result<Exit> {
         let folder = arguments.out.as_deref();
         folder.map_or(Ok(()), |folder| inputs.refuse_folder(folder))
     });
-    let mut figures = None;
-    let ending = guarded
-        .map_err(anyhow::Error::from)
-        .and_then(|()| judge(&arguments, &mut figures));
+    let paths = test_runs::paths(&arguments.subject, &arguments.more);
+    let mut verdict = None;
+    let ending = match guarded {
+        Err(refusal) => Err(refusal.into()),
+        Ok(()) if paths.len() > 1 || arguments.selection.is_needed(&paths) => {
+            match many::files(&arguments, &paths) {
+                Ok(chosen) => return many::run(arguments, chosen),
+                Err(error) => Err(error.into()),
+            }
+        }
+        Ok(()) => judge(&arguments, &mut verdict),
+    };
+    let figures = verdict.map(|verdict| verdict.figures);
     let is_complete = figures.as_ref().map(|one| one.outcome == Outcome::Complete);
     let error = match (&ending, is_complete) {
         (Err(error), _) => Some(terminal::with_causes(error)),
@@ -177,10 +205,16 @@ pub(super) fn after_wrong_usage(args: &[OsString]) {
     }
 }
 
-/// Runs the gate. `figures` gets its result, if there is one, also if an error follows.
-fn judge(arguments: &Arguments, figures: &mut Option<GateFigures>) -> anyhow::Result<Exit> {
+/// Runs the gate. `kept_verdict` gets its result, if there is one, also if an error follows.
+fn judge(arguments: &Arguments, kept_verdict: &mut Option<Explained>) -> anyhow::Result<Exit> {
     if let Some(verdict) = judge_traces(arguments)? {
-        return publish(arguments, verdict, None, arguments.out.as_deref(), figures);
+        return publish(
+            arguments,
+            verdict,
+            None,
+            arguments.out.as_deref(),
+            kept_verdict,
+        );
     }
     refuse_options_of_traces(arguments)?;
     let subject = subject(arguments)?;
@@ -224,7 +258,7 @@ fn judge(arguments: &Arguments, figures: &mut Option<GateFigures>) -> anyhow::Re
         }
         Err(error) => return Err(error.into()),
     };
-    write_verdict(arguments, &result, baseline.as_ref(), &basis, figures)
+    write_verdict(arguments, &result, baseline.as_ref(), &basis, kept_verdict)
 }
 
 fn refuse_options_of_traces(arguments: &Arguments) -> Result<(), BadInput> {
@@ -328,6 +362,12 @@ fn subject(arguments: &Arguments) -> anyhow::Result<Subject> {
         .pair(&arguments.changes, file, (baseline, candidate))?;
     pair.tolerate(&arguments.tolerance)?;
     pair.rules.set_strict(arguments.strict);
+    pair.rules.share_among(
+        arguments
+            .company
+            .as_ref()
+            .map_or(1, |company| company.suites),
+    );
     let objectives = objectives(&arguments.objective, &pair.candidate)?;
     objectives::add_objectives(&mut pair.candidate, &objectives).map_err(BadInput)?;
     Ok(Subject::Pair(Box::new(pair)))
@@ -513,13 +553,14 @@ fn run_checks(
     subject: Subject,
     basis: &Basis<'_>,
 ) -> Result<GateResult, RunError> {
-    let interrupt = match subject {
-        Subject::Stored(..) => StopFlag::new(),
-        Subject::Run(_) | Subject::Repeated(..) | Subject::Pair(_) => signals::on_signals(),
+    let interrupt = match (&subject, &arguments.company) {
+        (Subject::Stored(..), _) => StopFlag::new(),
+        (_, Some(company)) => company.interrupt.clone(),
+        (_, None) => signals::on_signals(),
     };
     let traces = arguments.changes.traces();
     let mut run = |plan: &Plan, interrupt: &StopFlag| {
-        run::drive(
+        runs::drive(
             plan,
             traces,
             &mut Progress::new(plan, arguments.quiet),
@@ -543,7 +584,7 @@ fn run_checks(
         }),
         Subject::Run(plan) => Ok(GateResult {
             recording: Some(run(&plan, &interrupt)?),
-            folder: Some(run::folder(arguments.out.as_deref(), &plan.name)),
+            folder: Some(runs::folder(arguments.out.as_deref(), &plan.name)),
             rerun: Some(baseline::Rerun {
                 plan,
                 traces: traces.clone(),
@@ -569,7 +610,7 @@ fn run_checks(
                 ..GateResult::default()
             };
             result.add(contested)?;
-            result.folder = Some(run::folder(arguments.out.as_deref(), &pair.candidate.name));
+            result.folder = Some(runs::folder(arguments.out.as_deref(), &pair.candidate.name));
             Ok(result)
         }
     }
@@ -643,7 +684,7 @@ fn write_verdict(
     result: &GateResult,
     baseline: Option<&Recording>,
     basis: &Basis<'_>,
-    figures: &mut Option<GateFigures>,
+    kept_verdict: &mut Option<Explained>,
 ) -> anyhow::Result<Exit> {
     let mut verdict = verdict(result, baseline, basis);
     if verdict.figures.workload.is_empty() {
@@ -663,7 +704,7 @@ fn write_verdict(
         verdict,
         recording,
         result.folder.as_deref(),
-        figures,
+        kept_verdict,
     )
 }
 
@@ -673,7 +714,7 @@ fn publish(
     mut verdict: Explained,
     recording: Option<(&Recording, &Provenance)>,
     folder: Option<&Path>,
-    figures: &mut Option<GateFigures>,
+    kept_verdict: &mut Option<Explained>,
 ) -> anyhow::Result<Exit> {
     let step = LongStep::begin("writing the results", arguments.quiet);
     let subject = arguments.subject.as_path();
@@ -687,7 +728,7 @@ fn publish(
     );
     drop(step);
     let printed = arguments.output.print(&verdict, kept.folder.as_deref());
-    let figures = figures.insert(verdict.figures);
+    let figures = &kept_verdict.insert(verdict).figures;
     printed?;
     if let Some(failure) = kept.failure {
         return Err(failure);

@@ -8,12 +8,13 @@ use super::inputs::Inputs;
 use super::link;
 use crate::command_line::output_format::ReportFormat;
 use crate::command_line::png_args::PngArgs;
-use crate::command_line::{exit_code, run, terminal};
+use crate::command_line::{exit_code, runs, terminal};
 use cachebench_files::write::{GATE_FILE, RECORDING_FILE, write_file};
 use cachebench_model::recording::provenance::Provenance;
 use cachebench_model::recording::records::Recording;
 use cachebench_report as report;
 use cachebench_report::GateFiguresExt as _;
+use cachebench_report::gate::many::{self, TestResults};
 use cachebench_report::gate::{Explained, GateFigures, junit, markdown};
 use cachebench_report::plot_files::Pngs;
 use cachebench_report::{document, gate};
@@ -26,6 +27,16 @@ pub(super) struct Output {
     png: PngArgs,
     #[command(flatten)]
     format: ReportFormat,
+    #[command(flatten)]
+    for_ci: CiFiles,
+    /// Whether the gate is one of several, whose verdicts are only shown together.
+    #[arg(skip)]
+    is_one_of_several: bool,
+}
+
+/// The options for the files that CI systems read.
+#[derive(Debug, Default, clap::Args)]
+pub(in crate::command_line) struct CiFiles {
     /// Write the results of the checks to FILE as JUnit XML
     #[arg(long, value_name = "FILE")]
     junit: Option<PathBuf>,
@@ -67,14 +78,59 @@ impl Kept {
     }
 }
 
+impl CiFiles {
+    pub(in crate::command_line) fn is_any(&self) -> bool {
+        self.junit.is_some() || self.markdown.is_some() || self.report_url.is_some()
+    }
+
+    /// Writes the common result of several workloads, whose page is in `folder`.
+    pub(in crate::command_line) fn write_tests(
+        &self,
+        results: &TestResults,
+        folder: &Path,
+    ) -> anyhow::Result<()> {
+        let page = || link::to(&folder.join(many::PAGE_FILE), self.markdown.as_deref());
+        let text = results.markdown(self.report_url.clone().unwrap_or_else(page));
+        add_to_job_summary(&text);
+        let markdown = self
+            .markdown
+            .as_deref()
+            .map(|file| write_named("--markdown", file, &text));
+        if let Some(file) = &self.junit {
+            write_named("--junit", file, &junit::of_tests(results)?)?;
+        }
+        markdown.transpose().map(drop)
+    }
+}
+
 impl Output {
+    /// Turns this into the output of each of several gates, and returns the one for all of them.
+    pub(super) fn split_off(&mut self) -> Self {
+        self.is_one_of_several = true;
+        Self {
+            png: self.png,
+            format: self.format,
+            for_ci: std::mem::take(&mut self.for_ci),
+            is_one_of_several: false,
+        }
+    }
+
+    /// Writes and prints the common result of several gates.
+    pub(super) fn publish_tests(&self, results: &TestResults, folder: &Path) -> anyhow::Result<()> {
+        let written = results.write(folder, self.png.wanted());
+        let for_ci = self.for_ci.write_tests(results, folder);
+        exit_code::unless_reader_left(self.format.print_tests(results, folder))?;
+        written?;
+        for_ci
+    }
+
     /// Checks that no file replaces an input, and marks the files as those of an unfinished gate. They stay so if the process is
     /// killed, where otherwise the files of an earlier run would say that it passed.
     pub(super) fn begin(&mut self, inputs: &Inputs<'_>) -> Result<(), BadInput> {
         let mut refusal = Ok(());
         for (option, file) in [
-            ("--junit", &mut self.junit),
-            ("--markdown", &mut self.markdown),
+            ("--junit", &mut self.for_ci.junit),
+            ("--markdown", &mut self.for_ci.markdown),
         ] {
             if let Some(Err(why)) = file.as_ref().map(|file| inputs.refuse_file(option, file)) {
                 (*file, refusal) = (None, Err(why));
@@ -84,10 +140,10 @@ impl Output {
         let is_replaced =
             |file: &&Path| !file.exists() || file.symlink_metadata().is_ok_and(|one| one.is_file());
         let why = "the gate was started, but did not finish";
-        if let Some(file) = self.junit.as_deref().filter(is_replaced) {
+        if let Some(file) = self.for_ci.junit.as_deref().filter(is_replaced) {
             let _ = write_junit(file, None, false, Some(why));
         }
-        if let Some(file) = self.markdown.as_deref().filter(is_replaced) {
+        if let Some(file) = self.for_ci.markdown.as_deref().filter(is_replaced) {
             let _ = write_named("--markdown", file, &no_result(inputs.subject, why));
         }
         refusal
@@ -105,7 +161,7 @@ impl Output {
         let mut kept = Kept::default();
         if let Some(folder) = folder {
             let pngs = self.png.wanted();
-            let folder = run::folder_for(&verdict.figures.outcome, folder);
+            let folder = runs::folder_for(&verdict.figures.outcome, folder);
             let folder = keep_recording(&mut kept, &mut verdict.figures, recording, folder, pngs);
             verdict.context.report = recording.map(|_| report::PAGE_FILE.to_owned());
             kept.folder = Some(keep_gate(&mut kept, verdict, folder, pngs));
@@ -126,13 +182,15 @@ impl Output {
             .or(stored.filter(|_| verdict.context.traces.is_none()))
             .map(|folder| folder.join(name));
         let page = page.filter(|page| page.is_file());
-        let found = || page.map(|page| link::to(&page, self.markdown.as_deref()));
-        verdict.context.report = self.report_url.clone().or_else(found);
+        let found = || page.map(|page| link::to(&page, self.for_ci.markdown.as_deref()));
+        verdict.context.report = self.for_ci.report_url.clone().or_else(found);
         let text = document::markdown::render(&verdict.figures.explain(&verdict.context, None));
-        if let Some(file) = &self.markdown {
+        if let Some(file) = &self.for_ci.markdown {
             kept.note(write_named("--markdown", file, &text));
         }
-        add_to_job_summary(&text);
+        if !self.is_one_of_several {
+            add_to_job_summary(&text);
+        }
         kept
     }
 
@@ -149,11 +207,12 @@ impl Output {
             add_to_job_summary(&text);
             // The user is told of the error that has ended the gate.
             let _ = self
+                .for_ci
                 .markdown
                 .as_ref()
                 .map(|file| write_named("--markdown", file, &text));
         }
-        let file = self.junit.as_deref();
+        let file = self.for_ci.junit.as_deref();
         file.map_or(Ok(()), |file| write_junit(file, figures, is_strict, error))
     }
 
@@ -163,6 +222,9 @@ impl Output {
     ///
     /// When stdout cannot be written. A closed pipe is not an error.
     pub(super) fn print(&self, verdict: &Explained, folder: Option<&Path>) -> anyhow::Result<()> {
+        if self.is_one_of_several {
+            return Ok(());
+        }
         let written =
             folder.map(|folder| format!("Written to {}: gate.html, gate.json", folder.display()));
         let report = verdict.figures.explain(&verdict.context, None);
@@ -200,7 +262,7 @@ fn keep_recording(
     let saved = if opened::contains(&file) {
         Ok(vec![file])
     } else {
-        run::save(recording, provenance, &folder).map(|saved| {
+        runs::save(recording, provenance, &folder).map(|saved| {
             kept.is_elsewhere = saved.instead.is_some();
             vec![saved.path]
         })
@@ -230,7 +292,7 @@ fn keep_gate(kept: &mut Kept, verdict: &mut Explained, folder: PathBuf, pngs: Pn
         }
     };
     let Explained { figures, context } = verdict;
-    let fallback = run::fallback_folder(&figures.workload);
+    let fallback = runs::fallback_folder(&figures.workload);
     let (folder, written) = match write_text(&folder.join(GATE_FILE), &json) {
         Err(error) => match write_text(&fallback.join(GATE_FILE), &json) {
             Ok(written) => {

@@ -18,8 +18,8 @@ use shown_address::{Shown, Source};
 use super::exit_code::Exit;
 use super::key_patterns::{self, NameArgs};
 use super::password::PasswordArgs;
-use super::report::{Output, describe_files};
-use super::run::{self, Observers};
+use super::report_output::{Output, describe_files};
+use super::runs::{self, Observers};
 use super::{exit_code, open_files_limit, password, provenance, resources, terminal};
 use anstream::adapter::strip_str;
 use cachebench_model::limits;
@@ -303,7 +303,7 @@ impl OwnArgs {
             let folder = self
                 .out
                 .as_deref()
-                .unwrap_or(Path::new(run::REPORTS_FOLDER));
+                .unwrap_or(Path::new(runs::REPORTS_FOLDER));
             for warning in resources::warnings(&plan, &Needs::of(&plan), folder) {
                 terminal::warning(&warning);
             }
@@ -327,7 +327,7 @@ impl OwnArgs {
             self.output.is_verbose(),
         )?;
         let traces = &Traces::default();
-        let outcome = run::drive(plan, traces, &mut observers, interrupt);
+        let outcome = runs::drive(plan, traces, &mut observers, interrupt);
         drop(observers);
         let mut recording = match outcome {
             Ok(recording) => recording,
@@ -353,13 +353,13 @@ impl OwnArgs {
             if let Outcome::Failed(why) = &recording.outcome {
                 anyhow::bail!("{why}");
             }
-            run::exit_of(&recording)
+            runs::exit_of(&recording)
         } else {
             if !is_quiet {
                 terminal::note("");
             }
-            let folder = run::folder(self.out.as_deref(), &plan.name);
-            run::save_and_print(
+            let folder = runs::folder(self.out.as_deref(), &plan.name);
+            runs::save_and_print(
                 &recording,
                 &provenance,
                 &folder,

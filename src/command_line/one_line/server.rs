@@ -97,7 +97,12 @@ impl Server {
             (Some(bare), _) => format!("{scheme}://{bare}"),
             (None, Some(path)) => {
                 let path = std::path::absolute(path).unwrap_or_else(|_| path.into());
-                format!("unix://{}", encoded(&path.to_string_lossy()))
+                let scheme = if self.memcached.is_some() {
+                    "memcached"
+                } else {
+                    "unix"
+                };
+                format!("{scheme}://{}", encoded(&path.to_string_lossy()))
             }
             (None, None) if self.host.contains(':') => {
                 let host = self.host.trim_matches(['[', ']']);

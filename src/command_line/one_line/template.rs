@@ -99,6 +99,16 @@ impl Command {
         }
     }
 
+    /// The number of its arguments that are generated values.
+    pub(super) fn values(&self) -> u64 {
+        let value = Piece::value();
+        self.0
+            .iter()
+            .flatten()
+            .filter(|piece| **piece == value)
+            .count() as u64
+    }
+
     pub(super) fn has_numbers(&self) -> bool {
         let mut pieces = self.0.iter().flatten();
         pieces.any(|piece| matches!(piece, Piece::Number | Piece::Named(_)))

@@ -1,5 +1,5 @@
 //! The addresses of external targets that are more than one Redis server: `redis://A,B,C`, `redis+sentinel://A,B/NAME` and
-//! `memcached://A,B`.
+//! `memcached://A,B`, or `memcached:///PATH` for a Unix socket.
 
 use std::fmt::Write as _;
 
@@ -46,10 +46,18 @@ impl Listed {
         } else if url.hosts.contains(',') {
             deployment.servers = Servers::Sharded(sharding(url)?);
         }
-        if url.scheme.starts_with("memcached") {
-            (deployment.wire, port) = (memcached_wire(url)?, MEMCACHED_PORT);
+        let is_socket = url.scheme == "memcached" && url.hosts.is_empty() && !path.is_empty();
+        if is_socket {
+            path = "";
         }
-        let addresses = addresses(url.hosts, port)?;
+        if url.scheme.starts_with("memcached") {
+            (deployment.wire, port) = (memcached_wire(url, path)?, MEMCACHED_PORT);
+        }
+        let addresses = if is_socket {
+            vec![Address::Unix(decoded_or_literal(url.path).into())]
+        } else {
+            addresses(url.hosts, port)?
+        };
         let listed = Self {
             deployment,
             addresses,
@@ -168,7 +176,7 @@ impl Endpoint {
         }
     }
 
-    /// The URL of servers with TCP addresses, without the login.
+    /// The URL of memcached, or of servers with TCP addresses, without the login.
     pub(super) fn url(&self) -> String {
         let listed = self.listed();
         listed.url(
@@ -210,8 +218,8 @@ fn sharding(url: &Url<'_>) -> Result<Sharding, String> {
     Ok(Sharding::new(hashing.unwrap_or_default(), hash))
 }
 
-fn memcached_wire(url: &Url<'_>) -> Result<Wire, String> {
-    if !matches!(url.path.trim_matches('/'), "" | "0") || setting(url, "db").is_some() {
+fn memcached_wire(url: &Url<'_>, database: &str) -> Result<Wire, String> {
+    if !matches!(database, "" | "0") || setting(url, "db").is_some() {
         return Err("memcached has no databases; write the address without one, as in memcached://host:11211".to_owned());
     }
     wire_named(setting(url, "protocol").unwrap_or("auto")).ok_or_else(|| {

@@ -59,7 +59,13 @@ impl Phase {
             is_named_flood: _,
             search: _,
         } = self;
-        json!({ "name": name, "beside": beside, "action": action })
+        let mut settings = json!({ "name": name, "beside": beside, "action": action });
+        // `is_repeated` alone is not compared, so that the results of `memtier` stay comparable with those of releases without it.
+        let values = &self.options().values;
+        if values.own.is_some() {
+            settings["values"] = json!(values);
+        }
+        settings
     }
 
     pub(super) fn forget_machine(&mut self) {
@@ -110,6 +116,15 @@ impl Phase {
             cluster_pipeline: super::ClusterPipeline::Split,
             commands: Vec::new(),
             checks: Vec::new(),
+            preparation: super::Preparation {
+                is_setup: false,
+                keys_after: None,
+            },
+            values: super::PhaseValues {
+                own: None,
+                new_each_write: super::NewEachWrite::Nothing,
+                is_repeated: false,
+            },
         };
         self.load().map_or(&NONE, |load| &load.options)
     }

@@ -84,7 +84,8 @@ pub use operation::{
     Argument, ArgumentPart, CountingKey, Effect, FollowUp, FollowUpCondition, KeyChoice, Operation,
 };
 pub use phase_options::{
-    ClusterPipeline, CommandOptions, Handling, PhaseOptions, TransactionCommand, chain,
+    ClusterPipeline, CommandOptions, Handling, PhaseOptions, PhaseValues, Preparation,
+    TransactionCommand, chain,
 };
 pub use scaling::Scaling;
 pub use settings::{Plan, RateSource};
@@ -201,7 +202,10 @@ impl Plan {
     pub fn keys_and_values<'a>(&'a self, load: &'a Load) -> (&'a KeySpace, &'a Values) {
         match &load.fan_out {
             Some(fan_out) => (&fan_out.channels, &fan_out.messages),
-            None => (&self.keys, &self.values),
+            None => (
+                &self.keys,
+                load.options.values.own.as_ref().unwrap_or(&self.values),
+            ),
         }
     }
 

@@ -6,7 +6,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::reply_check::ReplyCheck;
-use super::{Load, Operation, Space, Ttl};
+use super::{Load, NewEachWrite, Operation, Space, Ttl, Values};
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
@@ -28,6 +28,36 @@ pub struct PhaseOptions {
     /// Files keep it in a field of its own, because the form of the other options is released.
     #[serde(skip)]
     pub cluster_pipeline: ClusterPipeline,
+    /// Files keep it in a field of its own.
+    #[serde(skip)]
+    pub preparation: Preparation,
+    /// Files keep it in a field of its own.
+    #[serde(skip)]
+    pub values: PhaseValues,
+}
+
+/// What a phase must achieve, so that the later ones find their data.
+#[derive(
+    Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema,
+)]
+#[serde(default)]
+pub struct Preparation {
+    /// Whether the phase is a `setup`, in which an error ends the run.
+    pub is_setup: bool,
+    /// The number of keys that the run must have stored at the end of the phase.
+    pub keys_after: Option<u64>,
+}
+
+/// What a phase adds to the `values` of the workload.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, schemars::JsonSchema)]
+#[serde(default)]
+pub struct PhaseValues {
+    /// The values that replace those of the workload.
+    pub own: Option<Values>,
+    /// What differs between two writes of these `own` values.
+    pub new_each_write: NewEachWrite,
+    /// Whether each value is one letter, repeated.
+    pub is_repeated: bool,
 }
 
 /// How the clients divide their requests among the masters of a cluster, or among sharded servers.

@@ -227,8 +227,10 @@ impl fmt::Display for Endpoint {
     /// Writes the URL of the server without user and password.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.address {
-            Address::Unix(path) => write!(f, "unix://{}?db={}", path.display(), self.database),
-            Address::Tcp { .. } => f.write_str(&self.url()),
+            Address::Unix(path) if !self.deployment.wire.is_memcached() => {
+                write!(f, "unix://{}?db={}", path.display(), self.database)
+            }
+            _ => f.write_str(&self.url()),
         }
     }
 }

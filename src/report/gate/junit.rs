@@ -5,6 +5,7 @@ use std::io;
 use quick_xml::Writer;
 use quick_xml::events::{BytesDecl, BytesText, Event};
 
+use super::many::{Ending, TestResult, TestResults};
 use super::{Check, GateFigures, Kind, Passage};
 use cachebench_model::recording::records::Outcome;
 
@@ -45,6 +46,69 @@ pub fn with_error(
             .flat_map(|one| Kind::ALL.map(|kind| (kind, one)));
         kinds.try_for_each(|(kind, figures)| suite(out, kind, figures, is_strict))
     })?;
+    out.get_mut().push(b'\n');
+    String::from_utf8(out.into_inner()).map_err(io::Error::other)
+}
+
+/// Writes one test case for each of several workloads.
+pub fn of_tests(results: &TestResults) -> io::Result<String> {
+    let tests = results.in_order();
+    let element = |test: &TestResult| match test.ending {
+        Ending::Passed => "system-out",
+        Ending::Failed => "failure",
+        Ending::CannotTell if results.is_strict => "failure",
+        Ending::CannotTell | Ending::Skipped => "skipped",
+        Ending::Error | Ending::NotRun => "error",
+    };
+    let count = |wanted| {
+        tests
+            .iter()
+            .filter(|test| element(test) == wanted)
+            .count()
+            .to_string()
+    };
+    let counts = |name: &str| {
+        [
+            ("name", printable(name)),
+            ("tests", tests.len().to_string()),
+            ("failures", count("failure")),
+            ("errors", count("error")),
+        ]
+    };
+    let class = printable(&format!("cachebench.{}", results.name));
+    let case = |out: &mut Out, test: &TestResult| {
+        let (name, reason, time) = (
+            printable(&test.name),
+            printable(&test.reason),
+            format!("{:.1}", test.elapsed_s),
+        );
+        let case = out.create_element("testcase").with_attributes([
+            ("name", name.as_str()),
+            ("classname", &class),
+            ("time", &time),
+        ]);
+        case.write_inner_content(|out| {
+            let mut inner = out.create_element(element(test));
+            if test.ending != Ending::Passed {
+                inner =
+                    inner.with_attribute(("message", reason.lines().next().unwrap_or_default()));
+            }
+            inner.write_text_content(BytesText::new(&reason)).map(drop)
+        })
+        .map(drop)
+    };
+    let mut out = Writer::new_with_indent(Vec::new(), b' ', 4);
+    out.write_event(Event::Decl(BytesDecl::new("1.0", Some("UTF-8"), None)))?;
+    out.create_element("testsuites")
+        .with_attributes(counts(NAME).iter().map(pair))
+        .write_inner_content(|out| {
+            let suite = out
+                .create_element("testsuite")
+                .with_attributes(counts(&results.name).iter().map(pair));
+            suite
+                .write_inner_content(|out| tests.iter().try_for_each(|test| case(out, test)))
+                .map(drop)
+        })?;
     out.get_mut().push(b'\n');
     String::from_utf8(out.into_inner()).map_err(io::Error::other)
 }

@@ -10,6 +10,7 @@ mod explained;
 mod failures;
 mod first_line;
 pub mod junit;
+pub mod many;
 pub mod markdown;
 pub(crate) mod sections;
 #[cfg(test)]

@@ -23,7 +23,7 @@ impl GateFigures {
         self.explain(&Context::default(), svg)
     }
 
-    fn first_line(&self, context: &Context) -> Option<String> {
+    pub(super) fn first_line(&self, context: &Context) -> Option<String> {
         let reason = first_line::reason(self, context);
         let Some(suite) = context
             .suite_of(self)

@@ -91,7 +91,7 @@ pub fn measure_suite(
     );
     whole.runs.timed_phases = tests.iter().map(|(test, _)| test.phase).collect();
     whole::run_both(
-        plans.each_ref(),
+        whole::shortened(plans.clone()).each_ref(),
         (&rules, &mut time_limit),
         &mut whole,
         interrupt,

@@ -4,10 +4,16 @@ use std::time::{Duration, Instant};
 
 use crate::{RunError, StopFlag};
 use cachebench_loadgen::StopFlagExt as _;
-use cachebench_model::plan::Plan;
+use cachebench_model::plan::{Capacity, Load, PhaseEnd, Plan, Rate, Ttl};
 use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_verdicts::gate::ab::Rules;
 use cachebench_verdicts::gate::ab::whole::WholeRuns;
+
+/// The last phases of a whole run are shortened if they would take longer than [`LONG`].
+const LONG: Duration = Duration::from_secs(10);
+const SHORT: Duration = Duration::from_secs(3);
+/// With equal numbers of requests, the faster server does not have more hits.
+const SHORT_REQUESTS: u64 = 100_000;
 
 /// The ordinary runner, with the caller's display of progress.
 pub type Runner<'a> = dyn FnMut(&Plan, &StopFlag) -> Result<Recording, RunError> + 'a;
@@ -19,6 +25,64 @@ pub struct Whole<'a, 'r> {
     pub runs: &'a mut WholeRuns,
     /// Whether the runs so far fail the gate, so that nothing more needs to be measured.
     pub have_failed: &'a dyn Fn(&WholeRuns) -> bool,
+}
+
+/// Whether more time could change what the whole run of `plan` is judged by, other than by giving rare errors more chances.
+fn needs_its_time(plan: &Plan) -> bool {
+    let directives = plan.variants.iter().flat_map(|variant| &variant.directives);
+    let may_lose_keys = plan.capacity != Capacity::AsConfigured
+        || plan.target.is_external()
+        || directives
+            .chain(&plan.directives)
+            .any(|directive| directive.name == "maxmemory")
+        || plan.key_traffic.is_some()
+        || plan.loads().any(|load| load.ttl != Ttl::None);
+    !plan.expect.is_empty()
+        || !plan.stop_if.is_empty()
+        || !plan.events.is_empty()
+        || plan.survival.probe
+        || plan.read_back
+        || plan.values.are_verified()
+        || plan.application.is_some()
+        || plan.searches().next().is_some()
+        || may_lose_keys && plan.loads().any(Load::reads)
+}
+
+/// Returns both plans with their last phases cut short, if these are long and mainly there to be timed.
+pub(super) fn shortened(mut plans: [Plan; 2]) -> [Plan; 2] {
+    if plans.iter().flat_map(Plan::own_plans).any(needs_its_time) {
+        return plans;
+    }
+    let is_long = |load: &Load| {
+        matches!(load.until, PhaseEnd::Elapsed(length) if length > LONG)
+            && !matches!(load.pace, Rate::Profile(_))
+            && load.recorded.is_none()
+    };
+    let shorten = |plan: &mut Plan| {
+        let last = plan.together_with(plan.phases.len().saturating_sub(1));
+        let phases = plan.phases.get_mut(last).unwrap_or_default();
+        if !phases.iter().all(|phase| phase.load().is_some_and(is_long)) {
+            return;
+        }
+        let until = match phases {
+            [_] => PhaseEnd::Either {
+                count: SHORT_REQUESTS,
+                elapsed: SHORT,
+            },
+            _ => PhaseEnd::Elapsed(SHORT),
+        };
+        for load in phases.iter_mut().filter_map(|phase| phase.load_mut()) {
+            load.until = until;
+        }
+        plan.warnings.push(format!(
+            "errors and hit ratios were checked in at most the first {} s of the last phase; to run it whole, add an objective such as \"errors == 0\"",
+            SHORT.as_secs()
+        ));
+    };
+    for plan in &mut plans {
+        plan.change_all(shorten);
+    }
+    plans
 }
 
 /// Runs both plans, and repeats that with other seeds while chance may explain a worse figure. This may take half of the `time_limit`,
@@ -103,5 +167,24 @@ fn completed(recording: &Recording, side: &str) -> Result<(), RunError> {
         Outcome::Complete => Ok(()),
         Outcome::Interrupted => Err(RunError::Interrupted),
         Outcome::Failed(why) => Err(RunError::Target(format!("{side}: {why}"))),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_long_phase_whose_results_need_no_time_is_shortened() {
+        let is_shortened = |settings: &str, length: &str| {
+            let text = format!("keys: 9\n{settings}\nphases: [ save, read: {{ for: {length} }} ]");
+            let plan = cachebench_workload::parse(&text).unwrap();
+            let [short, _] = shortened([plan.clone(), plan.clone()]);
+            short.phases != plan.phases
+        };
+        assert!(is_shortened("", "180s"));
+        assert!(!is_shortened("", "10s"));
+        assert!(!is_shortened("capacity: 9mb", "180s"));
+        assert!(!is_shortened("expect: [ read.errors == 0 ]", "180s"));
     }
 }

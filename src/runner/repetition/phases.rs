@@ -115,7 +115,10 @@ impl Run<'_> {
         for (phase, record) in ended {
             self.observer.on(Event::PhaseEnded { phase, record });
         }
-        result
+        result?;
+        let checked = super::preparation::check(self.plan, state, index, phases);
+        self.warn(checked.map_err(|why| RunEnd::Failed(RunError::Target(why)))?);
+        Ok(())
     }
 
     fn pause(

@@ -51,6 +51,8 @@ pub(crate) struct RepetitionState {
     pub(super) has_uncounted: bool,
     /// Whether the server may have contained keys before the first request.
     pub(crate) had_keys: bool,
+    /// The keys in the server before the first phase, if a phase has `keys_after` and the server tells.
+    pub(super) keys_before: Option<u64>,
     /// Number of threads that send the requests of a phase, in all processes of the run together.
     pub(crate) workers: u64,
     /// The numbers of the workers in this process; `None` for all of them.

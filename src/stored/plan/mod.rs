@@ -20,8 +20,9 @@ use crate::ExpectationExt as _;
 use cachebench_model::plan::clean_up::CleanUp;
 use cachebench_model::plan::following::Following;
 use cachebench_model::plan::{
-    Action, ClusterPipeline, Deployment, Event, Phase, Plan, RateSource, Servers, SpawnCommand,
-    SurvivalCsv, TraceColumns, TraceFormat, ValueOptions,
+    Action, ClusterPipeline, Deployment, Event, Phase, PhaseOptions, PhaseValues, Plan,
+    Preparation, RateSource, Servers, SpawnCommand, SurvivalCsv, TraceColumns, TraceFormat,
+    ValueOptions,
 };
 use notes::{json_note, note, word_note};
 
@@ -43,6 +44,12 @@ struct Later {
     /// The phases with large collections, scripts from files, or replies that are counted by value.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     handled_phases: Vec<handled::HandledPhase>,
+    /// What each phase must achieve for the later ones, unless none has to.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    preparations: Vec<Preparation>,
+    /// What each phase adds to the values of the workload, unless none adds anything.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    phase_values: Vec<PhaseValues>,
     /// The conditions that end the run at once.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     stop_if: Vec<String>,
@@ -63,16 +70,10 @@ struct Later {
 impl Later {
     fn of(plan: &Plan) -> Self {
         let all = || plan.phases.iter().enumerate();
-        let mut cluster_pipelines = Vec::new();
-        if plan.loads().any(|load| load.has_bound_clients()) {
-            cluster_pipelines.extend(
-                plan.phases
-                    .iter()
-                    .map(|phase| phase.options().cluster_pipeline),
-            );
-        }
         Self {
-            cluster_pipelines,
+            cluster_pipelines: of_each_phase(plan, |options| options.cluster_pipeline),
+            preparations: of_each_phase(plan, |options| options.preparation),
+            phase_values: of_each_phase(plan, |options| options.values.clone()),
             handled_phases: all().filter_map(handled::HandledPhase::if_needed).collect(),
             stop_if: plan.stop_if.clone(),
             automatic_warm_ups: all()
@@ -90,6 +91,28 @@ impl Later {
                     phase.load()?.recorded.as_ref()?.learns.then_some(index)
                 })
                 .collect(),
+        }
+    }
+}
+
+/// One option of all phases; empty if all have its default.
+fn of_each_phase<T: Default + PartialEq>(plan: &Plan, option: fn(&PhaseOptions) -> T) -> Vec<T> {
+    let mut all: Vec<T> = plan
+        .phases
+        .iter()
+        .map(|phase| option(phase.options()))
+        .collect();
+    if all.iter().all(|value| *value == T::default()) {
+        all.clear();
+    }
+    all
+}
+
+/// The reverse of [`of_each_phase`].
+fn give_each_phase<T>(plan: &mut Plan, values: Vec<T>, option: fn(&mut PhaseOptions) -> &mut T) {
+    for (phase, value) in plan.phases.iter_mut().zip(values) {
+        if let Some(load) = phase.load_mut() {
+            *option(&mut load.options) = value;
         }
     }
 }
@@ -255,6 +278,8 @@ fn single(stored: frozen::Plan) -> Plan {
     let Later {
         automatic_warm_ups,
         cluster_pipelines,
+        preparations,
+        phase_values,
         traces,
         learning_phases,
         stop_if,
@@ -296,11 +321,11 @@ fn single(stored: frozen::Plan) -> Plan {
     }
     notes::read(&notes, &mut plan);
     handled::restore(handled_phases, &mut plan.phases);
-    for (phase, pipeline) in plan.phases.iter_mut().zip(cluster_pipelines) {
-        if let Some(load) = phase.load_mut() {
-            load.options.cluster_pipeline = pipeline;
-        }
-    }
+    give_each_phase(&mut plan, cluster_pipelines, |options| {
+        &mut options.cluster_pipeline
+    });
+    give_each_phase(&mut plan, preparations, |options| &mut options.preparation);
+    give_each_phase(&mut plan, phase_values, |options| &mut options.values);
     plan.imply_groups();
     notes::read_answer(&notes, &mut plan);
     plan.expect = expect.iter().map(|one| one.in_plan(&plan)).collect();

@@ -93,10 +93,13 @@ impl From<&Endpoint> for frozen::Endpoint {
             mut address, further_addresses: _, deployment, user, password, password_env, database, tls, protocol, client_name,
             allow_flush, allow_config, allow_cluster, cluster,
         } = endpoint.clone();
-        if let Address::Tcp { host, .. } = &mut address
-            && deployment != Deployment::default()
-        {
-            *host = endpoint.listed().bare_url();
+        if deployment != Deployment::default() {
+            let port = match address {
+                Address::Tcp { port, .. } => port,
+                Address::Unix(_) => 0,
+            };
+            let host = endpoint.listed().bare_url();
+            address = Address::Tcp { host, port };
         }
         #[rustfmt::skip]
         let converted = Self {

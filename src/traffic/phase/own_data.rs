@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::value_file;
 use crate::Texts;
 use cachebench_model::plan::NewEachWrite;
-use cachebench_model::plan::{Plan, RisingSizes, ValueFile};
+use cachebench_model::plan::{PhaseValues, Plan, RisingSizes, ValueFile};
 
 #[derive(Debug, Default)]
 pub struct OwnData {
@@ -37,6 +37,19 @@ impl OwnData {
             rising: plan.value_options.rising.clone(),
             is_of_others: plan.reads_existing_keys(),
         }))
+    }
+
+    /// The data of a phase with these `values`.
+    pub fn with(self: &Arc<Self>, values: &PhaseValues) -> Arc<Self> {
+        if values.own.is_none() {
+            return Arc::clone(self);
+        }
+        Arc::new(Self {
+            names: self.names.clone(),
+            new_each_write: values.new_each_write,
+            is_of_others: self.is_of_others,
+            ..Self::default()
+        })
     }
 
     /// Whether names and values are generated from the number of their key, as usual.

@@ -168,10 +168,11 @@ impl<'a> PhaseTraffic<'a> {
 
     /// Returns the generator for the operations and keys that worker `worker` requests.
     pub fn source(&self, worker: u64) -> Source {
-        let (names, values) = (
-            KeyNames::new(self.keys),
-            ValueGenerator::of(self.keys, self.values, self.seed),
-        );
+        let names = KeyNames::new(self.keys);
+        let mut values = ValueGenerator::of(self.keys, self.values, self.seed);
+        if self.load.options.values.is_repeated {
+            values.repeat_one_letter();
+        }
         Source {
             encoder: Encoder::new(names, values, self.load.ttl, &self.load.operations)
                 .with_space_ttls(self.load, self.keys),

@@ -11,6 +11,7 @@ use crate::problem::Span;
 use crate::quantity::{Count, KeyRange, Name};
 use crate::syntax::{self, OneKind, Phase, Workload};
 use cachebench_model::limits;
+use cachebench_model::plan::{Capacity, KeyDistribution, Load};
 use cachebench_model::plan::{KeySpace, Plan, Space, Template, Values};
 use cachebench_support::words;
 
@@ -260,4 +261,24 @@ fn may_collide(a: &Template, b: &Template) -> bool {
     };
     (is_number(a.before.strip_prefix(&b.before)) || is_number(b.before.strip_prefix(&a.before)))
         && (is_number(a.after.strip_suffix(&b.after)) || is_number(b.after.strip_suffix(&a.after)))
+}
+
+/// Reports more than [`limits::KEYS`] keys, unless nothing is drawn from them and nothing is kept for each.
+pub(super) fn check_long_sequence(plan: &Plan, workload: &Workload, cx: &Context<'_>) {
+    let is_sequence = |load: &Load| {
+        let separate = load.cycle.iter().flat_map(|cycle| &cycle.separate);
+        let mut orders = separate.map(|keys| &keys.order).chain([&load.order]);
+        orders.all(|order| *order == KeyDistribution::Sequential) && !load.scattered
+    };
+    let is_allowed = plan.loads().all(is_sequence)
+        && !matches!(plan.capacity, Capacity::Keys(_))
+        && plan.application.is_none()
+        && !cx.is_simulated;
+    if plan.keys.spaces.is_empty() && plan.keys.count > limits::KEYS && !is_allowed {
+        let message = format!(
+            "`count` can be above {} only in a run whose phases are all `sequential`, without a `capacity` in keys; lower it",
+            limits::KEYS
+        );
+        cx.report(workload.keys.span().unwrap_or_default(), message);
+    }
 }

@@ -5,7 +5,7 @@ use crate::from_yaml::Spanned;
 use crate::problem::Span;
 use crate::quantity::{Count, PositiveDuration};
 use cachebench_model::limits;
-use cachebench_model::plan::{Argument, ArgumentPart, Load, Operation, PhaseEnd, Rate};
+use cachebench_model::plan::{Argument, ArgumentPart, Effect, Load, Operation, PhaseEnd, Rate};
 use cachebench_support::words;
 
 /// The name of a phase, and its position in the file.
@@ -52,8 +52,10 @@ pub(super) fn until(
 pub(super) fn check_bytes_in_flight(load: &Load, largest_value: u64, span: Span, cx: &Context<'_>) {
     let requests = u64::from(load.clients) * u64::from(load.pipeline);
     let operations = load.operations.iter();
-    let carried = operations.map(|sent| sent.values().max(sent.keys())).max();
-    let values = u64::from(carried.unwrap_or(1).max(1));
+    // A write such as SETBIT neither sends a value nor gets one back.
+    let carrying = operations.filter(|sent| sent.values() > 0 || sent.effect != Effect::Write);
+    let carried = carrying.map(|sent| sent.values().max(sent.keys()).max(1));
+    let values = u64::from(carried.max().unwrap_or(0));
     let bytes = requests.saturating_mul(values.saturating_mul(largest_value));
     let longest = load.operations.iter().map(text_bytes).max().unwrap_or(0);
     if requests.saturating_mul(longest) > limits::BYTES_IN_FLIGHT {

@@ -24,6 +24,7 @@ mod memcached;
 mod modes;
 mod operations;
 mod order;
+mod phase_values;
 mod phases;
 mod read_back;
 mod replay;
@@ -159,6 +160,8 @@ fn complete(
     plan.stop_if = expectations::stop_conditions(workload, plan, cx);
     survival::decide(plan, workload, cx);
     read_back::decide(plan, workload, cx);
+    phase_values::keep(plan, workload, cx);
+    keys::check_long_sequence(plan, workload, cx);
     application::check(plan, workload, cx);
     traffic.check(plan, cx);
     check_against_target(plan, workload, cx);

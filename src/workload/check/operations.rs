@@ -12,7 +12,7 @@ use cachebench_model::OperationExt as _;
 use cachebench_model::limits;
 use cachebench_model::plan::{
     Argument, CommandOptions, Effect, FollowUp, FollowUpCondition, KeyChoice, Operation,
-    PhaseOptions, Space, TransactionCommand, Ttl,
+    PhaseOptions, Preparation, Space, TransactionCommand, Ttl,
 };
 use cachebench_support::words;
 
@@ -38,10 +38,11 @@ pub(super) fn operations(
         options: PhaseOptions {
             reconnect_every: phase.reconnect_every.get().map(|(count, _)| count.0),
             cluster_pipeline: phase.cluster_pipeline.value(),
-            commands: Vec::new(),
-            space_ttls: Vec::new(),
-            chosen_by_key: Vec::new(),
-            checks: Vec::new(),
+            preparation: Preparation {
+                is_setup: false,
+                keys_after: phase.keys_after.get().map(|(count, _)| count.0),
+            },
+            ..PhaseOptions::default()
         },
         spaces,
         has_ttl: keys_have_ttl || phase.ttl.value() != Ttl::None,
@@ -71,12 +72,51 @@ pub(super) fn operations(
         phase.on_miss.span().unwrap_or(span),
     );
     mix.check_ttl(phase, name);
-    mix.send_joined_scripts_whole();
-    let commands = &mut mix.options.commands;
-    if commands.iter().all(|one| *one == CommandOptions::default()) {
-        commands.clear();
+    mix.finish()
+}
+
+/// The commands of a `setup` as one request, in which each follows the reply to the one before.
+pub(super) fn setup(setup: &syntax::Setup, cx: &Context<'_>) -> (Vec<Operation>, PhaseOptions) {
+    let mut mix = Mix {
+        list: Vec::new(),
+        options: PhaseOptions {
+            preparation: Preparation {
+                is_setup: true,
+                keys_after: setup.keys_after.get().map(|(count, _)| count.0),
+            },
+            ..PhaseOptions::default()
+        },
+        spaces: &[],
+        has_ttl: false,
+        cx,
+    };
+    let span = setup.send.span().unwrap_or_default();
+    let before = cx.problems.count();
+    let mut written = setup.send.value().0;
+    if setup.send.get().is_some() && written.is_empty() {
+        mix.report(
+            span,
+            "`send` is empty; write a command, as in send: [\"SET greeting hello\"]",
+        );
     }
-    (mix.list, mix.options)
+    cx.is_too_long(span, written.len(), limits::OPERATIONS, "commands");
+    written.truncate(limits::OPERATIONS);
+    let mut leader = None;
+    for (text, span) in written.iter().filter_map(Spanned::get) {
+        if let Some(draft) = mix.command(text, span, KEYS) {
+            leader = Some(mix.push_after(leader, draft));
+        }
+    }
+    if mix.list.is_empty() {
+        mix.add("get", span, 1.0);
+    }
+    if let Some(first) = mix.list.first_mut() {
+        first.share = 1.0;
+    }
+    if cx.problems.count() == before {
+        mix.join_transactions(vec![0], span);
+    }
+    mix.finish()
 }
 
 /// Collects the operations of a phase. An operation with a problem is reported and skipped.
@@ -92,6 +132,15 @@ struct Mix<'a> {
 }
 
 impl Mix<'_> {
+    fn finish(mut self) -> (Vec<Operation>, PhaseOptions) {
+        self.send_joined_scripts_whole();
+        let commands = &mut self.options.commands;
+        if commands.iter().all(|one| *one == CommandOptions::default()) {
+            commands.clear();
+        }
+        (self.list, self.options)
+    }
+
     fn report(&self, span: Span, message: impl Into<String>) {
         self.cx.report(span, message);
     }

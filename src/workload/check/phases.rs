@@ -97,6 +97,7 @@ pub(super) fn warm_ups(workload: &Workload) -> Vec<Option<(WarmUp, Span)>> {
             | syntax::Phase::Read(load)
             | syntax::Phase::Flood(load)
             | syntax::Phase::Mix(load) => &load.warm_up,
+            syntax::Phase::Setup(_) => return Some((WarmUp::Yes, phase.span()?)),
             syntax::Phase::Traffic(traffic) => &traffic.warm_up,
             syntax::Phase::Replay(replay) => &replay.warm_up,
             syntax::Phase::FanOut(fan_out) => &fan_out.warm_up,
@@ -142,6 +143,9 @@ fn check_parallel(phases: &[Spanned<syntax::Phase>], span: Span, cx: &Context<'_
             syntax::Phase::Pause(_) => {
                 "`parallel` cannot contain a pause; write the pause before or after `parallel`"
             }
+            syntax::Phase::Setup(_) => {
+                "`parallel` cannot contain a `setup`; write it before `parallel`"
+            }
             syntax::Phase::Parallel(_) => {
                 "`parallel` cannot contain another `parallel`; write all phases in the outer one"
             }
@@ -179,6 +183,7 @@ fn kind_and_name(phase: &Spanned<syntax::Phase>) -> (&'static str, Option<(&Name
         Some(syntax::Phase::Read(load)) => ("read", load.name.get()),
         Some(syntax::Phase::Flood(load)) => ("flood", load.name.get()),
         Some(syntax::Phase::Mix(load)) => ("mix", load.name.get()),
+        Some(syntax::Phase::Setup(setup)) => ("setup", setup.name.get()),
         Some(syntax::Phase::Traffic(traffic)) => ("traffic", traffic.name.get()),
         Some(syntax::Phase::Replay(replay)) => ("replay", replay.name.get()),
         Some(syntax::Phase::FanOut(fan_out)) => ("fan_out", fan_out.name.get()),
@@ -208,6 +213,13 @@ fn action(phase: &Spanned<syntax::Phase>, name: &str, data: &Data<'_>, cx: &Cont
         syntax::Phase::Save(load) | syntax::Phase::Flood(load) => (Some("set"), load),
         syntax::Phase::Read(load) => (Some("get"), load),
         syntax::Phase::Mix(load) => (None, load),
+        syntax::Phase::Setup(setup) => {
+            let (operations, options) = super::operations::setup(setup, cx);
+            return Action::Load(Load {
+                options,
+                ..Load::of(operations, 0..1)
+            });
+        }
         syntax::Phase::Traffic(traffic) => {
             let keys = data.keys.count.unwrap_or(1);
             let load = data.traffic.load(traffic, (name, span), keys, cx);

@@ -127,6 +127,7 @@ fn file(values: &syntax::Values, keys: Range<u64>, cx: &Context<'_>) -> Option<V
 /// Reports these settings in the `values` of a phase that publishes.
 pub(super) fn refuse_for_messages(written: &Spanned<syntax::Values>, cx: &Context<'_>) {
     let values = written.value();
+    super::values::refuse_repeated(&values, cx);
     let spans = [
         values.file.span(),
         values.split.span(),

@@ -57,6 +57,7 @@ pub(super) fn of_space(
             the file, as in values: { fixed: 100b, verify: true }";
         cx.report(span, message);
     }
+    refuse_repeated(own, cx);
     let mut values = values(written, cx);
     if workload.are_verified() {
         match &mut values {
@@ -72,6 +73,18 @@ pub(super) fn of_space(
         }
     }
     values
+}
+
+pub(super) fn are_repeated(values: &syntax::Values) -> bool {
+    matches!(values.contents.get(), Some((syntax::Contents::Repeated, _)))
+}
+
+/// Reports `contents: repeated` in the values of a key space, or in messages.
+pub(super) fn refuse_repeated(values: &syntax::Values, cx: &Context<'_>) {
+    if are_repeated(values) {
+        let message = "`repeated` is only for the values of phases in a workload without key spaces; write `{ compressible: 64 }` instead";
+        cx.report(values.contents.span().unwrap_or_default(), message);
+    }
 }
 
 /// The sizes of the values, and the position of the largest size in the file.
@@ -203,7 +216,9 @@ fn histogram(written: &Histogram, span: Span, cx: &Context<'_>) -> SizeDistribut
 
 fn contents(written: &Spanned<syntax::Contents>, cx: &Context<'_>) -> Contents {
     let ratio = match written.get() {
-        None | Some((syntax::Contents::Text, _)) => return Contents::Text,
+        None | Some((syntax::Contents::Text | syntax::Contents::Repeated, _)) => {
+            return Contents::Text;
+        }
         Some((syntax::Contents::Random, _)) => return Contents::Random,
         Some((syntax::Contents::Compressible(ratio), _)) => ratio.get(),
     };

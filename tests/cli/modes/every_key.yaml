@@ -14,7 +14,7 @@ parts:
       - { exponential: { mean: 5s, max?: 1h } }
   - &values
     one_of:
-      - { fixed: { one_of: [0b, 100b] }, contents?: { one_of: [random, { compressible: 3 }] }, verify??: true }
+      - { fixed: { one_of: [0b, 100b] }, contents?: { one_of: [random, repeated, { compressible: 3 }] }, verify??: true }
       - { uniform: { min?: 30b, max: 2kb }, rising_over?: all }
       - { uniform: { min: 30b, max: 2kb }, new_each_write: { one_of: [bytes, size] } }
       - { lognormal: { median: 120b, sigma: 1.1, max?: 9kb } }
@@ -66,6 +66,8 @@ parts:
       - { mix: { all_of: [*load, *length, { operations: *operations, ttl??: *ttl }] } }
       - { mix: { all_of: [*load, *length, { operations: { get: 9, set: { share: 1, then: "EXISTS {key}" } }, ttl?: *ttl }] } }
       - { flood: *load }
+      - { flood: { values: 20b, keys_after??: 60 } }
+      - { setup: { name?: prepare, send: ["SET prepared 1"], keys_after??: 1 } }
       - mix:
           operations: { get: 3, set: 1 }
           count: 100

@@ -2,7 +2,7 @@
 
 use redis::Commands as _;
 
-use crate::tool::Place;
+use crate::tool::{Ending, Place};
 
 #[test]
 fn a_cluster_has_the_columns_of_the_original() {
@@ -38,6 +38,15 @@ fn the_printed_workload_of_a_cluster_has_the_pipelines_of_the_original() {
             .stdout;
         assert!(workload.contains(setting), "{workload}");
     }
+}
+
+#[test]
+fn the_commands_of_a_transaction_share_their_key() {
+    let place = Place::with("");
+    let mut line = place.command("memtier --transaction --print-workload");
+    let ending = Ending::of(line.args(["--command=SADD __key__ a", "--command=SREM __key__ a"]));
+    let operation = "{ send: 'SADD {key} a', then: ['SREM {key} a'] }";
+    assert!(ending.stdout.contains(operation), "{}", ending.stdout);
 }
 
 #[test]

@@ -6,6 +6,7 @@ mod key_order;
 mod numbers;
 mod output;
 mod phases;
+pub(in crate::command_line) mod redis_test;
 mod row_bytes;
 mod steps;
 
@@ -177,8 +178,8 @@ struct RequestArgs {
     /// Restart SCAN after this many iterations [default: at the end]
     #[arg(long, value_name = "N", default_value_t = 0, hide_default_value = true)]
     scan_incremental_max_iterations: u64,
-    /// Ignored, because the commands from MULTI to EXEC always stay on one connection
-    #[arg(long, hide = true)]
+    /// Send each round of the commands with one key, on one connection
+    #[arg(long)]
     transaction: bool,
 }
 
@@ -242,7 +243,7 @@ struct ValueArgs {
         hide_default_value = true
     )]
     data_offset: u64,
-    /// Write random bytes
+    /// Write random bytes instead of the letter x
     #[arg(short = 'R', long)]
     random_data: bool,
 }

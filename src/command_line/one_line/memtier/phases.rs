@@ -24,7 +24,8 @@ const OPTIONS: &[(&str, &str)] = &[
 /// For each run of `--run-count`, the names of its phases.
 pub(super) type Runs = Vec<Vec<String>>;
 
-pub(super) fn translate(arguments: &Arguments) -> Result<(Translation, Runs), BadInput> {
+/// The requests of a line whose numbers are within the limits.
+pub(super) fn round(arguments: &Arguments) -> Result<Round, BadInput> {
     let (load, keys) = (&arguments.load, &arguments.keys);
     at_most(load.threads, limits::THREADS, "threads", "-t")?;
     at_most(
@@ -46,20 +47,16 @@ pub(super) fn translate(arguments: &Arguments) -> Result<(Translation, Runs), Ba
             "--key-maximum",
         )?;
     }
-    let round = Round::of(arguments)?;
-    let templates = Templates::new(
-        round
-            .requests
-            .iter()
-            .flat_map(|one| one.send.iter().chain(&one.then)),
-        "",
-    );
-    let requests = Map::of("operations", operations(&round, &templates, arguments)?)
-        .and(order(&round, arguments)?);
-    let (phases, runs) = phases(&round, &requests, arguments)?;
+    Round::of(arguments)
+}
+
+pub(super) fn translate(arguments: &Arguments) -> Result<(Translation, Runs), BadInput> {
+    let round = round(arguments)?;
+    let templates = Templates::new(round.commands(), "");
+    let (phases, runs) = phases("test", &round, &templates, arguments)?;
     let timeout = arguments.connection_timeout.filter(|seconds| *seconds > 0);
     let settings = Map::of("values", values(arguments))
-        .with("threads", load.threads)
+        .with("threads", arguments.load.threads)
         .maybe(
             "timeouts",
             timeout.map(|seconds| Map::of("connect", format!("{seconds}s"))),
@@ -70,24 +67,26 @@ pub(super) fn translate(arguments: &Arguments) -> Result<(Translation, Runs), Ba
         only_pings: false,
         options: OPTIONS,
         server: arguments.server(),
-        seed: keys.randomize.then(seed_of_time),
-        keys: templates.keys(if arguments.has_key_space() {
-            keys.range().end
-        } else {
-            1
-        }),
+        seed: arguments.keys.randomize.then(seed_of_time),
+        keys: templates.keys(round.key_count),
         settings,
-        phases,
+        phases: phases
+            .into_iter()
+            .map(|phase| Map::of("mix", phase))
+            .collect(),
     };
     Ok((translation, runs))
 }
 
-/// A phase with the settings `requests` for each step of each run.
-fn phases(
+/// The settings of a phase for each step of each run. Their names begin with `stem`.
+pub(super) fn phases(
+    stem: &str,
     round: &Round,
-    requests: &Map,
+    templates: &Templates,
     arguments: &Arguments,
 ) -> Result<(Vec<Map>, Runs), BadInput> {
+    let requests = Map::of("operations", operations(round, templates, arguments)?)
+        .and(order(round, arguments)?);
     let (stairs, run_count) = (stairs(arguments)?, arguments.load.run_count);
     let count = run_count.saturating_mul(stairs.len() as u64);
     at_most(
@@ -99,9 +98,9 @@ fn phases(
     let (mut phases, mut runs) = (Vec::new(), Vec::new());
     for run in 1..=run_count {
         let run = if run_count > 1 {
-            format!("test_{run}")
+            format!("{stem}_{run}")
         } else {
-            "test".to_owned()
+            stem.to_owned()
         };
         let mut names = Vec::new();
         for (clients, seconds) in &stairs {
@@ -112,7 +111,7 @@ fn phases(
             };
             let phase = Map::of("name", name.as_str()).and(requests.clone());
             let pace = pace(round, *clients, *seconds, arguments);
-            phases.push(Map::of("mix", phase.and(pace)));
+            phases.push(phase.and(pace));
             names.push(name);
         }
         runs.push(names);
@@ -134,11 +133,6 @@ impl Arguments {
 
     fn has_rising_sizes(&self) -> bool {
         self.values.data_size_range.is_some() && self.values.data_size_pattern == "S"
-    }
-
-    /// Whether the keys are few enough for a key space.
-    fn has_key_space(&self) -> bool {
-        self.keys.key_maximum < limits::KEYS
     }
 
     /// The number of requests of each connection, unless a time ends the test.
@@ -307,7 +301,7 @@ fn pace(round: &Round, clients: u64, seconds: Option<u64>, arguments: &Arguments
     }
 }
 
-fn values(arguments: &Arguments) -> Map {
+pub(super) fn values(arguments: &Arguments) -> Map {
     let options = &arguments.values;
     let bytes = |size: u64| format!("{}b", size.max(1));
     let (sizes, is_drawn_again) = match (&options.data_size_list, options.data_size_range) {
@@ -341,6 +335,13 @@ fn values(arguments: &Arguments) -> Map {
                 .has_rising_sizes()
                 .then(|| format!("{}..{}", keys.start, keys.end)),
         )
-        .maybe("contents", options.random_data.then_some("random"))
+        .with(
+            "contents",
+            if options.random_data {
+                "random"
+            } else {
+                "repeated"
+            },
+        )
         .maybe("new_each_write", renewed)
 }

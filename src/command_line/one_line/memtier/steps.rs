@@ -27,6 +27,8 @@ pub(super) struct Round {
     /// The index of a request, and how often it is sent in a row.
     pub(super) steps: Vec<(usize, u64)>,
     pub(super) patterns: Vec<Pattern>,
+    /// The number of keys that the workload needs for it.
+    pub(super) key_count: u64,
 }
 
 impl Request {
@@ -53,11 +55,27 @@ impl Round {
             [] => sets_and_gets(arguments)?,
             _ => commands(given, arguments)?,
         };
-        let keys = &arguments.keys;
-        if keys.key_maximum >= limits::KEYS {
+        let is_sequence = round
+            .requests
+            .iter()
+            .all(|request| round.patterns[request.keys].is_in_order());
+        let most = if is_sequence {
+            limits::KEYS_IN_SEQUENCE
+        } else {
+            limits::KEYS
+        };
+        round.key_count = arguments.keys.range().end;
+        if round.key_count > most {
             round.replace_key_numbers(arguments)?;
+            round.key_count = 1;
         }
         Ok(round)
+    }
+
+    pub(super) fn commands(&self) -> impl Iterator<Item = &Command> {
+        self.requests
+            .iter()
+            .flat_map(|request| request.send.iter().chain(&request.then))
     }
 
     /// Appends a step, and its request unless one with that name is known.
@@ -105,8 +123,9 @@ impl Round {
             .any(|request| self.patterns[request.keys] != Pattern::Random)
         {
             return Err(BadInput(format!(
-                "only the key pattern R can have a --key-maximum of {} or more; lower it",
-                limits::KEYS
+                "with a --key-maximum of {} or more, all key patterns must be R, or else S or P with fewer than {} keys; lower it",
+                limits::KEYS,
+                limits::KEYS_IN_SEQUENCE
             )));
         }
         let commands = self
@@ -275,9 +294,11 @@ fn commands(given: &[Given], arguments: &Arguments) -> Result<Round, BadInput> {
     )?;
     let commands = given.iter().map(|one| translated(one, arguments));
     let commands: Vec<Command> = commands.collect::<Result<_, _>>()?;
-    if commands
-        .iter()
-        .any(|one| ["multi", "watch"].contains(&one.name().as_str()))
+    let is_pinned = arguments.requests.transaction && length(given) <= limits::OPERATIONS as u64;
+    if is_pinned
+        || commands
+            .iter()
+            .any(|one| ["multi", "watch"].contains(&one.name().as_str()))
     {
         return transaction(given, commands, arguments);
     }
@@ -296,6 +317,14 @@ fn commands(given: &[Given], arguments: &Arguments) -> Result<Round, BadInput> {
     Ok(round)
 }
 
+/// The number of commands in a round.
+fn length(given: &[Given]) -> u64 {
+    given
+        .iter()
+        .map(|one| one.times)
+        .fold(0, u64::saturating_add)
+}
+
 /// All commands as one request, so that they stay on one connection.
 fn transaction(
     given: &[Given],
@@ -308,28 +337,27 @@ fn transaction(
         .filter(|(_, command)| command.has_numbers());
     let mut patterns = with_keys.map(|(given, _)| given.pattern);
     let pattern = patterns.next().unwrap_or(Pattern::Random);
-    if patterns.any(|other| other != pattern) {
+    let has_one_key = arguments.requests.transaction;
+    if !has_one_key && patterns.any(|other| other != pattern) {
         return Err(BadInput("the commands of a transaction share one key pattern; give all of them the same --command-key-pattern".to_owned()));
     }
-    let length = given
-        .iter()
-        .map(|one| one.times)
-        .fold(0, u64::saturating_add);
     at_most(
-        length,
+        length(given),
         limits::OPERATIONS as u64,
         "commands in a transaction",
         "--command-ratio",
     )?;
     let mut send = Vec::new();
     for (given, mut command) in given.iter().zip(commands) {
-        // Each command counts on its own, so all of them begin with the same key.
+        // In a sequence, each command counts on its own, so all of them begin with the same key too.
         let first = command
             .0
             .iter_mut()
             .flatten()
             .find(|piece| **piece == Piece::Number);
-        if let Some(first) = first.filter(|_| pattern.is_in_order()) {
+        if let Some(first) = first
+            && (has_one_key || pattern.is_in_order())
+        {
             *first = Piece::Named("__key__");
         }
         send.extend(std::iter::repeat_n(command, given.times as usize));

@@ -361,6 +361,33 @@ pub(super) const NEW_SIZE: Setting = row(
         Yes,
     ],
 );
+const ONE_KIND_OF_VALUES: Decision =
+    No("because only a run gives a key other values in another phase; remove it, or use `cachebench run`");
+pub(super) const PHASE_VALUES: Setting = row(
+    "`values` of a phase",
+    At::Phases,
+    [Yes, ONE_KIND_OF_VALUES, ONE_KIND_OF_VALUES, Yes, Yes, FROM_DATABASE, Yes],
+);
+const NO_SETUP: Decision = No("because only a server can execute any command; remove it, or use `cachebench run`");
+pub(super) const SETUP: Setting = row(
+    "a `setup` phase",
+    At::Phases,
+    [Yes, NO_SETUP, NO_SETUP, Yes, Yes, ONLY_PAGES, Yes],
+);
+const NOT_COUNTED: Decision = Warns("is not checked; to check it, use `cachebench run`");
+pub(super) const KEYS_AFTER: Setting = row(
+    "`keys_after`",
+    At::Phases,
+    [
+        Yes,
+        NOT_COUNTED,
+        NOT_COUNTED,
+        No("because the parts end a phase at different times; remove it"),
+        Yes,
+        FROM_DATABASE,
+        Yes,
+    ],
+);
 pub(super) const RISING: Setting = row(
     "`rising_over`",
     At::Values,

@@ -194,7 +194,7 @@ impl Uses {
         #[rustfmt::skip]
         let Load {
             operations, keys, order, scattered, until, clients, pipeline, pace, ttl, read_from, lost_replies, recorded, fan_out, cycle,
-            options: PhaseOptions { reconnect_every, cluster_pipeline: _, commands, space_ttls, chosen_by_key, checks: _ },
+            options: PhaseOptions { reconnect_every, cluster_pipeline: _, commands, space_ttls, chosen_by_key, checks: _, preparation, values },
         } = load;
         let is_timed = until.elapsed().is_some();
         self.always(&row::RATE, pace);
@@ -209,6 +209,9 @@ impl Uses {
         self.add(&row::RECONNECT, reconnect_every.is_some());
         self.add(&row::CLUSTER_PIPELINE, load.has_bound_clients());
         self.add(&row::CYCLE, cycle.is_some());
+        self.add(&row::SETUP, preparation.is_setup);
+        self.add(&row::KEYS_AFTER, preparation.keys_after.is_some());
+        self.add(&row::PHASE_VALUES, values.own.is_some());
         self.add(&row::FAN_OUT, fan_out.is_some());
         if let Some(trace) = recorded {
             #[rustfmt::skip]

@@ -165,6 +165,8 @@ pub struct Rules {
     /// The number of tests in the suite, and of their comparisons. They share the chance of a false alarm.
     pub(crate) tests: usize,
     pub(crate) comparisons: usize,
+    /// The number of other suites that share that chance with this one.
+    pub(crate) other_suites: usize,
     /// Whether a busy machine excuses no metric.
     pub(crate) is_strict: bool,
 }
@@ -216,11 +218,15 @@ pub impl Rules {
 
     /// `commands` has the number of compared commands for each test of the suite.
     fn set_suite(&mut self, commands: &[usize]) {
-        self.tests = commands.len();
-        self.comparisons = commands
-            .iter()
-            .map(|count| AbMetric::ALL.len() + 2 * count)
-            .sum();
+        let suites = 1 + self.other_suites;
+        let comparisons = commands.iter().map(|count| AbMetric::ALL.len() + 2 * count);
+        self.tests = suites * commands.len();
+        self.comparisons = suites * comparisons.sum::<usize>();
+    }
+
+    /// Lets so many `suites` together have the chance of a false alarm that one has alone.
+    fn share_among(&mut self, suites: usize) {
+        self.other_suites = suites.saturating_sub(1);
     }
 
     /// For a test without reads in a suite that has others. Returns false if no metric is left to judge.

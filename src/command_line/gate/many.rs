@@ -1,0 +1,138 @@
+//! The gate of several workloads.
+//!
+//! Each is first judged as if it were alone. A/B tests whose speed was worse or undecided are then measured again, and only that counts.
+//! These suspects share the chance of a false alarm, so the other tests need no longer measurement however many there are.
+
+use std::path::{Path, PathBuf};
+
+use super::{Arguments, Company, inputs, judge};
+use crate::command_line::test_files::{Chosen, TestFile};
+use crate::command_line::{Exit, runs, signals, test_runs};
+use cachebench_files::write::RECORDING_FILE;
+use cachebench_report::gate::many::{Ending, RESULTS_FILE, TestResult, TestResults};
+use cachebench_support::input::BadInput;
+
+/// The chosen workloads, if the options suit several.
+pub(super) fn files(arguments: &Arguments, paths: &[PathBuf]) -> Result<Chosen, BadInput> {
+    super::refuse_options_of_traces(arguments)?;
+    if let Some(baseline) = stored_baseline(arguments) {
+        if !baseline.is_dir() || baseline.join(RECORDING_FILE).exists() {
+            return Err(BadInput(format!(
+                "the baseline {} is no folder with the results of several workloads; record one with `cachebench run FOLDER --out {0}`, or, \
+                 to compare two servers, add --candidate TARGET",
+                baseline.display()
+            )));
+        }
+        if arguments.out.as_deref().map(inputs::resolved) == Some(inputs::resolved(&baseline)) {
+            return Err(BadInput(format!(
+                "--out would replace the baseline {}, so that a failed change would pass the next time; choose another folder",
+                baseline.display()
+            )));
+        }
+    }
+    arguments.selection.choose(paths)
+}
+
+fn stored_baseline(arguments: &Arguments) -> Option<PathBuf> {
+    match arguments.candidate {
+        Some(_) => None,
+        None => arguments.baseline.first().map(PathBuf::from),
+    }
+}
+
+pub(super) fn run(mut arguments: Arguments, chosen: Chosen) -> anyhow::Result<Exit> {
+    let files = &chosen.files;
+    let mut results = TestResults::new(
+        &arguments.subject,
+        arguments.selection.shard,
+        arguments.strict,
+    );
+    results.describe_shard("gate", chosen.of_all_shards);
+    let out = runs::folder(arguments.out.as_deref(), &results.name);
+    let baselines = stored_baseline(&arguments);
+    let output = arguments.output.split_off();
+    let is_quiet = std::mem::replace(&mut arguments.quiet, true);
+    let interrupt = signals::on_signals();
+    let mut judge_all = |files: &[TestFile], stage: &str, suites: usize| {
+        arguments.company = Some(Company {
+            interrupt: interrupt.clone(),
+            suites,
+        });
+        test_runs::each(files, (stage, is_quiet), &interrupt, |file| {
+            judge_file(&mut arguments, file, &out, baselines.as_deref())
+        })
+    };
+    let mut tests = judge_all(files, "", 1);
+    let suspects = files
+        .iter()
+        .zip(&tests)
+        .filter(|(_, result)| result.is_suspect);
+    let suspects: Vec<TestFile> = suspects.map(|(file, _)| file.clone()).collect();
+    // Each other shard is taken to have as many suspects.
+    let suites = suspects.len() * results.shard.map_or(1, |shard| shard.count);
+    let mut again = judge_all(&suspects, "again ", suites).into_iter();
+    for first in tests.iter_mut().filter(|result| result.is_suspect) {
+        if let Some(second) = again.next() {
+            first.replace_by(second);
+        }
+    }
+    results.tests = tests;
+    output.publish_tests(&results, &out)?;
+    Ok(test_runs::exit(&results))
+}
+
+/// `out` and `baselines` have a folder for each workload.
+fn judge_file(
+    arguments: &mut Arguments,
+    file: &TestFile,
+    out: &Path,
+    baselines: Option<&Path>,
+) -> anyhow::Result<TestResult> {
+    arguments.subject.clone_from(&file.path);
+    arguments.out = Some(out.join(&file.name));
+    if let Some(baselines) = baselines {
+        let baseline = baselines.join(&file.name);
+        if !baseline.exists() || is_left_over(baselines, &file.name) {
+            return judge_new_file(arguments, file);
+        }
+        arguments.baseline = vec![baseline.display().to_string()];
+    }
+    result_of(arguments, file)
+}
+
+/// Whether the latest run into `baselines` did not finish this test, so that its folder is incomplete or from an earlier one.
+fn is_left_over(baselines: &Path, name: &str) -> bool {
+    let results = test_runs::read(&baselines.join(RESULTS_FILE));
+    let tests = results.into_iter().flat_map(|results| results.tests);
+    tests.filter(|test| test.name == name).any(|test| {
+        matches!(
+            test.ending,
+            Ending::Error | Ending::NotRun | Ending::Skipped
+        )
+    })
+}
+
+/// Checks the failures and objectives of a workload that the stored baseline lacks.
+fn judge_new_file(arguments: &mut Arguments, file: &TestFile) -> anyhow::Result<TestResult> {
+    arguments.baseline.clear();
+    // A gate needs something to check, and tolerances need a baseline.
+    let tolerances = std::mem::take(&mut arguments.tolerance);
+    arguments.objective.push("operations >= 0".to_owned());
+    let result = result_of(arguments, file);
+    arguments.objective.pop();
+    arguments.tolerance = tolerances;
+    let why = "Nothing was compared, because the baseline has no results for it; record the baseline again.";
+    result.map(|result| match result.ending {
+        Ending::Passed => TestResult::new(&file.name, Ending::CannotTell, why),
+        _ => result,
+    })
+}
+
+fn result_of(arguments: &Arguments, file: &TestFile) -> anyhow::Result<TestResult> {
+    let mut verdict = None;
+    judge(arguments, &mut verdict)?;
+    let interrupted = || TestResult::new(&file.name, Ending::NotRun, "Interrupted.");
+    Ok(verdict
+        .as_ref()
+        .map_or_else(interrupted, TestResult::of_gate))
+}

@@ -1,0 +1,116 @@
+//! Several workloads in one command, including tests in the format of Redis's benchmark suite.
+
+use std::fs;
+
+use crate::tool::Place;
+
+const WORKLOAD: &str = "keys: { count: 20 }\nphases: [ save, read ]\n";
+const WORSE: &str = "keys: { count: 20 }\ncapacity: { keys: 5 }\nphases: [ save, read ]\n";
+const REDIS_TEST: &str = r#"
+tested-groups: [ set ]
+dbconfig:
+  check: { keyspacelen: 11 }
+  preload_tool: { tool: memtier_benchmark, arguments: --ratio 1:0 --key-pattern P:P -c 1 -t 1 -n allkeys --key-minimum 1 --key-maximum 10 }
+  init_commands: [ SADD colours red ]
+clientconfig: { tool: memtier_benchmark, arguments: --command "SCARD colours" -c 1 -t 1 -n 20 }
+"#;
+
+fn with_tests(files: &[(&str, &str)]) -> Place {
+    let place = Place::with(WORKLOAD);
+    write(&place, files);
+    place
+}
+
+fn write(place: &Place, files: &[(&str, &str)]) {
+    let folder = place.folder().join("tests");
+    fs::create_dir_all(&folder).unwrap();
+    for (name, text) in files {
+        fs::write(folder.join(name), text).unwrap();
+    }
+}
+
+/// The name and the ending of each test.
+fn endings(place: &Place, folder: &str) -> Vec<String> {
+    let results = place.json(&format!("{folder}/tests.json"));
+    let tests = results["tests"].as_array().unwrap().iter();
+    tests
+        .map(|test| format!("{} {}", test["name"], test["ending"]).replace('"', ""))
+        .collect()
+}
+
+#[test]
+fn shards_give_the_verdict_of_the_whole_folder() {
+    let place = with_tests(&[("a.yaml", WORKLOAD), ("b.yaml", WORKLOAD)]);
+    place.must_end(0, "run tests --out base");
+    write(
+        &place,
+        &[
+            ("b.yaml", WORSE),
+            ("c.yaml", "keys: {"),
+            ("d.yaml", WORKLOAD),
+        ],
+    );
+    place.must_end(
+        3,
+        "gate tests --baseline base --out whole --junit whole.xml",
+    );
+    let expected = ["a passed", "b failed", "c error", "d cannot_tell"];
+    assert_eq!(endings(&place, "whole"), expected);
+    assert_eq!(place.text("whole.xml").matches("<testcase ").count(), 4);
+
+    place.must_end(1, "gate tests --baseline base --shard 1/2 --out odd");
+    place.must_end(3, "gate tests --baseline base --shard 2/2 --out even");
+    place.must_end(3, "merge even odd --out joined");
+    let mut joined = endings(&place, "joined");
+    joined.sort();
+    assert_eq!(joined, expected);
+    place.must_end(
+        0,
+        "gate tests --baseline base --shard 1/2 --filter a --out few",
+    );
+    place.must_end(2, "merge few even --out incomplete");
+}
+
+#[test]
+fn a_test_without_a_baseline_can_still_fail() {
+    let place = with_tests(&[("a.yaml", WORKLOAD)]);
+    place.must_end(0, "run tests --out base");
+    let failing = format!("{WORKLOAD}expect: [ read.hits == 0 ]");
+    write(&place, &[("new.yaml", &failing)]);
+    place.must_end(
+        3,
+        "gate tests --baseline base --tolerance hit_ratio=1% --out out",
+    );
+    assert_eq!(endings(&place, "out"), ["a passed", "new failed"]);
+}
+
+#[test]
+fn results_of_an_earlier_run_are_no_baseline() {
+    let place = with_tests(&[("a.yaml", WORKLOAD)]);
+    place.must_end(0, "run tests --out base");
+    write(&place, &[("a.yaml", "keys: {")]);
+    place.must_end(1, "run tests --out base");
+    write(&place, &[("a.yaml", WORKLOAD)]);
+    place.must_end(4, "gate tests --baseline base --strict --out out");
+}
+
+#[test]
+fn tests_of_the_redis_suite_run_or_are_skipped() {
+    let place = with_tests(&[
+        ("good.yml", REDIS_TEST),
+        ("miscounted.yml", &REDIS_TEST.replace("len: 11", "len: 12")),
+        ("worker.yml", "clientconfig: { tool: sidekiq }"),
+    ]);
+    let checked = place.must_end(0, "check tests").stdout;
+    assert!(checked.contains("2 of 3 files can run"), "{checked}");
+    place.must_end(1, "run tests --target embedded --out out");
+    assert_eq!(
+        endings(&place, "out"),
+        ["good passed", "miscounted error", "worker skipped"]
+    );
+    let reason = &place.json("out/tests.json")["tests"][1]["reason"];
+    assert!(
+        reason.to_string().contains("11 keys instead of 12"),
+        "{reason}"
+    );
+}
