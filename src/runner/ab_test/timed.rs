@@ -45,6 +45,9 @@ const SHARE_MAX: f64 = 100.0;
 const DELAYED_MAX: f64 = 0.1;
 /// By this much the memory of two equal servers can differ if they had other clients and commands before.
 const MEMORY_NOISE_BYTES: f64 = 128.0 * 1024.0;
+/// Redis shrinks the reply buffers of new clients from 16 KiB, a tenth of the clients in each cycle of its timer. The timers of two
+/// servers can be a cycle apart.
+const MEMORY_NOISE_BYTES_PER_CLIENT: f64 = 16.0 * 1024.0 / 10.0;
 /// Minimum length of a time slice, as a multiple of the median latency. Shorter slices would mostly measure their own
 /// start and end.
 pub(super) const SLICE_IN_MEDIANS: u64 = 10;
@@ -313,20 +316,30 @@ impl<'a> AbRun<'a> {
         }
         let mut sides = AbServers::start(self.sides, self.contest.variant, self.launches as u32)?;
         if self.servers.is_none() {
+            if !self.sides.iter().all(|side| side.plan.target.is_embedded()) {
+                let phases = &self.contest.baseline.phases[self.together.clone()];
+                let clients: u32 = phases
+                    .iter()
+                    .filter_map(Phase::load)
+                    .map(|load| load.clients)
+                    .sum();
+                self.rules
+                    .allow_memory_noise(f64::from(clients) * MEMORY_NOISE_BYTES_PER_CLIENT);
+            }
             if self.sides.iter().any(|side| side.plan.target.is_external()) {
                 let began_equal = self
                     .runs
                     .first_resident_bytes()
                     .is_some_and(|bytes| self.rules.has_equal_resident_memory(bytes));
                 self.gauges = Gauges::of_external(&mut sides, began_equal, self.interrupt);
-                self.rules.set_memory_noise(MEMORY_NOISE_BYTES);
+                self.rules.allow_memory_noise(MEMORY_NOISE_BYTES);
             }
             // Two calibrations of equal servers differ by their buffers.
             let is_calibrated = |plan: &Plan| {
                 matches!(plan.capacity, Capacity::Keys(_)) && !plan.target.is_embedded()
             };
             if self.sides.iter().any(|side| is_calibrated(side.plan)) {
-                self.rules.set_memory_noise(MEMORY_NOISE_BYTES);
+                self.rules.allow_memory_noise(MEMORY_NOISE_BYTES);
             }
             let mut identities = sides.0.iter_mut().filter_map(|one| one.identity.take());
             self.servers = identities.next().zip(identities.next_back());

@@ -102,7 +102,7 @@ impl TestResults {
         let phrases = [
             (Ending::Failed, "failed"),
             (Ending::Error, "ended with an error"),
-            (Ending::NotRun, "did not run"),
+            (Ending::NotRun, "did not finish"),
             (Ending::CannotTell, "had no verdict"),
             (Ending::Passed, "passed"),
             (Ending::Skipped, "had to be skipped"),

@@ -87,7 +87,7 @@ impl Ending {
         match self {
             Self::Failed => "failed",
             Self::Error => "error",
-            Self::NotRun => "not run",
+            Self::NotRun => "unfinished",
             Self::CannotTell => "inconclusive",
             Self::Passed => "passed",
             Self::Skipped => "skipped",

@@ -158,7 +158,7 @@ pub struct Rules {
     pub metrics: Vec<AbMetric>,
     /// Tolerances that replace the defaults. The last one for a metric counts.
     pub tolerances: Vec<(AbMetric, Amount)>,
-    /// The default tolerance of memory is at least this, because a server that was running before has buffers from its past.
+    /// The default tolerance of memory is at least this, because the buffers of clients differ between equal servers.
     pub(crate) memory_noise_bytes: f64,
     /// Tolerances for figures of the whole runs, such as `survivors`.
     pub(crate) allowances: Vec<Allowance>,
@@ -212,8 +212,8 @@ pub impl Rules {
         }
     }
 
-    fn set_memory_noise(&mut self, bytes: f64) {
-        self.memory_noise_bytes = bytes;
+    fn allow_memory_noise(&mut self, bytes: f64) {
+        self.memory_noise_bytes = self.memory_noise_bytes.max(bytes);
     }
 
     /// `commands` has the number of compared commands for each test of the suite.
