@@ -202,7 +202,7 @@ phases: [ parallel: [ mix: { name: writers, operations: set, count: 10 }, mix: {
 #[test]
 fn a_workload_that_the_time_limit_cuts_short_does_not_pass() {
     let place = Place::with(
-        "keys: { count: 9 }\nexpect: [ errors == 0 ]\nphases: [ mix: { operations: get, for: 1h, rate: 10/s } ]",
+        "keys: { count: 9 }\ncapacity: 9mb\nphases: [ mix: { operations: get, for: 1h, rate: 10/s } ]",
     );
     let result = gate(
         &place,
