@@ -133,7 +133,8 @@ fn run_all(arguments: &Arguments, paths: &[PathBuf]) -> anyhow::Result<Exit> {
     results.describe_shard("run", of_all_shards);
     let out = folder(arguments.out.as_deref(), &results.name);
     let interrupt = signals::on_signals();
-    let (provenance, traces) = (super::provenance::here(), arguments.changes.traces());
+    let provenance = super::provenance::here();
+    let traces = arguments.changes.traces();
     results.tests = test_runs::each(&files, ("", arguments.quiet), &interrupt, |file| {
         let mut plan = arguments.changes.load(&file.path)?;
         password::fill(&mut plan)?;

@@ -13,7 +13,7 @@ pub const ALIASED_BYTES: usize = 16 << 20;
 pub const DEPTH: usize = 32;
 /// The maximum number of keys in a workload.
 pub const KEYS: u64 = 1_000_000_000;
-/// The maximum number of keys of a workload that only goes through them in order.
+/// The maximum number of keys if every phase is `sequential`.
 pub const KEYS_IN_SEQUENCE: u64 = 1_000_000_000_000;
 /// The maximum number of key spaces in a workload.
 pub const SPACES: usize = 64;

@@ -32,8 +32,10 @@ pub fn draw(rows: &[Row]) -> Option<Svg> {
 }
 
 fn lay_out(canvas: &mut Canvas, rows: &[Row]) -> f64 {
-    let (left, width) = (canvas.left(), canvas.right() - canvas.left());
-    let (zero, reach) = (left + 0.77 * width, 0.2 * width);
+    let left = canvas.left();
+    let width = canvas.right() - canvas.left();
+    let zero = left + 0.77 * width;
+    let reach = 0.2 * width;
     let ends = rows
         .iter()
         .flat_map(|row| row.interval.unwrap_or([row.relative; 2]));

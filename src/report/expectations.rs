@@ -127,7 +127,9 @@ fn observed(recording: &Recording, verdict: &Verdict, expectation: Option<&Expec
         return format!("the log allows any value from {}", range.text());
     }
     // A verdict can fail although its values compare as asked, if they are those of batches.
-    let not = if verdict.held || expectation.is_none_or(|one| holds(left, one.comparison, right)) {
+    let not = if verdict.held
+        || expectation.is_none_or(|expected| holds(left, expected.comparison, right))
+    {
         ""
     } else {
         ", not"

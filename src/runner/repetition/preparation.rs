@@ -39,7 +39,8 @@ pub(super) fn check(
 ) -> Result<Vec<Warning>, String> {
     let mut warnings = Vec::new();
     for (index, phase) in (first..).zip(phases) {
-        let (name, preparation) = (&phase.name, phase.options().preparation);
+        let name = &phase.name;
+        let preparation = phase.options().preparation;
         let failure = state.repetition.phases.get(index).and_then(failure_of);
         if preparation.is_setup
             && let Some(why) = failure

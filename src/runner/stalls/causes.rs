@@ -156,7 +156,7 @@ fn pause<'a>(window: &Window<'a>, clues: &Clues<'_>) -> Option<Finding<'a>> {
         let calls = Counter::Calls((*name).to_owned());
         window.has_just_grown(&calls) && window.usual(&calls) == 0.0
     };
-    // Redis 6 does not tell the subcommand, and a CLIENT SETNAME can coincide with a short stall by chance.
+    // Redis 6 counts CLIENT PAUSE and CLIENT SETNAME alike as CLIENT, and the latter can coincide with a short stall by chance.
     let may_be_pause = !clues.has_own_logins && window.stall.longest_wait_s >= LONG_S;
     let name = PAUSING
         .into_iter()

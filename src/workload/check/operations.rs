@@ -135,7 +135,10 @@ impl Mix<'_> {
     fn finish(mut self) -> (Vec<Operation>, PhaseOptions) {
         self.send_joined_scripts_whole();
         let commands = &mut self.options.commands;
-        if commands.iter().all(|one| *one == CommandOptions::default()) {
+        if commands
+            .iter()
+            .all(|options| *options == CommandOptions::default())
+        {
             commands.clear();
         }
         (self.list, self.options)

@@ -23,7 +23,7 @@ const PRELOAD_PIPELINE: u64 = 32;
 const PRELOAD_BYTES: u64 = 4 << 20;
 /// Commands that leave the same data however often they are sent.
 const IDEMPOTENT: [&str; 7] = ["set", "setex", "psetex", "mset", "hset", "hmset", "sadd"];
-/// The phases that are left for the setup beside the preload and the clients.
+/// Init commands may fill half of a workload's phases; the preload and the clients need the rest.
 const SETUP_PHASES: usize = limits::PHASES / 2;
 
 /// The error for a sound test that needs what cachebench does not have.
@@ -229,7 +229,8 @@ impl Line {
         if request.length() > 1 || !request.send.iter().all(is_idempotent) {
             return;
         }
-        let (keys, load) = (self.arguments.keys.range(), &self.arguments.load);
+        let keys = self.arguments.keys.range();
+        let load = &self.arguments.load;
         let own_keys = match self.round.patterns[request.keys] {
             Pattern::Parallel => (keys.end - keys.start).div_ceil(load.clients * load.threads),
             pattern if pattern.is_in_order() => keys.end - keys.start,
@@ -241,7 +242,8 @@ impl Line {
 
     fn speed_up(&mut self) {
         self.leave_out_rewrites();
-        let (load, values) = (&mut self.arguments.load, &self.arguments.values);
+        let load = &mut self.arguments.load;
+        let values = &self.arguments.values;
         let listed = values
             .data_size_list
             .iter()
@@ -285,7 +287,7 @@ impl Line {
     }
 }
 
-/// The kind and the settings of each phase before the clients.
+/// The phases that run before the measurement: the preload, then the init commands.
 fn preparation(test: &RedisTest, preload: Vec<Map>) -> anyhow::Result<Vec<Map>> {
     if test.init_commands.len() > SETUP_PHASES * limits::OPERATIONS {
         return skipped(format!(

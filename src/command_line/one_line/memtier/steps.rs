@@ -298,7 +298,7 @@ fn commands(given: &[Given], arguments: &Arguments) -> Result<Round, BadInput> {
     if is_pinned
         || commands
             .iter()
-            .any(|one| ["multi", "watch"].contains(&one.name().as_str()))
+            .any(|command| ["multi", "watch"].contains(&command.name().as_str()))
     {
         return transaction(given, commands, arguments);
     }
@@ -321,7 +321,7 @@ fn commands(given: &[Given], arguments: &Arguments) -> Result<Round, BadInput> {
 fn length(given: &[Given]) -> u64 {
     given
         .iter()
-        .map(|one| one.times)
+        .map(|command| command.times)
         .fold(0, u64::saturating_add)
 }
 

@@ -19,7 +19,7 @@ const SCHEMA: &str = "cachebench.tests/1";
 pub const RESULTS_FILE: &str = "tests.json";
 pub const PAGE_FILE: &str = "tests.html";
 
-/// The metrics of an A/B test from which the change of a test is chosen, causes before their symptoms.
+/// The table shows the first of these metrics that has failed, or else the first that was measured. Causes come before symptoms.
 const TELLING: [AbMetric; 8] = [
     AbMetric::CpuPerRequest,
     AbMetric::Throughput,
@@ -38,7 +38,7 @@ pub struct TestResults {
     schema: String,
     /// The name of the folder, or of the first file.
     pub name: String,
-    /// Which share of the workloads this is; absent if it has all.
+    /// The value of `--shard`; absent without that option.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub shard: Option<Shard>,
     /// For a shard, whether it is one of `run` or of `gate`.
@@ -262,7 +262,7 @@ impl TestResult {
         }
     }
 
-    /// Lets a `second` measurement decide. If that was interrupted, the first one alone proves no failure.
+    /// Replaces this result with that of the repeated test. If that was interrupted, the test is unfinished: its first result may be chance.
     pub fn replace_by(&mut self, second: Self) {
         let first_ending = Some(self.ending);
         let elapsed_s = self.elapsed_s + second.elapsed_s;
