@@ -6,12 +6,14 @@ use super::exit_code::Exit;
 use super::key_patterns::NameArgs;
 use super::long_step::LongStep;
 use super::report_output::{Output, describe_files, write_report};
-use super::{file_kind, key_patterns, plan_sources};
+use super::{file_kind, key_patterns, plan_sources, test_runs};
+use cachebench_files::write::RECORDING_FILE;
 use cachebench_planning::contents;
 use cachebench_planning::files::Files;
 use cachebench_report as report;
 use cachebench_report::contents::ContentsReport;
 use cachebench_report::document::Document;
+use cachebench_report::gate::many::RESULTS_FILE;
 use cachebench_stored::read;
 use cachebench_support::input::BadInput;
 
@@ -36,6 +38,15 @@ pub(super) struct Arguments {
 /// Creates the report again. The recording is read first: if it is invalid, nothing is written.
 pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     let source = &arguments.recording;
+    if let Some(file) = results_of_tests(source)
+        && arguments.more.is_empty()
+    {
+        let results = test_runs::read(&file).map_err(BadInput)?;
+        let folder = arguments.out.clone().unwrap_or_else(|| folder_of(source));
+        results.write(&folder, arguments.output.png.wanted())?;
+        arguments.output.print_tests(&results, &folder)?;
+        return Ok(Exit::Done);
+    }
     if !arguments.more.is_empty()
         || file_kind::describes_server(source)
         || key_patterns::is_log(source)
@@ -61,6 +72,16 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     written?;
     printed?;
     Ok(Exit::Done)
+}
+
+/// The file with the common result of several workloads, if `source` is that or its folder.
+fn results_of_tests(source: &Path) -> Option<PathBuf> {
+    if source.ends_with(RESULTS_FILE) {
+        // A recording can have this name too.
+        return test_runs::read(source).is_ok().then(|| source.to_owned());
+    }
+    let file = source.join(RESULTS_FILE);
+    (file.exists() && !source.join(RECORDING_FILE).exists()).then_some(file)
 }
 
 fn report_of_cache(arguments: &Arguments) -> anyhow::Result<Exit> {

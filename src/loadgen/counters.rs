@@ -91,6 +91,8 @@ pub struct Totals {
     pub by_due_time: ByDueTime,
     /// Number of commands such as BLPOP that were still waiting for data at the end.
     pub blocked: u64,
+    /// The first error reply, with the index of its operation.
+    pub first_refusal: Option<(usize, String)>,
 }
 
 impl Totals {
@@ -114,6 +116,7 @@ impl Totals {
         self.coalesced |= other.coalesced;
         self.by_due_time.merge(other.by_due_time);
         self.blocked += other.blocked;
+        self.first_refusal = self.first_refusal.take().or(other.first_refusal);
         if let Some(theirs) = &other.in_cache_time {
             self.in_cache_time.get_or_insert_default().merge(theirs);
         }
@@ -510,6 +513,12 @@ impl WorkerCounters {
         let kind = self.by_operation.get(usize::from(self.last_operation));
         let is_write = kind.is_some_and(|kind| kind.is_write);
         self.refusals.add(word, KeyAccess::of(!is_write, false));
+        self.totals.first_refusal.get_or_insert_with(|| {
+            (
+                self.last_operation.into(),
+                String::from_utf8_lossy(scanner.error()).into_owned(),
+            )
+        });
         if word == UNSPECIFIC && self.unspecific.is_none() {
             self.unspecific = Some(scanner.error().into());
         }

@@ -7,6 +7,7 @@ mod gauges;
 mod passes;
 mod preparation;
 mod replay;
+mod reuse;
 mod servers;
 mod suite;
 mod timed;

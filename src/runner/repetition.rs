@@ -315,6 +315,7 @@ impl Run<'_> {
             ),
             slot_load: map.map(|map| SlotLoad::new(map, origin)),
             missed_events: Vec::new(),
+            first_refusals: Default::default(),
             is_left_out: false,
             used_bytes: Arc::default(),
             round_trip: self.round_trip(),

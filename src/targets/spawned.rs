@@ -158,6 +158,10 @@ impl Spawned {
                 && (0..ATTEMPTS).any(|_| wait_for_exit(|| connect().err()).is_some())
     }
 
+    pub(super) fn folder(&self) -> &Path {
+        self.folder.path()
+    }
+
     pub(super) fn access(&self) -> &Access {
         &self.access
     }

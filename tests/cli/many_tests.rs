@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use crate::common::program_or_skip;
 use crate::tool::Place;
 
 const WORKLOAD: &str = "keys: { count: 20 }\nphases: [ save, read ]\n";
@@ -113,4 +114,52 @@ fn tests_of_the_redis_suite_run_or_are_skipped() {
         reason.to_string().contains("11 keys instead of 12"),
         "{reason}"
     );
+}
+
+#[test]
+fn the_common_result_is_reported_again_and_must_be_readable_in_a_baseline() {
+    let place = with_tests(&[("a.yaml", WORKLOAD), ("b.yaml", WORKLOAD)]);
+    let said = place.must_end(2, "gate tests").stderr;
+    assert_eq!(said.matches("nothing to check").count(), 1, "{said}");
+    place.must_end(0, "run tests --out base");
+    place.must_end(0, "report base --out again");
+    assert_eq!(
+        place.text("again/tests.html"),
+        place.text("base/tests.html")
+    );
+    fs::write(place.folder().join("base/tests.json"), "{").unwrap();
+    let said = place.must_end(2, "gate tests --baseline base").stderr;
+    assert!(said.contains("the baseline base cannot be used"), "{said}");
+}
+
+#[test]
+fn a_failed_setup_names_its_command() {
+    let place =
+        Place::with("keys: 9\nphases: [ setup: { send: [ SET a b, LPUSH a c, SET d e ] }, read ]");
+    let said = place.must_end(1, "run workload.yaml --out out").stderr;
+    assert!(
+        said.contains("command 2 (LPUSH) of `setup` failed with `WRONGTYPE"),
+        "{said}"
+    );
+}
+
+#[test]
+fn data_that_is_slow_to_build_is_loaded_again_unless_it_has_ttls() {
+    if program_or_skip("redis-server", "the reuse of a test's data").is_none() {
+        return;
+    }
+    for (ttl, is_reused) in [("", true), (", ttl: 1h", false)] {
+        let fill =
+            format!("mix: {{ name: fill, warm_up: true, operations: set, for: 200ms{ttl} }}");
+        let place = Place::with(&format!("keys: 1\nphases: [ {fill}, read ]"));
+        let servers = "--baseline spawn:redis-server --candidate spawn:redis-server";
+        place.must_end(0, &format!("gate workload.yaml {servers} --metric hit_ratio --slice 1ms --pair 2ms --warm-up 2ms --out ab"));
+        let gate = place.json("ab/gate.json");
+        assert_eq!(
+            gate["notes"].to_string().contains("RDB file"),
+            is_reused,
+            "{ttl}"
+        );
+        assert_eq!(gate["contest"]["pairs"][29]["candidate"]["hit_ratio"], 1.0);
+    }
 }

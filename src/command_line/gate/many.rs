@@ -12,8 +12,53 @@ use cachebench_files::write::RECORDING_FILE;
 use cachebench_report::gate::many::{Ending, RESULTS_FILE, TestResult, TestResults};
 use cachebench_support::input::BadInput;
 
-/// The chosen workloads, if the options suit several.
-pub(super) fn files(arguments: &Arguments, paths: &[PathBuf]) -> Result<Chosen, BadInput> {
+/// The stored results of several workloads.
+pub(super) struct Baselines {
+    folder: PathBuf,
+    /// The tests that the latest run did not finish, so that their folders are incomplete or from an earlier run.
+    unfinished: Vec<String>,
+}
+
+impl Baselines {
+    fn open(folder: PathBuf) -> Result<Self, BadInput> {
+        let file = folder.join(RESULTS_FILE);
+        let mut unfinished = Vec::new();
+        // A folder can also be filled by a run for each workload.
+        if file.exists() {
+            let results = test_runs::read(&file).map_err(|why| {
+                BadInput(format!(
+                    "the baseline {} cannot be used: {why}; record it again",
+                    folder.display()
+                ))
+            })?;
+            let is_unfinished = |test: &TestResult| {
+                matches!(
+                    test.ending,
+                    Ending::Error | Ending::NotRun | Ending::Skipped
+                )
+            };
+            unfinished.extend(
+                results
+                    .tests
+                    .into_iter()
+                    .filter(is_unfinished)
+                    .map(|test| test.name),
+            );
+        }
+        Ok(Self { folder, unfinished })
+    }
+
+    fn of(&self, file: &TestFile) -> Option<PathBuf> {
+        let folder = self.folder.join(&file.name);
+        (folder.exists() && !self.unfinished.contains(&file.name)).then_some(folder)
+    }
+}
+
+/// The chosen workloads and their baselines, if the options suit several.
+pub(super) fn files(
+    arguments: &Arguments,
+    paths: &[PathBuf],
+) -> Result<(Chosen, Option<Baselines>), BadInput> {
     super::refuse_options_of_traces(arguments)?;
     if let Some(baseline) = stored_baseline(arguments) {
         if !baseline.is_dir() || baseline.join(RECORDING_FILE).exists() {
@@ -30,7 +75,25 @@ pub(super) fn files(arguments: &Arguments, paths: &[PathBuf]) -> Result<Chosen, 
             )));
         }
     }
-    arguments.selection.choose(paths)
+    let chosen = arguments.selection.choose(paths)?;
+    if arguments.baseline.is_empty() && arguments.objective.is_empty() {
+        let plans = chosen
+            .files
+            .iter()
+            .filter_map(|file| arguments.changes.load(&file.path).ok());
+        if plans.map(|plan| plan.expect.len()).max() == Some(0) {
+            return Err(BadInput(format!(
+                "there is nothing to check: {}",
+                super::ADD_A_CHECK
+            )));
+        }
+    }
+    Ok((
+        chosen,
+        stored_baseline(arguments)
+            .map(Baselines::open)
+            .transpose()?,
+    ))
 }
 
 fn stored_baseline(arguments: &Arguments) -> Option<PathBuf> {
@@ -40,7 +103,11 @@ fn stored_baseline(arguments: &Arguments) -> Option<PathBuf> {
     }
 }
 
-pub(super) fn run(mut arguments: Arguments, chosen: Chosen) -> anyhow::Result<Exit> {
+pub(super) fn run(
+    mut arguments: Arguments,
+    chosen: Chosen,
+    baselines: Option<&Baselines>,
+) -> anyhow::Result<Exit> {
     let files = &chosen.files;
     let mut results = TestResults::new(
         &arguments.subject,
@@ -49,7 +116,6 @@ pub(super) fn run(mut arguments: Arguments, chosen: Chosen) -> anyhow::Result<Ex
     );
     results.describe_shard("gate", chosen.of_all_shards);
     let out = runs::folder(arguments.out.as_deref(), &results.name);
-    let baselines = stored_baseline(&arguments);
     let output = arguments.output.split_off();
     let is_quiet = std::mem::replace(&mut arguments.quiet, true);
     let interrupt = signals::on_signals();
@@ -59,7 +125,7 @@ pub(super) fn run(mut arguments: Arguments, chosen: Chosen) -> anyhow::Result<Ex
             suites,
         });
         test_runs::each(files, (stage, is_quiet), &interrupt, |file| {
-            judge_file(&mut arguments, file, &out, baselines.as_deref())
+            judge_file(&mut arguments, file, &out, baselines)
         })
     };
     let mut tests = judge_all(files, "", 1);
@@ -86,30 +152,17 @@ fn judge_file(
     arguments: &mut Arguments,
     file: &TestFile,
     out: &Path,
-    baselines: Option<&Path>,
+    baselines: Option<&Baselines>,
 ) -> anyhow::Result<TestResult> {
     arguments.subject.clone_from(&file.path);
     arguments.out = Some(out.join(&file.name));
     if let Some(baselines) = baselines {
-        let baseline = baselines.join(&file.name);
-        if !baseline.exists() || is_left_over(baselines, &file.name) {
+        let Some(baseline) = baselines.of(file) else {
             return judge_new_file(arguments, file);
-        }
+        };
         arguments.baseline = vec![baseline.display().to_string()];
     }
     result_of(arguments, file)
-}
-
-/// Whether the latest run into `baselines` did not finish this test, so that its folder is incomplete or from an earlier one.
-fn is_left_over(baselines: &Path, name: &str) -> bool {
-    let results = test_runs::read(&baselines.join(RESULTS_FILE));
-    let tests = results.into_iter().flat_map(|results| results.tests);
-    tests.filter(|test| test.name == name).any(|test| {
-        matches!(
-            test.ending,
-            Ending::Error | Ending::NotRun | Ending::Skipped
-        )
-    })
 }
 
 /// Checks the failures and objectives of a workload that the stored baseline lacks.

@@ -162,7 +162,7 @@ pub(super) fn run(mut arguments: Arguments) -> anyhow::Result<Exit> {
         Err(refusal) => Err(refusal.into()),
         Ok(()) if paths.len() > 1 || arguments.selection.is_needed(&paths) => {
             match many::files(&arguments, &paths) {
-                Ok(chosen) => return many::run(arguments, chosen),
+                Ok((chosen, baselines)) => return many::run(arguments, chosen, baselines.as_ref()),
                 Err(error) => Err(error.into()),
             }
         }
@@ -510,6 +510,8 @@ fn require_same_workload(baseline: &Recording, plan: &Plan) -> anyhow::Result<()
     Err(BadInput(message).into())
 }
 
+const ADD_A_CHECK: &str = "add an objective, as in --objective \"p99 < 2ms\", or results to compare with, as in --baseline RESULTS";
+
 /// Returns an error if the gate has nothing to check, because it would always pass.
 fn require_a_check(
     subject: &Subject,
@@ -523,16 +525,17 @@ fn require_a_check(
     };
     let why = match baseline {
         _ if !demands.is_empty() => return Ok(()),
-        None => "add an objective, as in --objective \"p99 < 2ms\", or results to compare with, as in --baseline RESULTS"
-            .to_owned(),
+        None => ADD_A_CHECK.to_owned(),
         Some(_) if !tolerances.is_empty() => return Ok(()),
         Some(stored) => {
             let chance = match subject {
                 Subject::Stored(recording, ..) => {
                     exact::nondeterminism_reason_of_pair(stored, recording)
                 }
-                Subject::Run(plan) | Subject::Repeated(plan, _) => exact::nondeterminism_reason(stored)
-                    .or_else(|| exact::nondeterminism_reason_of_plan(plan)),
+                Subject::Run(plan) | Subject::Repeated(plan, _) => {
+                    exact::nondeterminism_reason(stored)
+                        .or_else(|| exact::nondeterminism_reason_of_plan(plan))
+                }
                 Subject::Pair(_) => None,
             };
             let Some(chance) = chance else {

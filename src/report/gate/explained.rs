@@ -99,6 +99,9 @@ pub struct Context {
     pub(super) question: String,
     #[serde(skip)]
     pub(super) warnings: Section,
+    /// All its warnings as sentences, for the common result of several gates.
+    #[serde(skip)]
+    pub(super) told_warnings: Vec<String>,
 }
 
 /// The A/B test of one phase of one variant.
@@ -267,6 +270,10 @@ impl Context {
             warnings: parts
                 .recording
                 .map(crate::warnings::of_gate)
+                .unwrap_or_default(),
+            told_warnings: parts
+                .recording
+                .map(Recording::told_warnings)
                 .unwrap_or_default(),
             candidate_provenance: basis.candidate.clone(),
             baseline_provenance: basis.baseline.clone(),

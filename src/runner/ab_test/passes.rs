@@ -215,11 +215,11 @@ impl<'a> AbRun<'a> {
         (self.passes.restores, self.passes.timed) = (true, ReplyMix::default());
     }
 
-    fn pair_length(&self, sides: &AbServers<'_>) -> Duration {
+    pub(super) fn pair_length(&self, sides: &AbServers<'_>) -> Duration {
         self.contest.timing.pair / 2 * sides.0.len() as u32
     }
 
-    fn begin_pass(&self, sides: &mut AbServers<'_>, began: Instant) -> Result<Pass, RunError> {
+    fn begin_pass(&mut self, sides: &mut AbServers<'a>, began: Instant) -> Result<Pass, RunError> {
         let (turns, _) = self.connect(sides)?;
         Ok(Pass {
             turns,

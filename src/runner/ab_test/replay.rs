@@ -44,7 +44,7 @@ struct Replay {
     is_whole: bool,
 }
 
-impl AbRun<'_> {
+impl<'a> AbRun<'a> {
     /// Whether the test may start new servers once more.
     pub(super) fn has_launches(&self) -> bool {
         self.left_out.is_none() && (self.load.recorded.is_none() || self.launches < LAUNCHES_MAX)
@@ -53,7 +53,7 @@ impl AbRun<'_> {
     /// Replays the trace once on new servers. If the replay fails, the measurements until then are kept.
     pub(super) fn replay(
         &mut self,
-        sides: &mut AbServers<'_>,
+        sides: &mut AbServers<'a>,
         wanted: usize,
     ) -> Result<(), RunError> {
         let (mut turns, traces) = self.connect(sides)?;
@@ -73,7 +73,7 @@ impl AbRun<'_> {
         replay: &mut Replay,
         traces: &[TraceReplay],
         turns: &mut InterleavedLoad,
-        sides: &mut AbServers<'_>,
+        sides: &mut AbServers<'a>,
     ) -> Result<(), RunError> {
         let load = &self.load;
         let mut requests =

@@ -11,6 +11,7 @@ use std::time::{Duration, Instant};
 
 use super::gauges::{Gauges, Usage};
 use super::passes::{Passes, drawn_requests};
+use super::reuse::Reuse;
 use super::servers::{AbServers, Instance, Side};
 use super::{AbProgress, AbTest, Test};
 use crate::repetition::initial_keys;
@@ -44,7 +45,7 @@ const SHARE_MAX: f64 = 100.0;
 /// The machine counts as busy if the load generator waits for a core for more than this share of a warm-up.
 const DELAYED_MAX: f64 = 0.1;
 /// By this much the memory of two equal servers can differ if they had other clients and commands before.
-const MEMORY_NOISE_BYTES: f64 = 128.0 * 1024.0;
+pub(super) const MEMORY_NOISE_BYTES: f64 = 128.0 * 1024.0;
 /// Redis shrinks the reply buffers of new clients from 16 KiB, a tenth of the clients in each cycle of its timer. The timers of two
 /// servers can be a cycle apart.
 const MEMORY_NOISE_BYTES_PER_CLIENT: f64 = 16.0 * 1024.0 / 10.0;
@@ -77,7 +78,7 @@ pub(super) struct AbRun<'a> {
     /// The load of the measured phase.
     pub(super) load: Load,
     /// The indices of the measured phase and those in parallel with it.
-    together: Range<usize>,
+    pub(super) together: Range<usize>,
     /// For each of them, its requests for each request of the measured phase.
     shares: Vec<f64>,
     /// Whether they are smaller than in the workload.
@@ -87,7 +88,8 @@ pub(super) struct AbRun<'a> {
     pub(super) left_out: Option<&'static str>,
     pub(super) passes: Passes,
     /// The earlier phases that are not run as written, by their indices.
-    shortened: BTreeMap<usize, u64>,
+    pub(super) shortened: BTreeMap<usize, u64>,
+    pub(super) reuse: Reuse,
     runs: &'a WholeRuns,
     sides: [Side<'a>; 2],
     pub(super) slice: Duration,
@@ -173,6 +175,7 @@ impl<'a> AbRun<'a> {
             passes,
             together,
             shortened,
+            reuse: Reuse::default(),
             runs,
             sides,
             slice: contest.timing.slice,
@@ -350,16 +353,11 @@ impl<'a> AbRun<'a> {
     /// Runs the earlier phases, and connects the measured load and those beside it. Also returns each server's trace, if the measured
     /// load has one.
     pub(super) fn connect(
-        &self,
-        sides: &mut AbServers<'_>,
+        &mut self,
+        sides: &mut AbServers<'a>,
     ) -> Result<(InterleavedLoad, Vec<TraceReplay>), RunError> {
-        let (plan, first) = (self.contest.baseline, self.together.start);
-        sides.prepare(
-            plan,
-            (first, &self.shortened),
-            self.passes.restores,
-            self.interrupt,
-        )?;
+        self.prepare(sides)?;
+        let first = self.together.start;
         let fault = |fault| self.fault(&fault);
         // Telling the time costs commands, which would slow down only the servers that have a virtual clock.
         let is_virtual = sides.present().all(|side| side.has_virtual_clock());
@@ -498,6 +496,7 @@ impl<'a> AbRun<'a> {
         let mut notes = self.gauges.notes;
         if !result.samples.is_empty() {
             notes.extend(self.passes.note(&self.name));
+            notes.extend(self.reuse.note(&self.name));
             notes.extend(self.is_sent_more_often.then(|| {
                 format!("To be timed, `{}` was sent once for every {SHARE_MAX} requests beside it, more often than in the workload.", self.name)
             }));

@@ -292,6 +292,14 @@ impl Run<'_> {
         }
         let redirected = detect_cluster::check_redirections(self.plan, &record);
         state.repetition.phases.push(record);
+        state.first_refusals.extend(
+            driven
+                .measured
+                .totals()
+                .first_refusal
+                .clone()
+                .map(|refusal| (index, refusal)),
+        );
         state.taken.resize(index, Vec::new());
         let taken = match &state.own_workers {
             None => driven.taken,

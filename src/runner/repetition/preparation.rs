@@ -21,11 +21,27 @@ pub(super) fn count_keys(plan: &Plan, server: &mut RunningTarget) -> Option<u64>
     is_known.then(|| masters.iter().map(Info::keys).sum())
 }
 
-fn failure_of(record: &PhaseRecord) -> Option<String> {
+fn failure_of(
+    phase: &Phase,
+    record: &PhaseRecord,
+    first_refusal: Option<(usize, String)>,
+) -> Option<String> {
     let (kind, _) = record.errors.iter().find(|(_, count)| **count > 0)?;
-    let error = record.unspecific_error.as_ref().unwrap_or(kind);
+    let (command, error) = match first_refusal {
+        Some((index, error)) => {
+            let name = phase
+                .load()
+                .and_then(|load| load.operations.get(index))
+                .map_or("", |operation| operation.command());
+            (
+                format!("command {} ({})", index + 1, name.to_uppercase()),
+                error,
+            )
+        }
+        None => ("a command".to_owned(), kind.clone()),
+    };
     Some(format!(
-        "a command of `{}` failed with `{error}`, so the later phases would lack their data; correct the command, or choose a server that has it",
+        "{command} of `{}` failed with `{error}`, so the later phases would lack their data; correct the command, or choose a server that has it",
         record.name
     ))
 }
@@ -41,7 +57,9 @@ pub(super) fn check(
     for (index, phase) in (first..).zip(phases) {
         let name = &phase.name;
         let preparation = phase.options().preparation;
-        let failure = state.repetition.phases.get(index).and_then(failure_of);
+        let first_refusal = state.first_refusals.remove(&index);
+        let record = state.repetition.phases.get(index);
+        let failure = record.and_then(|record| failure_of(phase, record, first_refusal));
         if preparation.is_setup
             && let Some(why) = failure
         {

@@ -53,6 +53,8 @@ pub(crate) struct RepetitionState {
     pub(crate) had_keys: bool,
     /// The keys in the server before the first phase, if a phase has `keys_after` and the server tells.
     pub(super) keys_before: Option<u64>,
+    /// The first error reply in each of the current phases, with the index of its operation.
+    pub(super) first_refusals: BTreeMap<usize, (usize, String)>,
     /// Number of threads that send the requests of a phase, in all processes of the run together.
     pub(crate) workers: u64,
     /// The numbers of the workers in this process; `None` for all of them.

@@ -4,8 +4,9 @@ use crate::context::Context;
 use crate::from_yaml::Spanned;
 use crate::problem::Span;
 use crate::quantity::{Count, PositiveDuration};
+use cachebench_model::command_table::{Command, Flag};
 use cachebench_model::limits;
-use cachebench_model::plan::{Argument, ArgumentPart, Effect, Load, Operation, PhaseEnd, Rate};
+use cachebench_model::plan::{Argument, ArgumentPart, Load, Operation, PhaseEnd, Rate};
 use cachebench_support::words;
 
 /// The name of a phase, and its position in the file.
@@ -51,9 +52,7 @@ pub(super) fn until(
 /// Reports a phase whose values in flight need too much memory. `largest_value` is in bytes.
 pub(super) fn check_bytes_in_flight(load: &Load, largest_value: u64, span: Span, cx: &Context<'_>) {
     let requests = u64::from(load.clients) * u64::from(load.pipeline);
-    let operations = load.operations.iter();
-    // A write such as SETBIT neither sends a value nor gets one back.
-    let carrying = operations.filter(|sent| sent.values() > 0 || sent.effect != Effect::Write);
+    let carrying = load.operations.iter().filter(|sent| carries_values(sent));
     let carried = carrying.map(|sent| sent.values().max(sent.keys()).max(1));
     let values = u64::from(carried.max().unwrap_or(0));
     let bytes = requests.saturating_mul(values.saturating_mul(largest_value));
@@ -78,6 +77,13 @@ pub(super) fn check_bytes_in_flight(load: &Load, largest_value: u64, span: Span,
     }
 }
 
+/// A command such as BITFIELD or STRLEN neither sends a value nor gets one back.
+fn carries_values(operation: &Operation) -> bool {
+    let may_return =
+        |command: &Command| command.has(Flag::Scripting) || command.returns(|_| true).is_some();
+    operation.values() > 0 || Command::named(operation.command()).is_none_or(may_return)
+}
+
 /// The length of the constant texts in a command.
 fn text_bytes(operation: &Operation) -> u64 {
     let parts = operation.words.iter().flat_map(|word| match word {
@@ -89,4 +95,25 @@ fn text_bytes(operation: &Operation) -> u64 {
         _ => 0,
     };
     parts.map(length).sum()
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn only_commands_that_carry_values_count_as_bytes_in_flight() {
+        let is_accepted = |command| {
+            let phase = format!("mix: {{ operations: '{command}', clients: 200, count: 999 }}");
+            crate::parse(&format!(
+                "keys: 1\nvalues: {{ fixed: 100mb }}\nphases: [ {phase} ]"
+            ))
+            .is_ok()
+        };
+        let commands = [
+            "BITFIELD {key} INCRBY i5 7 1",
+            "STRLEN {key}",
+            "GET {key}",
+            "APPEND {key} {value}",
+        ];
+        assert_eq!(commands.map(is_accepted), [true, true, false, false]);
+    }
 }

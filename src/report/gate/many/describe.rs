@@ -1,5 +1,7 @@
 //! The page, the comment and the screen for the results of several workloads.
 
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::io::Write as _;
 use std::path::Path;
 
@@ -16,6 +18,7 @@ use cachebench_support::words::{abridged, counted};
 const PLOT: &str = "changes";
 /// GitHub takes comments of up to 65,536 characters.
 const COMMENTED_MAX: usize = 60;
+const WARNINGS_MAX: usize = 5;
 const REASON_CHARACTERS: usize = 400;
 
 impl Ending {
@@ -94,6 +97,42 @@ fn table<'a>(tests: &[&'a TestResult]) -> TableOf<&'a TestResult> {
                 .note(first)
         })
         .stays_on_screen(|test| test.ending as u8)
+}
+
+/// Each warning once, with the tests that have it. The most common ones come first.
+pub(super) fn warnings(tests: &[&TestResult]) -> Vec<String> {
+    let mut names = BTreeMap::<&str, Vec<String>>::new();
+    for test in tests {
+        for warning in &test.warnings {
+            names
+                .entry(warning)
+                .or_default()
+                .push(format!("`{}`", test.name));
+        }
+    }
+    let mut names = Vec::from_iter(names);
+    names.sort_by_key(|(_, names)| Reverse(names.len()));
+    let sentence = |(warning, names): (&str, Vec<String>)| match names.as_slice() {
+        [name] => format!("{name}: {}", abridged(warning, REASON_CHARACTERS)),
+        _ => format!(
+            "{} tests: {}",
+            names.len(),
+            abridged(warning, REASON_CHARACTERS)
+        ),
+    };
+    let hidden = names.len().saturating_sub(WARNINGS_MAX) as u64;
+    let more = (hidden > 0).then(|| {
+        format!(
+            "{RESULTS_FILE} and the reports of the tests have {}.",
+            counted(hidden, "more warning")
+        )
+    });
+    names
+        .into_iter()
+        .take(WARNINGS_MAX)
+        .map(sentence)
+        .chain(more)
+        .collect()
 }
 
 impl TestResults {
@@ -187,6 +226,7 @@ impl TestResults {
                 Section::new("Those that passed")
                     .detail(sentences(shown, |ending| ending == Ending::Passed))
                     .folded_if(true),
+                Section::headed("Warnings").with(Block::list(Tone::Caution, warnings(&tests))),
                 Section::headed("Skipped").with(sentences(&skipped, |_| true)),
             ],
             ..Document::default()

@@ -115,6 +115,9 @@ pub struct TestResult {
     /// How the first measurement has ended, if this is the second.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub first_ending: Option<Ending>,
+    /// The warnings of its run.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
     /// How long it took, in seconds.
     pub elapsed_s: f64,
     /// Whether another measurement could give another verdict.
@@ -202,6 +205,7 @@ impl TestResult {
             has_hard_failure: false,
             failed_requests: None,
             first_ending: None,
+            warnings: Vec::new(),
             elapsed_s: 0.0,
             is_suspect: false,
         }
@@ -233,6 +237,7 @@ impl TestResult {
         let is_of_ab_test = deciding().all(|check| check.kind == Kind::Comparison);
         Self {
             change: Change::of_ab_test(verdict).or_else(|| Change::of_baseline(verdict)),
+            warnings: verdict.context.told_warnings.clone(),
             has_hard_failure: ending == Ending::Failed && !is_of_ab_test,
             is_suspect: matches!(ending, Ending::Failed | Ending::CannotTell) && is_of_ab_test,
             ..Self::new(
@@ -257,6 +262,7 @@ impl TestResult {
             .flat_map(|variant| &variant.repetitions);
         let phases = repetitions.flat_map(|repetition| &repetition.phases);
         Self {
+            warnings: recording.told_warnings(),
             failed_requests: Some(phases.flat_map(|phase| phase.errors.values()).sum()),
             ..Self::new(&recording.plan.name, ending, &reason)
         }

@@ -115,3 +115,13 @@ fn the_first_version_of_the_file_opens() {
     expected.describe_shard("gate", vec!["get".to_owned(), "set".to_owned()]);
     assert_eq!(TestResults::read(json), Ok(expected));
 }
+
+#[test]
+fn a_warning_of_several_tests_is_told_once() {
+    let warned = |name, warnings: &[&str]| TestResult {
+        warnings: warnings.iter().map(|text| (*text).to_owned()).collect(),
+        ..test(name, Ending::Passed, 0.0)
+    };
+    let told = describe::warnings(&[&warned("a", &["busy", "late"]), &warned("b", &["late"])]);
+    assert_eq!(told, ["2 tests: late", "`a`: busy"]);
+}

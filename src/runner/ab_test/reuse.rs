@@ -1,0 +1,152 @@
+//! Builds the data of a test once for each server, and loads it from a snapshot in later launches.
+//!
+//! Keeping the servers would be faster, but only new processes average out the luck of a memory layout or a hash seed. Loaded data has
+//! another layout than built data, which could hide a change. So it is used only to confirm that the first launch has shown none.
+
+use std::time::Instant;
+
+use super::servers::AbServers;
+use super::timed::{AbRun, MEMORY_NOISE_BYTES};
+use crate::RunError;
+use cachebench_model::command_table::{Command, Flag, command_keys};
+use cachebench_model::plan::{Load, Operation, Plan};
+use cachebench_targets::{Info, Snapshot};
+use cachebench_verdicts::gate::ab::{AbMetric, Finding};
+use cachebench_verdicts::gate::ab_decision::PAIRS_A_LAUNCH;
+use cachebench_workload::tolerance::AmountExt as _;
+
+/// Loaded data whose memory differs by a larger share has other encodings, or lacks something.
+const MEMORY_SHARE: f64 = 0.01;
+/// The metrics that one launch measures well enough to show a change.
+const STEADY_METRICS: [AbMetric; 3] = [
+    AbMetric::CpuPerRequest,
+    AbMetric::Memory,
+    AbMetric::ResidentMemory,
+];
+
+#[derive(Default)]
+pub(super) struct Reuse {
+    /// One for each server.
+    snapshots: Option<Vec<Snapshot>>,
+    has_tried_to_save: bool,
+    has_loaded: bool,
+}
+
+impl Reuse {
+    pub(super) fn note(&self, test: &str) -> Option<String> {
+        self.has_loaded.then(|| {
+            format!("The data for `{test}` was built once for each server. Later starts loaded it from an RDB file, with the same keys and memory.")
+        })
+    }
+}
+
+/// Whether the phases before the index `end` leave nothing but keys. A script, a directive or the state of a replay is in no snapshot.
+fn leave_only_keys(plan: &Plan, end: usize) -> bool {
+    let is_of_keys = |operation: &Operation| {
+        Command::find(&command_keys::known_arguments(&operation.words))
+            .is_some_and(|command| command.has_keys() && !command.has(Flag::Scripting))
+    };
+    let is_plain = |load: &Load| load.recorded.is_none() && load.operations.iter().all(is_of_keys);
+    plan.events.is_empty()
+        && plan.key_traffic.is_none()
+        && plan.phases[..end]
+            .iter()
+            .all(|phase| phase.load().is_some_and(is_plain))
+}
+
+fn has_same_data(original: &Info, loaded: &Info) -> bool {
+    let [before, after] = [original, loaded].map(|info| info.count("used_memory") as f64);
+    original.keys() == loaded.keys()
+        && (after - before).abs() <= MEMORY_NOISE_BYTES + MEMORY_SHARE * before
+}
+
+fn shows_change(finding: &Finding) -> bool {
+    STEADY_METRICS.contains(&finding.metric)
+        && finding.values.is_some_and(|[baseline, _]| {
+            (finding.change * baseline).abs() > finding.tolerance.beside(baseline) / 2.0
+        })
+}
+
+impl<'a> AbRun<'a> {
+    /// Gives new or emptied servers the data that the phases before the measured one leave.
+    pub(super) fn prepare(&mut self, sides: &mut AbServers<'a>) -> Result<(), RunError> {
+        if self.load_snapshots(sides)? {
+            return Ok(());
+        }
+        let plan = self.contest.baseline;
+        let end = self.together.start;
+        let began = Instant::now();
+        sides.prepare(
+            plan,
+            (end, &self.shortened),
+            self.passes.restores,
+            self.interrupt,
+        )?;
+        let took = began.elapsed();
+        let is_slow = took > self.pair_length(sides) * PAIRS_A_LAUNCH as u32;
+        if is_slow && !self.reuse.has_tried_to_save && leave_only_keys(plan, end) {
+            let mut servers: Vec<_> = sides.present().collect();
+            let for_each = took / servers.len() as u32;
+            self.reuse.snapshots = Snapshot::of_all(&mut servers, for_each);
+            self.reuse.has_tried_to_save = true;
+        }
+        Ok(())
+    }
+
+    /// Returns false if the servers are still empty.
+    fn load_snapshots(&mut self, sides: &mut AbServers<'a>) -> Result<bool, RunError> {
+        let Some(snapshots) = &self.reuse.snapshots else {
+            return Ok(false);
+        };
+        if self.pairs.len() < PAIRS_A_LAUNCH || self.judgement().candidate.iter().any(shows_change)
+        {
+            return Ok(false);
+        }
+        let are_loaded = sides.present().zip(snapshots).all(|(server, snapshot)| {
+            !self.interrupt.is_stopped()
+                && snapshot
+                    .load_into(server)
+                    .is_ok_and(|loaded| has_same_data(&snapshot.original, &loaded))
+        });
+        if are_loaded {
+            self.reuse.has_loaded = true;
+        } else {
+            self.reuse.snapshots = None;
+            sides.0.clear();
+            *sides = self.start()?;
+        }
+        Ok(are_loaded)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_snapshot_replaces_only_commands_on_keys() {
+        for (command, expected) in [
+            ("XGROUP CREATE jobs workers 0 MKSTREAM", true),
+            ("EVAL return 1 jobs", false),
+            ("CONFIG SET hz 100", false),
+        ] {
+            let text = format!("keys: 9\nphases: [ save, setup: {{ send: [ {command} ] }}, read ]");
+            let plan = cachebench_workload::parse(&text).unwrap();
+            assert_eq!(leave_only_keys(&plan, 2), expected, "{command}");
+        }
+    }
+
+    #[test]
+    fn loaded_data_needs_the_keys_and_the_memory_of_the_original() {
+        let info = |keys: u64, megabytes: u64| {
+            Info::parse(&format!(
+                "used_memory:{megabytes}000000\r\ndb0:keys={keys},expires=0\r\n"
+            ))
+        };
+        let loaded = [info(9, 199), info(9, 190), info(8, 200)];
+        assert_eq!(
+            loaded.map(|loaded| has_same_data(&info(9, 200), &loaded)),
+            [true, false, false]
+        );
+    }
+}
