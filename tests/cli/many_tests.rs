@@ -70,6 +70,12 @@ fn shards_give_the_verdict_of_the_whole_folder() {
         "gate tests --baseline base --shard 1/2 --filter a --out few",
     );
     place.must_end(2, "merge few even --out incomplete");
+    place.must_end(
+        1,
+        "gate tests --objective errors==0 --shard 1/2 --out uncompared",
+    );
+    place.must_end(2, "merge uncompared even --out mixed");
+    place.must_end(3, "gate tests/b.yaml --baseline base --out single");
 }
 
 #[test]
@@ -152,11 +158,13 @@ fn data_that_is_slow_to_build_is_loaded_again_unless_it_has_ttls() {
         let fill =
             format!("mix: {{ name: fill, warm_up: true, operations: set, for: 200ms{ttl} }}");
         let place = Place::with(&format!("keys: 1\nphases: [ {fill}, read ]"));
+        let lenient = "--metric cpu_per_request --tolerance cpu_per_request=1s --metric memory --tolerance memory=1gb \
+                       --metric resident_memory --tolerance resident_memory=1gb";
         let servers = "--baseline spawn:redis-server --candidate spawn:redis-server";
-        place.must_end(0, &format!("gate workload.yaml {servers} --metric hit_ratio --slice 1ms --pair 2ms --warm-up 2ms --out ab"));
+        place.must_end(0, &format!("gate workload.yaml {servers} {lenient} --slice 1ms --pair 2ms --warm-up 2ms --out ab"));
         let gate = place.json("ab/gate.json");
         assert_eq!(
-            gate["notes"].to_string().contains("RDB file"),
+            gate["notes"].to_string().contains("was reused"),
             is_reused,
             "{ttl}"
         );

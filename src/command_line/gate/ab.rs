@@ -44,7 +44,7 @@ pub(super) struct AbArguments {
     /// Judge only this metric of the A/B test: hit_ratio, throughput, mean, p50, p99, stall, cpu_per_request, memory or
     /// resident_memory; may be repeated [default: all]
     #[arg(long, value_name = "METRIC", value_parser = metric, requires = "candidate", help_heading = HEADING)]
-    metric: Vec<AbMetric>,
+    pub(super) metric: Vec<AbMetric>,
     /// Maximum duration of the A/B test, which stops earlier once the verdict is clear. At most half of this time is spent on
     /// full runs of the workload
     #[arg(long, value_name = "TIME", value_parser = length, requires = "candidate", help_heading = HEADING)]

@@ -7,10 +7,12 @@ use std::path::{Path, PathBuf};
 
 use super::{Arguments, Company, inputs, judge};
 use crate::command_line::test_files::{Chosen, TestFile};
+use crate::command_line::workload_source::has_ending;
 use crate::command_line::{Exit, runs, signals, test_runs};
 use cachebench_files::write::RECORDING_FILE;
 use cachebench_report::gate::many::{Ending, RESULTS_FILE, TestResult, TestResults};
 use cachebench_support::input::BadInput;
+use cachebench_verdicts::AbMetricExt as _;
 
 /// The stored results of several workloads.
 pub(super) struct Baselines {
@@ -103,6 +105,41 @@ fn stored_baseline(arguments: &Arguments) -> Option<PathBuf> {
     }
 }
 
+/// Whether the baseline is the folder with the results of several workloads, and the subject may be one of them.
+pub(super) fn has_baselines(arguments: &Arguments) -> bool {
+    has_ending(&arguments.subject, &["yaml", "yml"])
+        && stored_baseline(arguments).is_some_and(|folder| {
+            folder.join(RESULTS_FILE).exists() && !folder.join(RECORDING_FILE).exists()
+        })
+}
+
+/// The options that decide a verdict. Paths and addresses are left out, because they can differ between the jobs of one gate.
+fn criteria(arguments: &Arguments) -> Vec<String> {
+    let mut options = Vec::new();
+    options.extend(arguments.baseline.iter().map(|_| "--baseline".to_owned()));
+    options.extend(arguments.candidate.iter().map(|_| "--candidate".to_owned()));
+    options.extend(
+        arguments
+            .objective
+            .iter()
+            .map(|text| format!("--objective {text}")),
+    );
+    options.extend(
+        arguments
+            .tolerance
+            .iter()
+            .map(|text| format!("--tolerance {text}")),
+    );
+    options.extend(
+        arguments
+            .turns
+            .metric
+            .iter()
+            .map(|metric| format!("--metric {}", metric.short_name())),
+    );
+    options
+}
+
 pub(super) fn run(
     mut arguments: Arguments,
     chosen: Chosen,
@@ -115,6 +152,9 @@ pub(super) fn run(
         arguments.strict,
     );
     results.describe_shard("gate", chosen.of_all_shards);
+    if results.shard.is_some() {
+        results.criteria.extend(criteria(&arguments));
+    }
     let out = runs::folder(arguments.out.as_deref(), &results.name);
     let output = arguments.output.split_off();
     let is_quiet = std::mem::replace(&mut arguments.quiet, true);

@@ -160,7 +160,11 @@ pub(super) fn run(mut arguments: Arguments) -> anyhow::Result<Exit> {
     let mut verdict = None;
     let ending = match guarded {
         Err(refusal) => Err(refusal.into()),
-        Ok(()) if paths.len() > 1 || arguments.selection.is_needed(&paths) => {
+        Ok(())
+            if paths.len() > 1
+                || arguments.selection.is_needed(&paths)
+                || many::has_baselines(&arguments) =>
+        {
             match many::files(&arguments, &paths) {
                 Ok((chosen, baselines)) => return many::run(arguments, chosen, baselines.as_ref()),
                 Err(error) => Err(error.into()),

@@ -11,8 +11,8 @@ use crate::RunError;
 use cachebench_model::command_table::{Command, Flag, command_keys};
 use cachebench_model::plan::{Load, Operation, Plan};
 use cachebench_targets::{Info, Snapshot};
-use cachebench_verdicts::gate::ab::{AbMetric, Finding};
-use cachebench_verdicts::gate::ab_decision::PAIRS_A_LAUNCH;
+use cachebench_verdicts::gate::ab::{AbMetric, Finding, Rules, Samples, judge};
+use cachebench_verdicts::gate::ab_decision::{PAIRS_A_LAUNCH, Verdict};
 use cachebench_workload::tolerance::AmountExt as _;
 
 /// Loaded data whose memory differs by a larger share has other encodings, or lacks something.
@@ -29,15 +29,8 @@ pub(super) struct Reuse {
     /// One for each server.
     snapshots: Option<Vec<Snapshot>>,
     has_tried_to_save: bool,
-    has_loaded: bool,
-}
-
-impl Reuse {
-    pub(super) fn note(&self, test: &str) -> Option<String> {
-        self.has_loaded.then(|| {
-            format!("The data for `{test}` was built once for each server. Later starts loaded it from an RDB file, with the same keys and memory.")
-        })
-    }
+    /// Tells the user whether the data was reused, once that was tried.
+    pub(super) note: Option<String>,
 }
 
 /// Whether the phases before the index `end` leave nothing but keys. A script, a directive or the state of a replay is in no snapshot.
@@ -60,11 +53,18 @@ fn has_same_data(original: &Info, loaded: &Info) -> bool {
         && (after - before).abs() <= MEMORY_NOISE_BYTES + MEMORY_SHARE * before
 }
 
-fn shows_change(finding: &Finding) -> bool {
-    STEADY_METRICS.contains(&finding.metric)
-        && finding.values.is_some_and(|[baseline, _]| {
+fn shows_change(pairs: &[Samples], rules: &Rules) -> bool {
+    let is_worse = |finding: &Finding| finding.verdict == Verdict::Worse;
+    let has_moved = |finding: &Finding| {
+        finding.values.is_some_and(|[baseline, _]| {
             (finding.change * baseline).abs() > finding.tolerance.beside(baseline) / 2.0
         })
+    };
+    // These count even if the user has chosen other metrics, because they are their causes.
+    let mut steady = rules.clone();
+    steady.metrics = STEADY_METRICS.to_vec();
+    judge(pairs, &steady).candidate.iter().any(has_moved)
+        || judge(pairs, rules).candidate.iter().any(is_worse)
 }
 
 impl<'a> AbRun<'a> {
@@ -98,30 +98,48 @@ impl<'a> AbRun<'a> {
         let Some(snapshots) = &self.reuse.snapshots else {
             return Ok(false);
         };
-        if self.pairs.len() < PAIRS_A_LAUNCH || self.judgement().candidate.iter().any(shows_change)
-        {
+        let on_built_data = self.pairs.get(..PAIRS_A_LAUNCH);
+        if on_built_data.is_none_or(|pairs| shows_change(pairs, &self.rules)) {
             return Ok(false);
         }
-        let are_loaded = sides.present().zip(snapshots).all(|(server, snapshot)| {
-            !self.interrupt.is_stopped()
-                && snapshot
-                    .load_into(server)
-                    .is_ok_and(|loaded| has_same_data(&snapshot.original, &loaded))
+        let loaded = sides
+            .0
+            .iter_mut()
+            .zip(snapshots)
+            .try_for_each(|(instance, snapshot)| {
+                match snapshot.load_into(&mut instance.state.server) {
+                    Ok(loaded) if has_same_data(&snapshot.original, &loaded) => Ok(()),
+                    Ok(_) => Err("an RDB file does not restore its keys and memory".to_owned()),
+                    Err(_) => Err(format!(
+                        "the {} did not start with its own RDB file",
+                        instance.name
+                    )),
+                }
+            });
+        let test = &self.name;
+        self.reuse.note = Some(match &loaded {
+            Ok(()) => format!(
+                "The data for `{test}` was reused: later starts loaded it from an RDB file, with the same keys and memory."
+            ),
+            Err(why) => {
+                format!("The data for `{test}` was built anew for later starts, because {why}.")
+            }
         });
-        if are_loaded {
-            self.reuse.has_loaded = true;
-        } else {
+        if loaded.is_err() {
             self.reuse.snapshots = None;
             sides.0.clear();
             *sides = self.start()?;
         }
-        Ok(are_loaded)
+        Ok(loaded.is_ok())
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use cachebench_verdicts::gate::ab::{Latencies, Sample};
+    use cachebench_verdicts::gate::ab_decision::Figures;
+    use cachebench_verdicts::{SampleExt as _, SamplesExt as _};
 
     #[test]
     fn a_snapshot_replaces_only_commands_on_keys() {
@@ -147,6 +165,33 @@ mod tests {
         assert_eq!(
             loaded.map(|loaded| has_same_data(&info(9, 200), &loaded)),
             [true, false, false]
+        );
+    }
+
+    #[test]
+    fn more_cpu_time_is_a_change_whichever_metric_is_judged() {
+        let sample = |cpu_s| {
+            let mut latency = hdrhistogram::Histogram::new(2).unwrap();
+            latency.record(1000).unwrap();
+            let figures = Figures {
+                throughput: 1.0,
+                mean_s: 1.0,
+                p50_s: 1.0,
+                p99_s: 1.0,
+                used_memory_bytes: None,
+                hit_ratio: None,
+                requests: 1,
+                errors: 0,
+                damaged_values: 0,
+            };
+            Sample::measured(figures, 0, Some(cpu_s), 0.0, Latencies::of(&latency))
+        };
+        let mut rules = Rules::default();
+        rules.metrics = vec![AbMetric::Throughput];
+        let pairs = |cpu_s| vec![Samples::new(sample(1.0), None, sample(cpu_s)); PAIRS_A_LAUNCH];
+        assert_eq!(
+            [1.0, 1.1].map(|cpu_s| shows_change(&pairs(cpu_s), &rules)),
+            [false, true]
         );
     }
 }

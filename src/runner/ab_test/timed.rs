@@ -72,7 +72,7 @@ pub(super) struct Shared<'a> {
 pub(super) struct AbRun<'a> {
     pub(super) name: String,
     pub(super) contest: AbTest<'a>,
-    rules: Rules,
+    pub(super) rules: Rules,
     tell: &'a Tell<'a>,
     pub(super) interrupt: &'a StopFlag,
     /// The load of the measured phase.
@@ -496,7 +496,7 @@ impl<'a> AbRun<'a> {
         let mut notes = self.gauges.notes;
         if !result.samples.is_empty() {
             notes.extend(self.passes.note(&self.name));
-            notes.extend(self.reuse.note(&self.name));
+            notes.extend(self.reuse.note);
             notes.extend(self.is_sent_more_often.then(|| {
                 format!("To be timed, `{}` was sent once for every {SHARE_MAX} requests beside it, more often than in the workload.", self.name)
             }));

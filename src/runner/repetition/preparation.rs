@@ -84,8 +84,9 @@ pub(super) fn check(
             continue;
         }
         let found = format!(
-            "after `{name}`, the run has stored {} instead of {expected}",
-            counted(stored, "key")
+            "after `{name}`, the run has stored {} instead of {}",
+            counted(stored, "key"),
+            cachebench_model::stats::format::count(expected)
         );
         if !is_external {
             let advice = "correct the phases up to there, or the expected number";

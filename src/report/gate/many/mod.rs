@@ -4,6 +4,7 @@ mod describe;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use schemars::JsonSchema;
@@ -47,6 +48,9 @@ pub struct TestResults {
     /// For a shard, the names of the tests of all shards.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     all_tests: Vec<String>,
+    /// For a shard of a gate, what its tests were judged by.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub criteria: BTreeSet<String>,
     /// Whether an inconclusive test gives the exit code 4.
     pub is_strict: bool,
     /// In the order of the files.
@@ -299,6 +303,7 @@ impl TestResults {
             shard,
             subcommand: None,
             all_tests: Vec::new(),
+            criteria: BTreeSet::new(),
             is_strict,
             tests: Vec::new(),
         }
@@ -345,6 +350,14 @@ impl TestResults {
         };
         if shards.windows(2).any(differ) {
             return Err("the shards have divided different tests, so some may not have run; give all jobs the same subcommand, files and --filter".to_owned());
+        }
+        let mut unshared = shards
+            .windows(2)
+            .flat_map(|pair| pair[0].criteria.symmetric_difference(&pair[1].criteria));
+        if let Some(option) = unshared.next() {
+            return Err(format!(
+                "only some shards were judged with `{option}`; give all jobs the same options"
+            ));
         }
         let mut all = Self::new(
             Path::new(""),
