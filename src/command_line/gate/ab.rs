@@ -195,6 +195,13 @@ impl AbArguments {
         tests
     }
 
+    /// Gives a second measurement a better chance of a verdict than the first had, unless the user has chosen the durations.
+    pub(super) fn lengthen_pairs(&mut self) {
+        if self.time_limit.is_none() {
+            self.pair.get_or_insert(Timing::default().pair * 4);
+        }
+    }
+
     /// The durations if so many `tests` share the time limit.
     fn timing(&self, tests: usize) -> Timing {
         let share = self.time_limit.map(|limit| limit / tests.max(1) as u32);

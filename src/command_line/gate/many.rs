@@ -159,16 +159,16 @@ pub(super) fn run(
     let output = arguments.output.split_off();
     let is_quiet = std::mem::replace(&mut arguments.quiet, true);
     let interrupt = signals::on_signals();
-    let mut judge_all = |files: &[TestFile], stage: &str, suites: usize| {
+    let judge_all = |arguments: &mut Arguments, files: &[TestFile], stage: &str, suites: usize| {
         arguments.company = Some(Company {
             interrupt: interrupt.clone(),
             suites,
         });
         test_runs::each(files, (stage, is_quiet), &interrupt, |file| {
-            judge_file(&mut arguments, file, &out, baselines)
+            judge_file(arguments, file, &out, baselines)
         })
     };
-    let mut tests = judge_all(files, "", 1);
+    let mut tests = judge_all(&mut arguments, files, "", 1);
     let suspects = files
         .iter()
         .zip(&tests)
@@ -176,7 +176,8 @@ pub(super) fn run(
     let suspects: Vec<TestFile> = suspects.map(|(file, _)| file.clone()).collect();
     // Each other shard is taken to have as many suspects.
     let suites = suspects.len() * results.shard.map_or(1, |shard| shard.count);
-    let mut again = judge_all(&suspects, "again ", suites).into_iter();
+    arguments.turns.lengthen_pairs();
+    let mut again = judge_all(&mut arguments, &suspects, "again ", suites).into_iter();
     for first in tests.iter_mut().filter(|result| result.is_suspect) {
         if let Some(second) = again.next() {
             first.replace_by(second);

@@ -5,10 +5,11 @@
 
 use std::time::{Duration, Instant};
 
-use super::AbProgress;
 use super::gauges::{Gauges, Usage};
 use super::servers::AbServers;
-use super::timed::{AbRun, SLICE_IN_MEDIANS, compared_commands, resized};
+use super::timed::{AbRun, compared_commands, resized};
+use super::whole::length_factor;
+use super::{AbProgress, Test, Timing};
 use crate::RunError;
 use cachebench_loadgen::counters::{MeasuredKind, add_operation};
 use cachebench_loadgen::{
@@ -18,10 +19,18 @@ use cachebench_model::OperationExt as _;
 use cachebench_model::command_table::{Command, Flag};
 use cachebench_model::plan::{Effect, Load, PhaseEnd};
 use cachebench_model::recording::records::PhaseRecord;
+use cachebench_support::system::steal_time;
 use cachebench_support::words::counted;
 use cachebench_verdicts::gate::ab::reply_mix::{Drift, ReplyMix};
+use cachebench_verdicts::gate::ab::whole::WholeRuns;
 use cachebench_verdicts::gate::ab_decision::PAIRS_A_LAUNCH;
 use cachebench_workload::shortest_ttl;
+
+/// A time slice fills all pipelines at least this often. With fewer rounds, its latencies would be those of its start and its end. With
+/// many more, the speed of a shared machine would change between the turns of the servers.
+const ROUNDS_MIN: u64 = 3;
+/// A slow preparation makes the pairs at most this many times as long.
+const LENGTHENING_MAX: u32 = 4;
 
 const SETUP: &str = "setup, which gets errors when it is repeated on the baseline too";
 
@@ -36,9 +45,19 @@ pub(super) struct Passes {
 }
 
 impl Passes {
-    pub(super) fn new(requests: u64, whole: Option<&PhaseRecord>) -> Self {
+    /// `requests` are those of the whole run.
+    pub(super) fn new(requests: u64, load: &Load, runs: &WholeRuns, test: Test) -> Self {
+        let plan = runs
+            .both
+            .as_ref()
+            .map(|[baseline, _]| baseline.plan.of_variant(test.variant));
+        let whole = plan.and(runs.record(test.variant, test.phase));
+        let as_run = plan.and_then(|plan| plan.phases.get(test.phase)?.load());
+        let factor = as_run.zip(whole).map_or(1.0, |(run, record)| {
+            length_factor(load.until, run.until, record.elapsed_s)
+        });
         Self {
-            requests,
+            requests: (requests as f64 * factor).ceil() as u64,
             whole: whole.map(ReplyMix::from),
             timed: ReplyMix::default(),
             restores: false,
@@ -113,6 +132,11 @@ pub(super) fn drawn_requests(load: &Load, record: Option<&PhaseRecord>) -> u64 {
     requests.max(1)
 }
 
+/// The length of a pair with which a launch measures for as long as its `preparation` took. Longer pairs scatter less, which saves launches.
+fn lengthened(pair: Duration, preparation: Duration) -> Duration {
+    (preparation / PAIRS_A_LAUNCH as u32).clamp(pair, pair * LENGTHENING_MAX)
+}
+
 /// The connections to freshly prepared servers.
 struct Pass {
     turns: InterleavedLoad,
@@ -179,8 +203,15 @@ impl<'a> AbRun<'a> {
         pass.turns.include_rare_loads();
         self.gauges.watch_threads(sides);
         let last = wanted.min(self.pairs.len() + PAIRS_A_LAUNCH);
+        let length = if self.contest.timing == Timing::default() && !self.passes.restores {
+            lengthened(self.pair_length(sides), pass.preparation)
+        } else {
+            self.pair_length(sides)
+        };
+        let began = Instant::now();
+        let stolen_before = steal_time();
         while self.pairs.len() < last {
-            let mut period = self.play_for(&mut pass, sides, self.pair_length(sides))?;
+            let mut period = self.play_for(&mut pass, sides, length)?;
             self.passes.timed.add(&period.of_baseline);
             let drift = self
                 .passes
@@ -202,6 +233,9 @@ impl<'a> AbRun<'a> {
                 pairs: self.pairs.len(),
                 wanted,
             });
+        }
+        if !pass.is_machine_busy {
+            self.note_steal_time(steal_time().saturating_sub(stolen_before), began.elapsed());
         }
         self.launches += 1;
         Ok(())
@@ -265,7 +299,7 @@ impl<'a> AbRun<'a> {
             .played
             .iter()
             .map(|turn| turn.latency.value_at_quantile(0.5));
-        let least = medians.max().unwrap_or(0).saturating_mul(SLICE_IN_MEDIANS);
+        let least = medians.max().unwrap_or(0).saturating_mul(ROUNDS_MIN);
         self.slice = self.contest.timing.slice.max(Duration::from_nanos(least));
         Ok(())
     }
@@ -319,9 +353,8 @@ impl<'a> AbRun<'a> {
         mut left_s: f64,
         surcharge_s: f64,
     ) -> Result<f64, RunError> {
-        // With a full pipeline, this many requests take as many latencies as a slice needs.
         let in_flight = f64::from(self.load.clients.max(1)) * f64::from(self.load.pipeline.max(1));
-        let least = SLICE_IN_MEDIANS as f64 * in_flight;
+        let least = ROUNDS_MIN as f64 * in_flight;
         let wanted_ns = self.contest.timing.slice.as_nanos() as f64;
         loop {
             let began = Instant::now();
@@ -357,5 +390,13 @@ mod tests {
             .unwrap();
             assert_eq!(plan.loads().all(uses_up_data), expected, "{operations}");
         }
+    }
+
+    #[test]
+    fn a_slow_preparation_lengthens_the_pairs() {
+        let pair_ms = |seconds| {
+            lengthened(Duration::from_millis(200), Duration::from_secs(seconds)).as_millis()
+        };
+        assert_eq!([0, 5, 60].map(pair_ms), [200, 500, 800]);
     }
 }

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use super::AbProgress;
 use super::gauges::{Gauges, Usage};
 use super::servers::AbServers;
-use super::timed::{AbRun, SLICE_IN_MEDIANS, resized};
+use super::timed::{AbRun, resized};
 use crate::RunError;
 use cachebench_loadgen::InterleavedLoadExt as _;
 use cachebench_loadgen::schedule::nanoseconds;
@@ -19,6 +19,9 @@ use cachebench_targets::Info;
 use cachebench_verdicts::gate::ab_decision::PAIRS_A_LAUNCH;
 use cachebench_verdicts::gate::{CacheFigures, Replayed};
 
+/// Minimum length of a time slice, as a multiple of the median latency. Shorter slices would mostly measure their own
+/// start and end.
+const SLICE_IN_MEDIANS: u64 = 10;
 /// Maximum number of launches, that is, of replays on new servers. A short trace gives only one or two pairs per
 /// launch.
 const LAUNCHES_MAX: usize = 30;

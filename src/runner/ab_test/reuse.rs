@@ -1,7 +1,7 @@
 //! Builds the data of a test once for each server, and loads it from a snapshot in later launches.
 //!
 //! Keeping the servers would be faster, but only new processes average out the luck of a memory layout or a hash seed. Loaded data has
-//! another layout than built data, which could hide a change. So it is used only to confirm that the first launch has shown none.
+//! another layout than built data, which could hide a change. So it is used only to confirm that the built data has shown none.
 
 use std::time::Instant;
 
@@ -57,7 +57,7 @@ fn shows_change(pairs: &[Samples], rules: &Rules) -> bool {
     let is_worse = |finding: &Finding| finding.verdict == Verdict::Worse;
     let has_moved = |finding: &Finding| {
         finding.values.is_some_and(|[baseline, _]| {
-            (finding.change * baseline).abs() > finding.tolerance.beside(baseline) / 2.0
+            (finding.change * baseline).abs() > finding.tolerance.beside(baseline)
         })
     };
     // These count even if the user has chosen other metrics, because they are their causes.
@@ -98,8 +98,10 @@ impl<'a> AbRun<'a> {
         let Some(snapshots) = &self.reuse.snapshots else {
             return Ok(false);
         };
-        let on_built_data = self.pairs.get(..PAIRS_A_LAUNCH);
-        if on_built_data.is_none_or(|pairs| shows_change(pairs, &self.rules)) {
+        let is_all_built = self.reuse.note.is_none();
+        if self.pairs.len() < PAIRS_A_LAUNCH
+            || is_all_built && shows_change(&self.pairs, &self.rules)
+        {
             return Ok(false);
         }
         let loaded = sides

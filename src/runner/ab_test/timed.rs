@@ -44,14 +44,14 @@ const CHANGE_MAX: f64 = 4.0;
 const SHARE_MAX: f64 = 100.0;
 /// The machine counts as busy if the load generator waits for a core for more than this share of a warm-up.
 const DELAYED_MAX: f64 = 0.1;
+/// It also counts as busy if its hypervisor withholds each core for this share of the time. On the cores of a client and a server, that adds
+/// up to the default tolerance of the throughput.
+const STOLEN_MAX: f64 = 0.015;
 /// By this much the memory of two equal servers can differ if they had other clients and commands before.
 pub(super) const MEMORY_NOISE_BYTES: f64 = 128.0 * 1024.0;
 /// Redis shrinks the reply buffers of new clients from 16 KiB, a tenth of the clients in each cycle of its timer. The timers of two
 /// servers can be a cycle apart.
 const MEMORY_NOISE_BYTES_PER_CLIENT: f64 = 16.0 * 1024.0 / 10.0;
-/// Minimum length of a time slice, as a multiple of the median latency. Shorter slices would mostly measure their own
-/// start and end.
-pub(super) const SLICE_IN_MEDIANS: u64 = 10;
 /// Combined with the seed of the workload to get the seed for the order of the servers. So this order does not depend
 /// on the random choices of the load.
 const ORDER_DRAWS: u64 = 0x0a_0b;
@@ -143,11 +143,7 @@ impl<'a> AbRun<'a> {
         let largest = shares.clone().fold(1.0, f64::max);
         let is_rare = largest > SHARE_MAX && load.recorded.is_none();
         let scale = if is_rare { SHARE_MAX / largest } else { 1.0 };
-        let whole = runs
-            .both
-            .as_ref()
-            .and(runs.record(contest.variant, contest.phase));
-        let mut passes = Passes::new(requests(contest.phase), whole);
+        let mut passes = Passes::new(requests(contest.phase), &load, runs, test);
         if together.len() == 1 && super::passes::uses_up_data(&load) {
             passes.restore_from_the_start();
         }
@@ -424,6 +420,10 @@ impl<'a> AbRun<'a> {
             (ThreadUsage::now() - before).delayed_s > DELAYED_MAX * began.elapsed().as_secs_f64();
         self.busy_launches += usize::from(is_busy);
         is_busy
+    }
+
+    pub(super) fn note_steal_time(&mut self, stolen: Duration, elapsed: Duration) {
+        self.busy_launches += usize::from(stolen > elapsed.mul_f64(STOLEN_MAX));
     }
 
     /// All lists have the baseline first and the candidate last.

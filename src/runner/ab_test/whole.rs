@@ -85,6 +85,14 @@ pub(super) fn shortened(mut plans: [Plan; 2]) -> [Plan; 2] {
     plans
 }
 
+/// How many times as long as in the whole run, which took `elapsed_s`, a phase is as it is `written`.
+pub(super) fn length_factor(written: PhaseEnd, run: PhaseEnd, elapsed_s: f64) -> f64 {
+    match written {
+        PhaseEnd::Elapsed(length) if run != written => length.as_secs_f64() / elapsed_s,
+        _ => 1.0,
+    }
+}
+
 /// Runs both plans, and repeats that with other seeds while chance may explain a worse figure. This may take half of the `time_limit`,
 /// which is then reduced by the time taken.
 pub(super) fn run_both(
@@ -186,5 +194,12 @@ mod tests {
         assert!(!is_shortened("", "10s"));
         assert!(!is_shortened("capacity: 9mb", "180s"));
         assert!(!is_shortened("expect: [ read.errors == 0 ]", "180s"));
+    }
+
+    #[test]
+    fn a_shortened_phase_keeps_its_written_length_in_the_timed_part() {
+        let written = PhaseEnd::Elapsed(Duration::from_secs(120));
+        assert_eq!(length_factor(written, PhaseEnd::Elapsed(SHORT), 3.0), 40.0);
+        assert_eq!(length_factor(written, written, 121.0), 1.0);
     }
 }

@@ -107,6 +107,20 @@ fn scheduler_time(thread: &Path, column: usize) -> Option<Duration> {
     Some(Duration::from_nanos(nanoseconds))
 }
 
+/// How long a hypervisor has kept a core of this machine waiting since it was booted, on average.
+pub fn steal_time() -> Duration {
+    let ticks = fs::read_to_string("/proc/stat")
+        .ok()
+        .and_then(|stat| steal_ticks(&stat));
+    Duration::from_secs(ticks.unwrap_or(0)).div_f64(rustix::param::clock_ticks_per_second() as f64)
+}
+
+fn steal_ticks(stat: &str) -> Option<u64> {
+    let mut lines = stat.lines().take_while(|line| line.starts_with("cpu"));
+    let of_all_cores: u64 = lines.next()?.split_whitespace().nth(8)?.parse().ok()?;
+    of_all_cores.checked_div(lines.count() as u64)
+}
+
 /// Lets the calling thread run only when its core is otherwise idle (`SCHED_IDLE`, see sched(7)). On a busy core it still gets about
 /// 0.3 % of the time. If the system refuses, the thread keeps its priority, and measurements are slightly less accurate.
 pub fn set_idle_priority() {
@@ -252,5 +266,13 @@ mod tests {
 ";
         assert_eq!(ports_in(table), [6379, 16_379].into());
         assert!(ports_in("").is_empty());
+    }
+
+    #[test]
+    fn steal_time_is_the_mean_of_the_cores() {
+        assert_eq!(
+            steal_ticks("cpu  1 2 3 4 5 6 7 80 9 10\ncpu0 1\ncpu1 1\nintr 9"),
+            Some(40)
+        );
     }
 }

@@ -134,6 +134,11 @@ pub fn set_idle_priority() {
 /// macOS has no transparent huge pages.
 pub fn decline_huge_pages() {}
 
+/// macOS does not report it.
+pub fn steal_time() -> Duration {
+    Duration::ZERO
+}
+
 /// Returns the limit on open files that applies besides the hard limit, which is usually `unlimited`.
 pub(super) fn open_files_max() -> Option<u64> {
     let name = c"kern.maxfilesperproc".as_ptr();

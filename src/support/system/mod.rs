@@ -21,7 +21,7 @@ pub use cpu_quota::CpuQuota;
 pub use os::{
     Timer, allowed_cores, bind_threads, container_memory_bytes, current_core, decline_huge_pages,
     listening_ports, memory_bytes, open_files_advice, processor, run_on, set_idle_priority,
-    sleep_precisely, thread_delay,
+    sleep_precisely, steal_time, thread_delay,
 };
 pub use process_tree::{ProcessTree, RunQueueDelay};
 pub use tcp::TcpFigures;
