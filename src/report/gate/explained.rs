@@ -99,7 +99,7 @@ pub struct Context {
     pub(super) question: String,
     #[serde(skip)]
     pub(super) warnings: Section,
-    /// All its warnings as sentences, for the common result of several gates.
+    /// All its warnings, and the notes on how an A/B test was timed, for the common result of several gates.
     #[serde(skip)]
     pub(super) told_warnings: Vec<String>,
 }
@@ -273,8 +273,10 @@ impl Context {
                 .unwrap_or_default(),
             told_warnings: parts
                 .recording
-                .map(Recording::told_warnings)
-                .unwrap_or_default(),
+                .into_iter()
+                .flat_map(Recording::told_warnings)
+                .chain(tests().flat_map(|test| test.notes.clone()))
+                .collect(),
             candidate_provenance: basis.candidate.clone(),
             baseline_provenance: basis.baseline.clone(),
             ab_test: suite

@@ -238,6 +238,7 @@ impl<'a> AbRun<'a> {
             self.note_steal_time(steal_time().saturating_sub(stolen_before), began.elapsed());
         }
         self.launches += 1;
+        self.shorten_slices();
         Ok(())
     }
 

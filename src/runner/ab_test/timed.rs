@@ -77,6 +77,8 @@ pub(super) struct AbRun<'a> {
     pub(super) interrupt: &'a StopFlag,
     /// The load of the measured phase.
     pub(super) load: Load,
+    /// Its clients in the workload, if it has fewer now.
+    pub(super) written_clients: Option<u32>,
     /// The indices of the measured phase and those in parallel with it.
     pub(super) together: Range<usize>,
     /// For each of them, its requests for each request of the measured phase.
@@ -154,6 +156,7 @@ impl<'a> AbRun<'a> {
             tell,
             interrupt,
             load,
+            written_clients: None,
             shares: shares
                 .zip(together.clone())
                 .map(|(share, phase)| {
@@ -366,7 +369,12 @@ impl<'a> AbRun<'a> {
                     .unwrap_or_default(),
             )
         };
-        let phases: Vec<Vec<Phase>> = sides.0.iter().map(of_server).collect();
+        let mut phases: Vec<Vec<Phase>> = sides.0.iter().map(of_server).collect();
+        if self.written_clients.is_some() {
+            for load in phases.iter_mut().flatten().filter_map(Phase::load_mut) {
+                load.clients = self.load.clients;
+            }
+        }
         let (mut measured, mut traces, mut beside) = (Vec::new(), Vec::new(), Vec::new());
         for (server, (one, phases)) in sides.0.iter().zip(&phases).enumerate() {
             initial_keys::load(
@@ -483,6 +491,7 @@ impl<'a> AbRun<'a> {
     pub(super) fn close(self, outcome: Outcome, is_out_of_time: bool) -> Option<TimedTest> {
         let judgement = self.judgement();
         let wrong_nils = self.wrong_nils();
+        let note_on_clients = self.note_on_clients();
         let is_out_of_time = is_out_of_time && judgement.wants_more();
         let mut result = AbResult::from(&self.contested(outcome, &judgement)?).with_warnings(
             self.evictions.into_values().collect(),
@@ -497,6 +506,7 @@ impl<'a> AbRun<'a> {
         if !result.samples.is_empty() {
             notes.extend(self.passes.note(&self.name));
             notes.extend(self.reuse.note);
+            notes.extend(note_on_clients);
             notes.extend(self.is_sent_more_often.then(|| {
                 format!("To be timed, `{}` was sent once for every {SHARE_MAX} requests beside it, more often than in the workload.", self.name)
             }));

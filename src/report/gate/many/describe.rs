@@ -226,7 +226,8 @@ impl TestResults {
                 Section::new("Those that passed")
                     .detail(sentences(shown, |ending| ending == Ending::Passed))
                     .folded_if(true),
-                Section::headed("Warnings").with(Block::list(Tone::Caution, warnings(&tests))),
+                Section::headed("Warnings and notes")
+                    .with(Block::list(Tone::Caution, warnings(&tests))),
                 Section::headed("Skipped").with(sentences(&skipped, |_| true)),
             ],
             ..Document::default()

@@ -119,7 +119,7 @@ pub struct TestResult {
     /// How the first measurement has ended, if this is the second.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub first_ending: Option<Ending>,
-    /// The warnings of its run.
+    /// The warnings of its run, and the notes on how it was timed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
     /// How long it took, in seconds.

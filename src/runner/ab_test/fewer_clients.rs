@@ -1,0 +1,63 @@
+//! Times a phase with fewer clients if their queue alone makes the time slices too long for a verdict.
+//!
+//! The speed of a shared machine can halve within a tenth of a second, so servers that take turns more slowly get different machines. A
+//! server on this machine is just as saturated by a queue of a few milliseconds.
+
+use std::time::Duration;
+
+use super::Timing;
+use super::timed::AbRun;
+use cachebench_verdicts::gate::ab_decision::Verdict;
+
+/// While one client reads its replies, others must keep the server busy.
+const CLIENTS_MIN: u32 = 4;
+
+/// The clients with which slices have about their usual length, if one with all `clients` outlasts a server's share of a pair.
+fn reduced(clients: u32, slice: Duration) -> Option<u32> {
+    let usual = Timing::default();
+    let fewer = (f64::from(clients) * usual.slice.div_duration_f64(slice)).ceil() as u32;
+    (slice > usual.pair / 2 && clients > CLIENTS_MIN).then_some(fewer.max(CLIENTS_MIN))
+}
+
+impl AbRun<'_> {
+    /// Begins the test again with fewer clients, if it needs that. Call this after a launch.
+    pub(super) fn shorten_slices(&mut self) {
+        // The latency of a running server can be that of its network, which no queue explains.
+        let is_local = [self.contest.baseline, self.contest.candidate]
+            .iter()
+            .all(|plan| !plan.target.is_external());
+        let is_open = is_local
+            && self.contest.timing.slice == Timing::default().slice
+            && self.together.len() == 1
+            && self.launches == 1
+            && self.written_clients.is_none()
+            && self.judgement().overall() == Verdict::CannotTell
+            && !self.has_wrong_reply();
+        if is_open && let Some(clients) = reduced(self.load.clients, self.slice) {
+            self.written_clients = Some(std::mem::replace(&mut self.load.clients, clients));
+            self.forget_pairs();
+        }
+    }
+
+    pub(super) fn note_on_clients(&self) -> Option<String> {
+        Some(format!(
+            "`{}` was timed with {} of its {} clients, so its latencies are shorter than in a run. With all, the servers took turns too slowly \
+             for a verdict on this machine; --slice 100ms keeps them.",
+            self.name, self.load.clients, self.written_clients?
+        ))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_clients_of_a_long_queue_are_reduced() {
+        let clients = |(clients, slice_ms)| reduced(clients, Duration::from_millis(slice_ms));
+        assert_eq!(
+            [(200, 40), (200, 80), (200, 900), (2, 900)].map(clients),
+            [None, Some(13), Some(4), None]
+        );
+    }
+}
