@@ -222,6 +222,10 @@ pub(super) fn passed(suite: &AbSuite) -> Option<String> {
     Some(decided(suite)? + &sensitivity(suite).unwrap_or_default() + ".")
 }
 
+pub(super) fn has_excused(suite: &AbSuite) -> bool {
+    all(suite).any(|judged| judged.is_excused)
+}
+
 /// Names what the verdict does not cover. Each sentence begins with a space.
 pub(super) fn reservations(suite: &AbSuite) -> String {
     let excused = titles(|metric| {

@@ -163,8 +163,19 @@ impl TestResults {
             0 => String::new(),
             count => format!(" Requests failed in {}.", counted(count as u64, "test")),
         };
+        let unjudged = match self
+            .tests
+            .iter()
+            .filter(|test| test.has_unjudged_speed)
+            .count()
+        {
+            0 => String::new(),
+            count => format!(
+                " In {count}, the machine was too busy to judge the throughput or a latency."
+            ),
+        };
         format!(
-            "Of {}, {}.{failures}",
+            "Of {}, {}.{failures}{unjudged}",
             counted(self.tests.len() as u64, "test"),
             format::list(&counts, phrases.len())
         )

@@ -119,6 +119,9 @@ pub struct TestResult {
     /// How the first measurement has ended, if this is the second.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub first_ending: Option<Ending>,
+    /// Whether a throughput or a latency was not judged, because the machine was busy.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_unjudged_speed: bool,
     /// The warnings of its run, and the notes on how it was timed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
@@ -209,6 +212,7 @@ impl TestResult {
             has_hard_failure: false,
             failed_requests: None,
             first_ending: None,
+            has_unjudged_speed: false,
             warnings: Vec::new(),
             elapsed_s: 0.0,
             is_suspect: false,
@@ -241,6 +245,11 @@ impl TestResult {
         let is_of_ab_test = deciding().all(|check| check.kind == Kind::Comparison);
         Self {
             change: Change::of_ab_test(verdict).or_else(|| Change::of_baseline(verdict)),
+            has_unjudged_speed: verdict
+                .context
+                .suite
+                .as_ref()
+                .is_some_and(ab_summary::has_excused),
             warnings: verdict.context.told_warnings.clone(),
             has_hard_failure: ending == Ending::Failed && !is_of_ab_test,
             is_suspect: matches!(ending, Ending::Failed | Ending::CannotTell) && is_of_ab_test,

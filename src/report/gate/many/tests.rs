@@ -125,3 +125,17 @@ fn a_warning_of_several_tests_is_told_once() {
     let told = describe::warnings(&[&warned("a", &["busy", "late"]), &warned("b", &["late"])]);
     assert_eq!(told, ["2 tests: late", "`a`: busy"]);
 }
+
+#[test]
+fn the_answer_counts_the_tests_whose_speed_was_not_judged() {
+    let excused = TestResult {
+        has_unjudged_speed: true,
+        ..test("a", Ending::Passed, 0.0)
+    };
+    let comment =
+        results(None, vec![excused, test("b", Ending::Passed, 0.0)]).markdown(String::new());
+    assert!(
+        comment.contains("2 passed. In 1, the machine was too busy"),
+        "{comment}"
+    );
+}
