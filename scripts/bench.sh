@@ -29,6 +29,7 @@
 # `plan` and `start` measure those of plans on Redis, in the steady state and at the start of a sale, for docs/methods.md.
 # `warm`, `half`, `watch` and `ranking` measure those of `simulate` for a capture, for docs/methods.md.
 # `stalls` measures how often the cause of a stall is named, and the limit across a network, for docs/methods.md.
+# `study TRACE...` compares studies and Lua policies with libCacheSim, on at least two traces in oracleGeneral format with absolute paths.
 #
 # Further peers are taken from PATH, or from CACHEBENCH_MEMTIER (memtier_benchmark), CACHEBENCH_CACHECANNON (its program valkey-lab),
 # CACHEBENCH_REDIS_BENCHMARK, CACHEBENCH_VALKEY_BENCHMARK, CACHEBENCH_CACHESIM and CACHEBENCH_MRC_PROFILER.
@@ -36,6 +37,12 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 scripts/peers.sh
+if [[ ${1-} == study ]]; then
+    cargo build --quiet --locked --release
+    python3 -m venv target/peers/libcachesim
+    target/peers/libcachesim/bin/pip install --quiet libcachesim==0.3.5
+    exec target/peers/libcachesim/bin/python scripts/policy_study.py target/release/cachebench 3 "${@:2}"
+fi
 if [[ ${1-} == stalls ]]; then
     cargo build --quiet --locked --release
     for options in "--server "{redis-server,target/peers/bin/{redis8,valkey}-server} --closed --cluster; do

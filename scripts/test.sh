@@ -70,7 +70,7 @@ lint() {
         # By default, ruff would take the crate in src/traffic for the Python module of that name.
         python-tools -m ruff check --quiet --no-cache --config 'src = ["."]' examples scripts tests
         python-tools -m ruff format --quiet --no-cache --check examples
-        python-tools -m mypy --strict --no-error-summary --cache-dir target/mypy examples/shop/shop.py scripts/contents.py scripts/highest_rate.py scripts/pin_release.py
+        python-tools -m mypy --strict --no-error-summary --cache-dir target/mypy examples/shop/shop.py scripts/contents.py scripts/highest_rate.py scripts/pin_release.py scripts/policy_study.py
     else
         skip "ruff and mypy: scripts/peers.sh installs them"
     fi

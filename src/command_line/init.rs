@@ -24,7 +24,7 @@ const SCHEMA_FILE: &str = "schema.json";
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
-    /// The example to copy; `cachebench examples` lists them
+    /// The example to copy; `cachebench examples` lists them. policy.lua is an eviction policy to start your own from
     #[arg(default_value = examples::FIRST)]
     name: PathBuf,
     #[command(flatten)]
@@ -42,6 +42,14 @@ pub(super) struct Copied {
 
 pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     let name = &arguments.name;
+    if let Some(script) = examples::policy_script(name) {
+        missing_files(script, &[])?;
+        let next = format!(
+            "cachebench simulate policies.yaml --policy lru,sieve,./{}",
+            script.path
+        );
+        return copy(arguments, &[(script.path, script.text)], &next);
+    }
     let example = examples::named(name).ok_or_else(|| {
         let (advice, name) = (examples::advice(name), name.display());
         BadInput(format!("there is no example {name}; {advice}"))
@@ -54,7 +62,17 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     if !exists(SCHEMA_FILE) {
         files.push((SCHEMA_FILE, &schema));
     }
-    create_all(&files)?;
+    let path = example.path;
+    copy(
+        arguments,
+        &files,
+        &format!("cachebench check {path}\n  cachebench run {path}"),
+    )
+}
+
+/// `next` has the commands to run after the first of the `files` was edited.
+fn copy(arguments: &Arguments, files: &[(&'static str, &str)], next: &str) -> anyhow::Result<Exit> {
+    create_all(files)?;
     let paths: Vec<_> = files.iter().map(|(path, _)| *path).collect();
     if arguments.format.is_json() {
         arguments.format.print(&Copied {
@@ -62,10 +80,8 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
             files: paths,
         })?;
     } else {
-        let (all, path) = (paths.join(", "), example.path);
-        terminal::result(&format!(
-            "Written: {all}\n\nEdit {path}, then:\n  cachebench check {path}\n  cachebench run {path}"
-        ))?;
+        let (all, path) = (paths.join(", "), paths[0]);
+        terminal::result(&format!("Written: {all}\n\nEdit {path}, then:\n  {next}"))?;
     }
     Ok(Exit::Done)
 }

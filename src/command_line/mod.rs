@@ -2,6 +2,7 @@
 //! codes.
 
 mod bug_report;
+mod cache_options;
 mod capture;
 mod check;
 mod cluster;
@@ -63,6 +64,7 @@ mod simulate_capture;
 mod size_objective;
 mod stale_files;
 mod steadiness;
+mod study;
 mod terminal;
 mod test_files;
 mod test_runs;

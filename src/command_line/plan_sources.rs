@@ -203,6 +203,15 @@ fn workload_plan(path: &Path, trace: &TraceArgs) -> anyhow::Result<Plan> {
     };
     let plan = read_plan(path, &overrides)?;
     Mode::Plan.check(&plan).map_err(BadInput)?;
+    let mut named = plan
+        .variants
+        .iter()
+        .filter_map(|variant| workload::directive(&plan, variant, workload::POLICY));
+    if let Some(policy) = named
+        .find(|name| !POLICIES.contains(name) && cachebench_simulator::Policy::named(name).is_ok())
+    {
+        return Err(BadInput(format!("no server has the eviction policy `{policy}`; use `cachebench simulate`, or choose one such as allkeys-lru")).into());
+    }
     super::outside_files::check_traces(&plan, trace.traces())?;
     for warning in cachebench_workload::warnings_without_server(&plan) {
         super::terminal::warning(&warning);

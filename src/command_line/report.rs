@@ -6,6 +6,8 @@ use super::exit_code::Exit;
 use super::key_patterns::NameArgs;
 use super::long_step::LongStep;
 use super::report_output::{Output, describe_files, write_report};
+use super::study::{Caches, Simulated};
+use super::trace_args::{ReadingArgs, TraceArgs};
 use super::{file_kind, key_patterns, plan_sources, test_runs};
 use cachebench_files::write::RECORDING_FILE;
 use cachebench_planning::contents;
@@ -14,13 +16,14 @@ use cachebench_report as report;
 use cachebench_report::contents::ContentsReport;
 use cachebench_report::document::Document;
 use cachebench_report::gate::many::RESULTS_FILE;
+use cachebench_report::trace_profile::TraceReport;
 use cachebench_stored::read;
 use cachebench_support::input::BadInput;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
     /// What to report on. A capture, dump.rdb or INFO output shows what fills the cache. A trace or MONITOR log shows traffic by
-    /// key pattern. A recording.json or its folder rebuilds the report of that run
+    /// key pattern, and a trace without commands its popularity and reuse distances. A recording.json or its folder rebuilds the report of that run
     #[arg(value_name = "SOURCE")]
     recording: PathBuf,
     /// More samples, dumps, INFO outputs and logs of the same cache
@@ -33,6 +36,8 @@ pub(super) struct Arguments {
     output: Output,
     #[command(flatten)]
     names: NameArgs,
+    #[command(flatten)]
+    reading: ReadingArgs,
 }
 
 /// Creates the report again. The recording is read first: if it is invalid, nothing is written.
@@ -52,13 +57,23 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         || key_patterns::is_log(source)
         || super::workload_source::is_server(&source.to_string_lossy()) && !source.exists()
     {
+        arguments.reading.refuse_for(source)?;
         return report_of_cache(arguments);
     }
     file_kind::check(source)?;
-    let mut recording = LongStep::run("reading the results", false, || {
-        read::read(&arguments.recording)
-    })
-    .map_err(|error| BadInput(error.to_string()))?;
+    let is_json = source.extension().is_some_and(|ending| ending == "json");
+    if !is_json && arguments.reading.has_known_format(source) {
+        return report_of_trace(arguments);
+    }
+    arguments.reading.refuse_for(source)?;
+    let mut recording = match LongStep::run("reading the results", false, || read::read(source)) {
+        Ok(recording) => recording,
+        // Reading it as a trace tells what it lacks.
+        Err(_) if !is_json && arguments.reading.is_trace(source) => {
+            return report_of_trace(arguments);
+        }
+        Err(error) => return Err(BadInput(error.to_string()).into()),
+    };
     recording.sum_up_warnings();
     let folder = arguments
         .out
@@ -82,6 +97,33 @@ fn results_of_tests(source: &Path) -> Option<PathBuf> {
     }
     let file = source.join(RESULTS_FILE);
     (file.exists() && !source.join(RECORDING_FILE).exists()).then_some(file)
+}
+
+fn report_of_trace(arguments: &Arguments) -> anyhow::Result<Exit> {
+    let file = &arguments.recording;
+    let reading = TraceArgs::from(&arguments.reading);
+    let plan = reading.plan(file)?;
+    let step = LongStep::begin("reading the trace", false);
+    let profile =
+        cachebench_simulator::profile::of(&plan, reading.traces()).map_err(BadInput::from)?;
+    let simulated = match profile.reads {
+        0 => Simulated::default(),
+        _ => Caches::new(Vec::new(), Vec::new(), 1.0)?.simulate(
+            file,
+            plan,
+            reading.traces(),
+            None,
+        )?,
+    };
+    drop(step);
+    let plots = cachebench_plot::trace_profile::draw(&profile);
+    let figures = TraceReport::new(profile, simulated.rows, simulated.warnings);
+    publish(
+        arguments,
+        &figures,
+        &figures.describe(&key_patterns::name(file), &plots),
+        &plots,
+    )
 }
 
 fn report_of_cache(arguments: &Arguments) -> anyhow::Result<Exit> {

@@ -59,6 +59,10 @@ enum Of {
     Trend,
     /// JSON output of `cachebench simulate`
     Simulation,
+    /// JSON output of `cachebench simulate` for several traces
+    Study,
+    /// JSON output of `cachebench report` for a trace without commands
+    TraceProfile,
     /// JSON output of `cachebench plan`
     Plan,
     /// JSON output of `cachebench plan` for figures alone
@@ -86,6 +90,8 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         Of::Comparison => schema_of::<WithAnswer>().to_value(),
         Of::Gate => schema_of::<Explained>().to_value(),
         Of::Tests => schema_of::<TestResults>().to_value(),
+        Of::Study => schema_of::<cachebench_report::study::Study>().to_value(),
+        Of::TraceProfile => schema_of::<cachebench_report::trace_profile::TraceReport>().to_value(),
         Of::Trend => schema_of::<History>().to_value(),
         Of::Simulation => schema_of::<SimulationOutput>().to_value(),
         Of::Plan => schema_of::<DetailedAnswer>().to_value(),

@@ -1,9 +1,10 @@
 //! `cachebench simulate`: runs a trace or a workload in simulated caches of different sizes and policies, without a server.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use super::cache_options::{self, Size};
 use super::key_patterns::NameArgs;
 use super::long_step::LongStep;
 use super::output_format::ScreenFormat;
@@ -93,11 +94,13 @@ pub(super) struct Arguments {
     #[command(flatten)]
     today: TodayArgs,
     /// Eviction policies, separated by commas: server policies such as allkeys-lru, allkeys-lfu or allkeys-s3fifo, published ones
-    /// such as clock or arc, or belady, the optimal choice [default: the policies of the workload, or allkeys-lru-exact; for a
+    /// such as clock or arc, or belady, the optimal choice. Parameters follow as in s3-fifo:small=20%, and ./mine.lua is
+    /// a script [default: the policies of the workload, or allkeys-lru-exact; for a
     /// capture, today's policy, LRU and LFU]
     #[arg(long, value_name = "POLICY,...", value_delimiter = ',')]
     policy: Vec<String>,
-    /// Sizes of the caches, separated by commas: a number of keys such as 14000 or 10k, or bytes such as 512mb [default: the
+    /// Sizes of the caches, separated by commas: a number of keys such as 14000 or 10k, bytes such as 512mb, or a share of the
+    /// footprint such as 10% (of the keys) or 10%bytes [default: the
     /// sizes in the workload, or 1% to 100% of the keys; unlimited if a workload has no size, but has expectations or compares a
     /// setting such as `ttl`; for a capture,
     /// 0.5, 1 and 2 times today's memory]
@@ -166,6 +169,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         Some(source) => match arguments.sources(source) {
             Some(sources) => return of_capture(arguments, source, &sources),
             None if is_workload(source) => (arguments.plan_of_workload(source)?, Vec::new()),
+            None if arguments.trace.are_separate(source) => return of_traces(arguments, source),
             None => (arguments.plan_of_trace(source)?, Vec::new()),
         },
     };
@@ -282,11 +286,60 @@ fn has_bytes(settings: &[CacheSetting]) -> bool {
         .any(|setting| matches!(setting.size, CacheSize::Bytes { .. }))
 }
 
+fn of_traces(arguments: &Arguments, first: &Path) -> anyhow::Result<Exit> {
+    if arguments.steady
+        || arguments.fates
+        || !arguments.objective.is_empty()
+        || !arguments.set.is_empty()
+    {
+        let why = "--steady, --fates, --objective and --set cannot be used with several traces; leave them out. A policy takes its parameters \
+                   as in --policy allkeys-lru:maxmemory-samples=10";
+        return Err(BadInput(why.to_owned()).into());
+    }
+    let caches =
+        super::study::Caches::new(arguments.policies()?, arguments.sizes()?, arguments.sample)?;
+    let mut files = super::test_runs::paths(first, arguments.trace.more());
+    let mut seen = BTreeSet::new();
+    files.retain(|file| seen.insert(file.clone()));
+    let mut study = caches.study(&files, &arguments.trace, &|plan| {
+        plan.seed = arguments.seed.unwrap_or(plan.seed);
+        arguments.counted_server(plan)
+    })?;
+    let plots = [study.plot()];
+    let report = study.describe(&plots);
+    let folder = runs::folder(arguments.out.as_deref(), "study");
+    let files = study.write_csv(&folder).and_then(|table| {
+        Ok([
+            vec![table],
+            report::key_patterns::write(&report, &plots, &folder, arguments.png.wanted())?,
+        ]
+        .concat())
+    });
+    let files = files.map_err(|error| {
+        arguments
+            .format
+            .print_unsaved(&study, &report, error.into())
+    })?;
+    study.files = files
+        .iter()
+        .map(|file| file.display().to_string())
+        .collect();
+    let written = super::report_output::describe_files(&folder, &files);
+    arguments
+        .format
+        .print(&study, &report, written, &folder.join(report::PAGE_FILE))?;
+    Ok(if study.failed.is_empty() {
+        Exit::Done
+    } else {
+        Exit::CouldNot
+    })
+}
+
 fn of_capture(arguments: &Arguments, source: &Path, sources: &SourceArgs) -> anyhow::Result<Exit> {
     arguments.warn_of_replay_options();
     let (goals, sizes) = (
         simulate_capture::goals(&arguments.objective)?,
-        arguments.sizes()?,
+        simulate_capture::capacities(&arguments.sizes()?)?,
     );
     let policies = simulate_capture::policy_names(&arguments.policies()?)?;
     let loaded = LongStep::run("reading the capture", false, || {
@@ -427,26 +480,27 @@ impl Arguments {
         }
     }
 
-    fn sizes(&self) -> Result<Vec<Capacity>, BadInput> {
-        super::trace_workload::warn_of_millions(&self.capacity);
-        let size = |text: &String| {
-            workload::capacity(text).map_err(|error| BadInput(format!("--capacity: {error}")))
-        };
-        self.capacity.iter().map(size).collect()
+    fn sizes(&self) -> Result<Vec<Size>, BadInput> {
+        let sizes = cache_options::sizes(&self.capacity)?;
+        if (self.server.is_some() || self.is_workload())
+            && sizes.iter().any(|size| matches!(size, Size::OfBytes(_)))
+        {
+            let why = "--capacity: a share of the bytes is for a trace without --memory-like; write a size such as 64mb, or a share of the keys";
+            return Err(BadInput(why.to_owned()));
+        }
+        Ok(sizes)
     }
 
     fn policies(&self) -> Result<Vec<Policy>, BadInput> {
-        let policy = |name: &String| {
-            Policy::named(name).map_err(|error| BadInput(format!("--policy: {error}")))
-        };
-        self.policy.iter().map(policy).collect()
+        cache_options::policies(&self.policy)
     }
 
     fn plan_of_trace(&self, source: &Path) -> anyhow::Result<Plan> {
         if !self.set.is_empty() {
             let source = source.display();
             let why = format!(
-                "it changes a workload, but {source} is a trace; leave it out, or write a workload with a `replay` phase"
+                "it changes a workload, but {source} is a trace; leave it out, or write a workload with a `replay` phase. A policy takes \
+                 its parameters as in --policy allkeys-lru:maxmemory-samples=10"
             );
             terminal::ignored("--set", &why);
         }
@@ -493,8 +547,8 @@ impl Arguments {
         method: Method,
     ) -> anyhow::Result<(Vec<CacheSetting>, Option<Findings>)> {
         let policies = self.policies()?;
-        let mut sizes = self.sizes()?;
         let traces = self.trace.traces();
+        let mut sizes = cache_options::capacities(&self.sizes()?, plan, traces, method.share)?;
         let with = |plan: &mut Plan, sizes: &[Capacity]| {
             let sizes: Vec<_> = sizes
                 .iter()

@@ -1,6 +1,8 @@
 //! `cachebench simulate` of a capture: predicts the steady state of other sizes and policies with the model of `plan`.
 
+use super::cache_options::Size;
 use super::long_step::LongStep;
+use cachebench_model::plan::Capacity;
 use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure};
 use cachebench_model::plan::{Comparison, Side};
 use cachebench_planning::loaded::Loaded;
@@ -36,7 +38,26 @@ pub(super) fn goals(texts: &[String]) -> anyhow::Result<Vec<f64>> {
     texts.iter().map(goal).collect()
 }
 
+pub(super) fn capacities(sizes: &[Size]) -> Result<Vec<Capacity>, BadInput> {
+    let fixed = |size: &Size| {
+        match size {
+        Size::Fixed(capacity) => Ok(*capacity),
+        _ => Err(BadInput("--capacity: a share needs a trace or a workload; for a capture, write a size such as 512mb".to_owned())),
+    }
+    };
+    sizes.iter().map(fixed).collect()
+}
+
 pub(super) fn policy_names(policies: &[Policy]) -> Result<Vec<String>, BadInput> {
+    if let Some(policy) = policies
+        .iter()
+        .find(|policy| matches!(policy, Policy::Script(_)) || policy.text() != policy.name())
+    {
+        return Err(BadInput(format!(
+            "--policy: {} needs a trace or a workload; `cachebench fit` writes one for a capture",
+            policy.text()
+        )));
+    }
     match policies.contains(&Policy::Belady) {
         true => Err(BadInput("--policy: belady needs all future requests, which a capture does not have; leave it out".to_owned())),
         false => Ok(policies.iter().map(|policy| policy.name().to_owned()).collect()),

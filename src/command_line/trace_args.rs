@@ -4,7 +4,9 @@ use std::path::{Path, PathBuf};
 
 use super::workload_source::{is_named_like_a_trace, is_workload};
 use super::{file_kind, terminal};
-use cachebench_model::plan::{Plan, RecordedTrace, Speed, TimeNotation, TraceFormat};
+use cachebench_model::plan::{
+    NumberedFormat, Plan, RecordedTrace, Speed, TimeNotation, TraceFormat,
+};
 use cachebench_support::input::BadInput;
 use cachebench_support::input::{self, is_stdin};
 use cachebench_traces::TraceExt as _;
@@ -14,7 +16,8 @@ use cachebench_workload as workload;
 
 #[derive(Debug, Default, clap::Args)]
 pub(super) struct TraceArgs {
-    /// MONITOR logs from other servers, merged with the first by time. After a capture, any other source that `plan` accepts
+    /// MONITOR logs from other servers, merged with the first by time. After a capture, any other source that `plan` accepts. For
+    /// `simulate`, also more traces without commands, on which the policies are compared
     #[arg(value_name = "LOG")]
     more: Vec<PathBuf>,
     #[command(flatten)]
@@ -92,6 +95,10 @@ enum Known {
     Twitter,
     /// The kvcache traces of Meta's CacheLib
     Kvcache,
+    /// The traces of the ARC paper (.lis)
+    Arc,
+    /// The traces of cache2k
+    Cache2k,
     /// A text file with one key per line
     Ids,
     /// The output of `redis-cli MONITOR`
@@ -105,13 +112,45 @@ impl From<Known> for TraceFormat {
             Known::Lcs => Self::Lcs,
             Known::Twitter => Self::Twitter,
             Known::Kvcache => Self::Kvcache,
+            Known::Arc => Self::Numbered(NumberedFormat::Arc),
+            Known::Cache2k => Self::Numbered(NumberedFormat::Cache2k),
             Known::Ids => Self::Ids,
             Known::Monitor => Self::Monitor,
         }
     }
 }
 
+impl From<&ReadingArgs> for TraceArgs {
+    /// The result keeps nothing of other traces in memory.
+    fn from(reading: &ReadingArgs) -> Self {
+        Self {
+            more: Vec::new(),
+            reading: ReadingArgs {
+                traces: Traces::default(),
+                ..reading.clone()
+            },
+        }
+    }
+}
+
 impl TraceArgs {
+    /// The arguments for one trace of a study.
+    pub(super) fn alone(&self) -> Self {
+        (&self.reading).into()
+    }
+
+    /// Whether `first` and the further files are separate traces, and not the logs of one cache.
+    pub(super) fn are_separate(&self, first: &Path) -> bool {
+        let is_log = |file: &Path| matches!(self.reading.format(file), Ok(TraceFormat::Monitor));
+        // An empty or broken first log must not turn the others into a study.
+        let first_readable = || {
+            std::iter::once(first)
+                .chain(self.more.iter().map(PathBuf::as_path))
+                .find(|file| self.reading.format(file).is_ok())
+        };
+        !self.more.is_empty() && first_readable().is_some_and(|file| !is_log(file))
+    }
+
     /// Returns a plan that replays a trace in simulated caches.
     pub(super) fn plan(&self, trace: &Path) -> anyhow::Result<Plan> {
         let source = self.reading.source(trace, &self.more)?;
@@ -220,6 +259,10 @@ impl ReadingArgs {
 
     pub(super) fn is_any(&self) -> bool {
         self.trace_format.is_some() || self.time_unit.is_some() || self.on_miss.is_some()
+    }
+
+    pub(super) fn has_known_format(&self, file: &Path) -> bool {
+        self.is_trace(file) && self.format(file).is_ok()
     }
 
     /// Whether `file`, which is no valid workload, is meant as a trace.

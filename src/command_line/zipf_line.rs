@@ -9,7 +9,7 @@ use cachebench_model::stats::format;
 use cachebench_planning::steady::{Caches, computed};
 use cachebench_planning::zipf_share;
 use cachebench_simulator::miniature::{EXACT, ROUGH};
-use cachebench_simulator::{Policy, steady_caches, variants};
+use cachebench_simulator::{Policy, variants};
 use cachebench_support::input::BadInput;
 use cachebench_workload::{self as workload, Overrides};
 
@@ -241,7 +241,9 @@ impl Question {
     ) -> String {
         let policies: Vec<_> = policies
             .iter()
-            .map(|policy| steady_caches::policy_name(*policy).to_owned())
+            .map(|policy| {
+                cachebench_workload::simulated_policy::name_on_servers(&policy.text()).to_owned()
+            })
             .collect();
         let mut compared = Vec::new();
         let mut command = "cachebench simulate FILE --steady".to_owned();

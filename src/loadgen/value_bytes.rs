@@ -20,7 +20,9 @@ impl ValueBytes {
     pub(super) fn of(traffic: &PhaseTraffic<'_>, data: &OwnData) -> Self {
         match traffic.load.recorded.as_deref().map(|trace| &trace.format) {
             Some(_) if traffic.load.reacts() => return Self::Unknown,
-            Some(TraceFormat::Monitor | TraceFormat::Ids) => return Self::Unknown,
+            Some(TraceFormat::Monitor | TraceFormat::Ids | TraceFormat::Numbered(_)) => {
+                return Self::Unknown;
+            }
             Some(_) => return Self::Added,
             None if data.new_each_write == NewEachWrite::Size => return Self::Unknown,
             None => {}

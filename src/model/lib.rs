@@ -12,6 +12,7 @@ pub mod recording;
 pub mod server_counters;
 pub mod server_memory;
 pub mod stats;
+pub mod trace_profile;
 pub mod usage;
 
 pub use command_table::lookup::OperationLookupExt;

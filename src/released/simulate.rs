@@ -8,7 +8,86 @@ use cachebench_traces::Traces;
 
 #[doc(hidden)]
 pub use crate::released::old_paths::in_simulate::*;
-pub use cachebench_simulator::{CacheSetting, CacheSize, Classify, Policy, SimulateError};
+pub use cachebench_simulator::{CacheSize, Classify, SimulateError};
+
+/// A cache to simulate.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct CacheSetting {
+    /// How the cache chooses the keys to evict.
+    pub policy: Policy,
+    /// How much fits into the cache.
+    pub size: CacheSize,
+    /// The parameters of Redis's eviction policies, such as `maxmemory-samples`.
+    pub parameters: eviction::PolicyParameters,
+}
+
+/// How a simulated cache chooses the keys to evict.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Policy {
+    /// An eviction policy that knows only past requests.
+    Eviction(eviction::SimulatedPolicy),
+    /// The optimal choice, for which all requests must be known in advance (Belady). Its hit ratio is an upper bound.
+    Belady,
+}
+
+impl Policy {
+    /// Returns all policies, in the order in which error messages list them.
+    pub fn all() -> impl Iterator<Item = Self> {
+        let known = eviction::SimulatedPolicy::ALL.iter().copied();
+        known.map(Self::Eviction).chain([Self::Belady])
+    }
+
+    /// Returns the policy with this name. The names of the embedded server's own policies are also known.
+    ///
+    /// # Errors
+    ///
+    /// A message for the user with the known names.
+    pub fn named(name: &str) -> Result<Self, String> {
+        Self::frozen(cachebench_simulator::Policy::named(name)?)
+    }
+
+    /// Returns the name that users write.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        self.current().name()
+    }
+
+    fn current(self) -> cachebench_simulator::Policy {
+        match self {
+            Self::Eviction(policy) => cachebench_simulator::Policy::Eviction(policy.into()),
+            Self::Belady => cachebench_simulator::Policy::Belady,
+        }
+    }
+
+    fn frozen(current: cachebench_simulator::Policy) -> Result<Self, String> {
+        Self::all()
+            .find(|policy| policy.current() == current)
+            .ok_or_else(|| {
+                format!(
+                    "the policy `{}` needs the command `cachebench simulate`",
+                    current.text()
+                )
+            })
+    }
+}
+
+impl CacheSetting {
+    fn current(&self) -> cachebench_simulator::CacheSetting {
+        cachebench_simulator::CacheSetting {
+            policy: self.policy.current(),
+            size: self.size,
+            parameters: self.parameters,
+        }
+    }
+
+    fn frozen(current: &cachebench_simulator::CacheSetting) -> Result<Self, SimulateError> {
+        Ok(Self {
+            policy: Policy::frozen(current.policy).map_err(SimulateError::Directive)?,
+            size: current.size,
+            parameters: current.parameters,
+        })
+    }
+}
 
 /// A read or write of a key in a plan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -43,7 +122,7 @@ pub fn for_each_event(
     cachebench_simulator::for_each_chunk(
         &plan.into(),
         &Traces::default(),
-        server,
+        Some(server),
         classes,
         &mut |chunk| {
             chunk.iter().filter_map(event).for_each(&mut *accept);
@@ -76,7 +155,7 @@ pub fn simulate(
     Ok((&cachebench_simulator::simulate(
         &plan.into(),
         &Traces::default(),
-        settings,
+        &Vec::from_iter(settings.iter().map(CacheSetting::current)),
         share,
         command,
     )?)
@@ -104,18 +183,24 @@ pub mod variants {
                 own,
                 &Default::default(),
                 server,
-                policies,
+                &Vec::from_iter(policies.iter().map(|policy| policy.current())),
                 sizes,
                 share,
             )
-        })
+        })?
+        .iter()
+        .map(CacheSetting::frozen)
+        .collect()
     }
 
     pub fn of_workload(
         plan: &Plan,
         server: Option<ServerMemory>,
     ) -> Result<Vec<CacheSetting>, SimulateError> {
-        cachebench_simulator::variants::of_workload(&plan.into(), server)
+        cachebench_simulator::variants::of_workload(&plan.into(), server)?
+            .iter()
+            .map(CacheSetting::frozen)
+            .collect()
     }
 }
 

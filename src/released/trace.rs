@@ -14,6 +14,8 @@ pub fn recognize(
     bytes: impl Read + Send + 'static,
 ) -> Result<Option<Format>, TraceError> {
     Ok(cachebench_traces::trace::recognize(file, bytes)?
+        // The released enum lacks these formats.
+        .filter(|format| !matches!(format, cachebench_model::plan::TraceFormat::Numbered(_)))
         .as_ref()
         .map(Into::into))
 }

@@ -26,7 +26,7 @@ pub fn for_each_use(
     patterns: Classify<'_>,
     accept: &mut dyn FnMut(KeyUse),
 ) -> Result<(), SimulateError> {
-    for_each_chunk(plan, traces, server, Some(patterns), &mut |chunk| {
+    for_each_chunk(plan, traces, Some(server), Some(patterns), &mut |chunk| {
         chunk.iter().filter_map(key_use).for_each(&mut *accept);
     })
 }
@@ -53,14 +53,15 @@ fn key_use(request: &Request) -> Option<KeyUse> {
     })
 }
 
+/// Without a `server`, only the names and values of keys count as their memory.
 pub fn for_each_chunk(
     plan: &Plan,
     traces: &Traces,
-    server: ServerMemory,
+    server: Option<ServerMemory>,
     classes: Option<Classify<'_>>,
     accept: &mut dyn FnMut(&[Request]),
 ) -> Result<(), SimulateError> {
-    let mut sizes = ValueSizes::new(plan, Some(server), true);
+    let mut sizes = ValueSizes::new(plan, server, true);
     sizes.keeps_unknown = true;
     if executes(plan, true) {
         return execute_all(plan, traces, sizes, classes, accept);

@@ -1,8 +1,7 @@
 //! A simulated cache: an eviction policy and the keys that it keeps, without their values.
 
-use eviction::{
-    EvictionPolicy, PolicyName, PolicyParameters, SimulatedEviction, SimulatedPolicy, UsePolicy,
-};
+use eviction::table::TunedPolicy;
+use eviction::{EvictionPolicy, PolicyName, PolicyParameters, SimulatedEviction, UsePolicy};
 
 use super::Classify;
 use super::counts::Counts;
@@ -12,7 +11,7 @@ use super::lifetimes::{Cycle, Lifetimes};
 use super::memcached::{Room, Slabs};
 use super::request::{AHEAD, Accesses, KEEP, Kind, NEVER, Request};
 use super::server_policy::ServerPolicy;
-use super::setting::{CacheSize, Policy};
+use super::setting::{CacheSetting, CacheSize, Policy};
 use super::steps::Writes;
 use super::tables::Tables;
 use super::timelines::Timelines;
@@ -147,18 +146,37 @@ impl UsePolicy for Boxed {
 
 impl SimulatedCache {
     pub(super) fn new(
-        policy: SimulatedPolicy,
+        policy: TunedPolicy,
         size: CacheSize,
         parameters: &PolicyParameters,
         seed: u64,
     ) -> Self {
+        let mut new = Self::with_policy(policy.create(parameters, size.room(), Boxed(seed)), size);
+        new.cache.evicts_afterwards =
+            Policy::Eviction(policy).is_of_redis() && size.server().is_some();
+        new
+    }
+
+    /// `None` for the optimal policy, which cannot decide request by request.
+    pub(super) fn of(setting: CacheSetting, seed: u64) -> Option<Self> {
+        let size = setting.size;
+        match setting.policy {
+            Policy::Eviction(policy) => Some(Self::new(policy, size, &setting.parameters, seed)),
+            Policy::Script(script) => Some(Self::with_policy(
+                Box::new(script.start(size.room(), seed)),
+                size,
+            )),
+            Policy::Belady => None,
+        }
+    }
+
+    fn with_policy(policy: Box<dyn Run>, size: CacheSize) -> Self {
         Self {
-            policy: policy.create(parameters, Boxed(seed)),
+            policy,
             placed_keys: 0,
             cache: Cache {
                 size,
-                evicts_afterwards: Policy::Eviction(policy).is_of_redis()
-                    && size.server().is_some(),
+                evicts_afterwards: false,
                 lifetimes: Lifetimes::new(None),
                 has_ttls: false,
                 bytes: Vec::new(),
@@ -865,12 +883,13 @@ impl Cache {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use eviction::SimulatedPolicy;
 
     /// Returns which of three keys is missing after key 0 was written, key 1 was written, key 0 was read and key 2 was
     /// written, if the cache has room for two keys.
     fn evicted(policy: SimulatedPolicy) -> Option<u32> {
         let parameters = PolicyParameters::default();
-        let mut cache = SimulatedCache::new(policy, CacheSize::Keys(2), &parameters, 1);
+        let mut cache = SimulatedCache::new(policy.into(), CacheSize::Keys(2), &parameters, 1);
         let requests = [
             (0, Kind::Write),
             (1, Kind::Write),

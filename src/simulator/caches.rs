@@ -4,8 +4,6 @@ use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 use std::thread::{self, available_parallelism};
 
-use eviction::SimulatedPolicy;
-
 use super::cache::SimulatedCache;
 use super::executor::Holder;
 use super::key_sampling::KeySampling;
@@ -73,12 +71,10 @@ pub(super) fn caches(
     for &index in members {
         let setting = settings[index];
         match (setting.policy, setting.size) {
-            (Policy::Eviction(SimulatedPolicy::Lru), CacheSize::Keys(keys))
-                if !plan.is_on_memcached() =>
-            {
+            (Policy::LRU, CacheSize::Keys(keys)) if !plan.is_on_memcached() => {
                 lru.push((index, keys))
             }
-            (Policy::Eviction(policy), _) => all.push((index, policy)),
+            (Policy::Eviction(_) | Policy::Script(_), _) => all.push(index),
             (Policy::Belady, CacheSize::Keys(keys)) => optimal.push((index, keys)),
             (Policy::Belady, _) => optimal.push((index, u64::MAX)),
         }
@@ -96,10 +92,7 @@ pub(super) fn caches(
         let curve = LruCurve::weighing(lru.iter().map(|(_, keys)| *keys));
         caches.push(Simulated::Lru(lru, Box::new(curve)));
     } else {
-        all.extend(
-            lru.into_iter()
-                .map(|(index, _)| (index, SimulatedPolicy::Lru)),
-        );
+        all.extend(lru.into_iter().map(|(index, _)| index));
     }
     if !optimal.is_empty() {
         let (indices, sizes): (Vec<_>, Vec<_>) = optimal.into_iter().unzip();
@@ -108,9 +101,9 @@ pub(super) fn caches(
         optimal.lacks_fills = executes && plan.loads().any(plan_requests::fills);
         caches.push(Simulated::Optimal(indices, optimal));
     }
-    caches.extend(all.into_iter().map(|(index, policy)| {
+    caches.extend(all.into_iter().filter_map(|index| {
         let setting = settings[index];
-        let cache = of_variant(plan, (index, policy), setting, sampling.share).with_spaces(spaces);
+        let cache = of_variant(plan, index, setting, sampling.share)?.with_spaces(spaces);
         let cache = if executes { cache.executing() } else { cache };
         let cache = if has_late_writes {
             cache.with_late_writes()
@@ -125,21 +118,22 @@ pub(super) fn caches(
         let fates = plan
             .follows_fates()
             .then(|| KeyFates::new(plan, Sight::Reported, patterns.to_vec()));
-        Simulated::One(index, Box::new(cache.with_fates(fates)))
+        Some(Simulated::One(index, Box::new(cache.with_fates(fates))))
     }));
     caches
 }
 
 fn of_variant(
     plan: &Plan,
-    (index, policy): (usize, SimulatedPolicy),
+    index: usize,
     setting: CacheSetting,
     share: f64,
-) -> SimulatedCache {
+) -> Option<SimulatedCache> {
     let variant = plan.variants.get(index);
-    SimulatedCache::new(policy, setting.size, &setting.parameters, plan.seed)
+    let cache = SimulatedCache::of(setting, plan.seed)?
         .with_slabs(variant.and_then(|one| Slabs::of(plan, one, setting, share)))
-        .with_expire_cycle(variant.and_then(|one| expire_cycle(plan, one, setting, share)))
+        .with_expire_cycle(variant.and_then(|one| expire_cycle(plan, one, setting, share)));
+    Some(cache)
 }
 
 /// Runs all phases of `plan` as requests for whole keys. There are `settings` settings of caches. Returns `None` at the first TTL if LRU caches are

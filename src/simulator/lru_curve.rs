@@ -185,7 +185,7 @@ impl LruCurve {
         self.order.push();
     }
 
-    fn misses(&self, keys: u64) -> u64 {
+    pub(super) fn misses(&self, keys: u64) -> u64 {
         let end = usize::try_from(keys).unwrap_or(usize::MAX);
         let hits = self
             .hits
@@ -404,7 +404,7 @@ mod tests {
                 curve.renumber();
             }
             for size in 1..35 {
-                let mut cache = SimulatedCache::new(SimulatedPolicy::Lru, CacheSize::Keys(size), &PolicyParameters::default(), 1);
+                let mut cache = SimulatedCache::new(SimulatedPolicy::Lru.into(), CacheSize::Keys(size), &PolicyParameters::default(), 1);
                 cache.run(&requests);
                 let (found, expected) = (curve.counts(size), cache.counts());
                 prop_assert_eq!((found.hits, found.misses, found.writes), (expected.hits, expected.misses, expected.writes));

@@ -1,6 +1,6 @@
 //! The memory of a simulated memcached. A slab class takes pages while there are any, and then evicts only its own items.
 
-use eviction::SimulatedPolicy;
+use eviction::table::TunedPolicy;
 
 use super::by_key::ByKey;
 use super::counts::Counts;
@@ -51,7 +51,7 @@ pub(super) fn is_memcached(plan: &Plan, setting: CacheSetting) -> bool {
         && setting.size.server().is_none()
         && matches!(
             setting.policy,
-            Policy::Eviction(SimulatedPolicy::Lru | SimulatedPolicy::NoEviction)
+            Policy::Eviction(TunedPolicy::LRU | TunedPolicy::NO_EVICTION)
         )
 }
 

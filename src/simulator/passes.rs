@@ -146,6 +146,9 @@ impl Passes<'_> {
             };
             if let Some(mut processed) = processed {
                 caches::wait_for_end(&mut caches, &mut processed);
+                if let Some(why) = settings.iter().find_map(|setting| setting.policy.failure()) {
+                    return Err(SimulateError::Directive(why.to_owned()));
+                }
                 caches::add_optimal(&caches, &mut processed.turns, &mut processed.warnings);
                 let phases = by_phase(&processed.turns, plan.phases.len(), settings.len());
                 return Ok(Results {

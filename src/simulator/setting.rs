@@ -2,13 +2,15 @@
 
 use std::fmt;
 
-use eviction::{PolicyName, PolicyParameters, SimulatedPolicy};
+use eviction::table::TunedPolicy;
+use eviction::{PolicyName, PolicyParameters};
 
+use super::script::Script;
 use cachebench_model::server_memory::ServerMemory;
-use cachebench_support::words;
+use cachebench_workload::simulated_policy::{self, BELADY};
 
 /// A cache to simulate.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq)]
 pub struct CacheSetting {
     /// How the cache chooses the keys to evict.
     pub policy: Policy,
@@ -19,44 +21,28 @@ pub struct CacheSetting {
 }
 
 /// How a simulated cache chooses the keys to evict.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq)]
 pub enum Policy {
     /// An eviction policy that knows only past requests.
-    Eviction(SimulatedPolicy),
+    Eviction(TunedPolicy),
+    /// The user's own, in Lua.
+    Script(&'static Script),
     /// The optimal choice, for which all requests must be known in advance (Belady). Its hit ratio is an upper bound.
     Belady,
 }
 
 impl Policy {
-    /// Returns all policies, in the order in which error messages list them.
-    pub fn all() -> impl Iterator<Item = Self> {
-        let known = SimulatedPolicy::ALL.iter().copied();
-        known.map(Self::Eviction).chain([Self::Belady])
-    }
+    pub const FIFO: Self = Self::Eviction(TunedPolicy::FIFO);
+    pub const LRU: Self = Self::Eviction(TunedPolicy::LRU);
 
-    /// Returns the policy with this name. The names of the embedded server's own policies are also known.
-    ///
-    /// # Errors
-    ///
-    /// A message for the user with the known names.
-    pub fn named(name: &str) -> Result<Self, String> {
-        let is_known = Self::all().any(|policy| policy.name() == name);
-        let in_full = cachebench_workload::full_policy(name).filter(|_| !is_known);
-        let name = in_full.unwrap_or(name);
-        Self::all()
-            .find(|policy| [policy.name(), policy.name_on_servers()].contains(&name))
-            .ok_or_else(|| {
-                let known: Vec<_> = Self::all().map(Self::name_on_servers).collect();
-                words::unknown("eviction policy", name, &known)
-            })
-    }
-
-    pub(super) fn name_on_servers(self) -> &'static str {
-        match self.name() {
-            "lru" => "allkeys-lru-exact",
-            "sieve" => "allkeys-sieve",
-            "s3-fifo" => "allkeys-s3fifo",
-            other => other,
+    /// Returns the policy for a name with its parameters, or for the path of a script. The error is a message for the user.
+    pub fn named(text: &str) -> Result<Self, String> {
+        if text == BELADY {
+            Ok(Self::Belady)
+        } else if simulated_policy::is_script(text) {
+            Script::read(text).map(Self::Script)
+        } else {
+            simulated_policy::parse(text).map(Self::Eviction)
         }
     }
 
@@ -64,12 +50,37 @@ impl Policy {
         PolicyName::ALL.iter().any(|one| one.name() == self.name())
     }
 
-    /// Returns the name that users write.
+    /// Returns the name without parameters.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
             Self::Eviction(policy) => policy.name(),
-            Self::Belady => "belady",
+            Self::Script(script) => &script.path,
+            Self::Belady => BELADY,
+        }
+    }
+
+    /// The reverse of [`Self::named`].
+    pub fn text(self) -> String {
+        match self {
+            Self::Eviction(policy) => simulated_policy::text(policy),
+            other => other.name().to_owned(),
+        }
+    }
+
+    /// The parameters of a policy override the `configured` directives.
+    pub(super) fn directives(self, configured: PolicyParameters) -> PolicyParameters {
+        match self {
+            Self::Eviction(policy) => policy.directives(configured),
+            _ => configured,
+        }
+    }
+
+    /// The first error of a script, in any cache.
+    pub fn failure(self) -> Option<&'static str> {
+        match self {
+            Self::Script(script) => script.failure.get().map(String::as_str),
+            _ => None,
         }
     }
 }
@@ -102,6 +113,14 @@ impl CacheSize {
                 ..
             } => Self::Unlimited,
             other => other,
+        }
+    }
+
+    /// In keys or in bytes.
+    pub(super) fn room(self) -> u64 {
+        match self {
+            Self::Unlimited => u64::MAX,
+            Self::Keys(room) | Self::Bytes { bytes: room, .. } => room,
         }
     }
 

@@ -2,7 +2,7 @@
 
 use super::caches::bytes_for_commands;
 use super::miniature::Miniature;
-use super::setting::{CacheSetting, CacheSize, Policy};
+use super::setting::{CacheSetting, CacheSize};
 use super::variants::expire_cycle;
 use super::{empty_bytes, room_for_keys, to_recording};
 use cachebench_model::plan::{Capacity, Plan};
@@ -73,9 +73,4 @@ pub fn recording(
 pub fn resized(size: CacheSize, capacity: Capacity) -> Option<CacheSize> {
     (size.reported() != CacheSize::Unlimited)
         .then(|| super::variants::size(capacity, size.server()))
-}
-
-/// The name of a policy in a workload. As a method, this would be part of the public interface.
-pub fn policy_name(policy: Policy) -> &'static str {
-    policy.name_on_servers()
 }

@@ -13,7 +13,7 @@ use cachebench_model::ClockKindExt as _;
 use cachebench_model::host;
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure, Topic};
 use cachebench_model::plan::modes::Mode;
-use cachebench_model::plan::{Directive, Expectation, MEMORY_LIKE, Plan};
+use cachebench_model::plan::{Directive, Expectation, MEMORY_LIKE, Plan, Speed};
 use cachebench_model::recording::fates::FateRecord;
 use cachebench_model::recording::records::reads_by_space;
 use cachebench_model::recording::records::{
@@ -46,11 +46,35 @@ pub(super) fn recording(
         .iter()
         .enumerate()
         .map(|(index, setting)| repetition(&plan, traces, index, *setting, share, phases, caches));
-    let repetitions = repetitions.collect();
+    let mut repetitions: Vec<_> = repetitions.collect();
+    fit_timelines(&plan, traces, &mut repetitions);
     let rejected = rejected(&plan, phases);
     let mut recording = of_repetitions(plan, settings, share, repetitions, rejected);
     recording.warnings.splice(..0, remarks);
     recording.masked()
+}
+
+/// No interval of a timeline may be shorter than the tick of its trace.
+fn fit_timelines(plan: &Plan, traces: &Traces, repetitions: &mut [Repetition]) {
+    for (index, phase) in plan.phases.iter().enumerate() {
+        if let Some(load) = phase.load()
+            && let Some(trace) = &load.recorded
+            && let Some(tick_s) = traces.tick_s(trace)
+        {
+            let tick_s = match trace.speed {
+                Speed::Times(speed) if !plan.target.has_virtual_clock() => tick_s / speed,
+                _ => tick_s,
+            };
+            let limit_s = load
+                .until
+                .elapsed()
+                .map_or(f64::INFINITY, |length| length.as_secs_f64());
+            let timelines = repetitions
+                .iter_mut()
+                .filter_map(|repetition| repetition.phases.get_mut(index)?.cache_timeline.as_mut());
+            timelines.for_each(|timeline| timeline.fit_to_ticks(tick_s, limit_s));
+        }
+    }
 }
 
 /// There is one of the `repetitions` for each variant.
@@ -390,10 +414,7 @@ pub(super) fn directives(setting: CacheSetting) -> Vec<Directive> {
         name: name.to_owned(),
         value,
     };
-    let mut directives = vec![directive(
-        "maxmemory-policy",
-        setting.policy.name().to_owned(),
-    )];
+    let mut directives = vec![directive("maxmemory-policy", setting.policy.text())];
     if let CacheSize::Bytes { bytes, .. } = setting.size.reported() {
         directives.push(directive("maxmemory", bytes.to_string()));
     }

@@ -2,7 +2,7 @@
 
 use std::str::FromStr;
 
-use eviction::{PolicyParameters, SimulatedPolicy};
+use eviction::PolicyParameters;
 
 use super::accesses::count_sampled_keys;
 use super::error::SimulateError;
@@ -27,7 +27,7 @@ use cachebench_workload::{POLICY, directive, nominal_rate};
 const PERCENTAGES: [u64; 7] = [1, 2, 5, 10, 20, 50, 100];
 
 /// The policy of caches with other sizes than in the workload, if neither the user nor the workload gives any.
-const LRU: Policy = Policy::Eviction(SimulatedPolicy::Lru);
+const LRU: Policy = Policy::LRU;
 
 /// Returns the caches to simulate, and makes them the variants of `plan`. They are those that the workload describes, in which
 /// `policies` and `sizes` replace the policies and the sizes. If neither the user nor the workload gives a size, the sizes are
@@ -146,7 +146,7 @@ fn combine(
                     size: size.map_or(written.size, |size| {
                         self::size(capacity(size), server_of(plan, variant, size.server()))
                     }),
-                    ..written
+                    parameters: policy.unwrap_or(own).directives(parameters(plan, &kept)),
                 };
                 let mut all = kept.directives.clone();
                 let is_new =
@@ -208,11 +208,12 @@ fn of_variant(
 ) -> Result<CacheSetting, SimulateError> {
     let capacity =
         workload::eviction::total_limit(plan, variant).map_err(SimulateError::Directive)?;
+    let policy = Policy::named(workload::eviction::policy(plan, variant))
+        .map_err(SimulateError::Directive)?;
     Ok(CacheSetting {
-        policy: Policy::named(workload::eviction::policy(plan, variant))
-            .map_err(SimulateError::Directive)?,
+        policy,
         size: size(capacity, server_of(plan, variant, server)),
-        parameters: parameters(plan, variant),
+        parameters: policy.directives(parameters(plan, variant)),
     })
 }
 
@@ -278,7 +279,7 @@ pub(super) fn capacity(size: CacheSize) -> Capacity {
 
 /// Returns the number of different keys that `plan` requests, estimated from a `share` of the keys in its traces. This reads the
 /// traces once.
-pub(super) fn count_keys(plan: &Plan, traces: &Traces, share: f64) -> Result<u64, SimulateError> {
+pub fn count_keys(plan: &Plan, traces: &Traces, share: f64) -> Result<u64, SimulateError> {
     if has_log(plan) || KeyForms::of(plan).are_random() {
         let sampled = PlanSteps::after_all(plan, traces, KeySampling::new(share))?.sampled_keys();
         return Ok((sampled as f64 / share).round() as u64);
@@ -324,7 +325,7 @@ fn labels(all: &[(CacheSetting, Vec<Directive>)]) -> Vec<String> {
             .map(|one| format!("{} {}", one.name, one.value))
             .collect();
         if has_policies || !has_sizes && parts.is_empty() {
-            parts.insert(0, setting.policy.name().to_owned());
+            parts.insert(0, setting.policy.text());
         }
         if has_sizes {
             let is_ambiguous = all.iter().any(|(other, _)| {

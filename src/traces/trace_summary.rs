@@ -11,7 +11,7 @@ use crate::TraceExt as _;
 use crate::TraceReplayedExt as _;
 use crate::Traces;
 use crate::key_uses::key_uses;
-use cachebench_model::plan::{Plan, RecordedTrace, TraceFormat};
+use cachebench_model::plan::{NumberedFormat, Plan, RecordedTrace, TraceFormat};
 use cachebench_model::stats::format;
 use cachebench_support::words::counted;
 
@@ -128,6 +128,8 @@ fn name(format: &TraceFormat) -> &'static str {
         TraceFormat::Csv(_) => "csv",
         TraceFormat::Twitter => "twitter",
         TraceFormat::Kvcache => "kvcache",
+        TraceFormat::Numbered(NumberedFormat::Arc) => "arc",
+        TraceFormat::Numbered(NumberedFormat::Cache2k) => "cache2k",
         TraceFormat::Ids => "ids",
         TraceFormat::Monitor => "monitor",
     }

@@ -192,6 +192,35 @@ impl Traces {
         false
     }
 
+    /// The unit to which the times of a trace are rounded, in seconds, if a timeline can show it.
+    pub fn tick_s(&self, recorded: &RecordedTrace) -> Option<f64> {
+        const TICKS_MS: [u64; 5] = [3_600_000, 60_000, 10_000, 1000, 100];
+        /// So many different times are not all multiples of a coarser tick by chance.
+        const TIMES: u32 = 8;
+        if !recorded.format.has_times() {
+            return None;
+        }
+        let mut trace = self.open(recorded).ok()?;
+        let mut ticks_ms = TICKS_MS.to_vec();
+        let mut latest_ns = 0;
+        let mut times = 0;
+        for _ in 0..TIMES_LOOKED_AT {
+            let Ok(Some(request)) = trace.next() else {
+                break;
+            };
+            if request.at_ns != latest_ns {
+                latest_ns = request.at_ns;
+                ticks_ms.retain(|tick_ms| latest_ns.is_multiple_of(tick_ms * 1_000_000));
+                times += 1;
+            }
+            if times == TIMES {
+                break;
+            }
+        }
+        let tick_ms = ticks_ms.first()?;
+        (times > 0).then_some(*tick_ms as f64 / 1000.0)
+    }
+
     /// Reads the first `requests` requests of a trace. New keys get the next of the `numbers`. Returns `None` if the file can no longer
     /// be opened.
     pub fn uses(

@@ -6,6 +6,7 @@ use std::path::Path;
 use super::context::Context;
 use super::from_yaml::{FromText, Spanned};
 use super::quantity::{DirectiveValue, Size};
+use super::simulated_policy::{self, BELADY, is_script};
 use cachebench_model::limits;
 use cachebench_model::plan::{Directive, MEMORY_LIKE, Target};
 use cachebench_model::server_memory::stand_in;
@@ -202,6 +203,14 @@ pub(super) fn value_of(
     if let Some((_, note)) = stand_in(text).filter(|_| name == MEMORY_LIKE) {
         cx.warn(note);
     }
+    if name == POLICY && cx.is_simulated && is_script(text) {
+        return Some(
+            cx.folder
+                .join(text.trim_start_matches("./"))
+                .display()
+                .to_string(),
+        );
+    }
     let text = &as_servers_read(name, text);
     let is_known = name != POLICY || POLICIES.contains(&text.as_str());
     if is_known || !is_embedded && may_be_policy(text) {
@@ -214,13 +223,20 @@ pub(super) fn value_of(
              spawn:redis-server)",
         );
     }
-    if eviction::SimulatedPolicy::ALL
-        .iter()
-        .any(|one| one.name() == text)
-    {
-        message = format!(
-            "no server has the eviction policy `{text}`; to simulate it, write cachebench simulate FILE --policy {text}"
-        );
+    let simulated = if text == BELADY || is_script(text) {
+        Ok(text.clone())
+    } else {
+        simulated_policy::parse(text).map(simulated_policy::text)
+    };
+    match simulated {
+        Ok(policy) if cx.is_simulated => return Some(policy),
+        Ok(_) => {
+            message = format!(
+                "no server has the eviction policy `{text}`; to simulate it, write cachebench simulate FILE"
+            )
+        }
+        Err(why) if cx.is_simulated => message = why,
+        Err(_) => {}
     }
     cx.report(span, message);
     None

@@ -42,6 +42,7 @@ static FILES: &[BuiltIn] = built_in!["../../workloads/":
     "lru_samples.yaml",
     "moving_readers.yaml",
     "policies.yaml",
+    "policy.lua",
     "queue.yaml",
     "rate_limiter.lua",
     "rate_limiter.yaml",
@@ -102,6 +103,13 @@ pub fn named(name: &Path) -> Option<&'static BuiltIn> {
     let name = name.strip_prefix(".").unwrap_or(name);
     let name = name.strip_prefix("workloads").unwrap_or(name);
     all().find(|example| name == Path::new(example.path) || name == Path::new(example.name()))
+}
+
+/// Returns the example of an eviction policy in Lua, if `name` means it.
+pub fn policy_script(name: &Path) -> Option<&'static BuiltIn> {
+    FILES.iter().find(|file| {
+        file.path == "policy.lua" && name.with_extension("lua") == Path::new(file.path)
+    })
 }
 
 /// Returns the next step for a user who has given a `name` that no example has.

@@ -41,6 +41,7 @@ mod replaced;
 mod reply_check;
 pub mod schema;
 mod short_forms;
+pub mod simulated_policy;
 pub mod stop_if;
 mod syntax;
 pub mod target_url;

@@ -511,9 +511,9 @@ settings! {
         /// The trace file. A relative path starts at the folder of the workload file. Files in the formats zstd, gzip,
         /// xz and bzip2 are decompressed. The logs of MONITOR from several servers can be given as a list.
         file: TraceFiles, missing "`file` is missing; write which trace to replay, as in file: traces/web.csv";
-        /// The format of the trace: `oracle_general` or `lcs` (libCacheSim), `csv`, `twitter`, `kvcache` (CacheLib),
+        /// The format of the trace: `oracle_general` or `lcs` (libCacheSim), `csv`, `twitter`, `kvcache` (CacheLib), `arc`, `cache2k`,
         /// `ids` (one key per line) or `monitor` (the output of `redis-cli MONITOR`).
-        format: Format, missing "`format` is missing; write the format of the trace: oracle_general, lcs, csv, twitter, kvcache, ids or monitor";
+        format: Format, missing "`format` is missing; write the format of the trace: oracle_general, lcs, csv, twitter, kvcache, arc, cache2k, ids or monitor";
         /// The columns of a CSV trace, each given by its name in the first line or by its number, counted from 1, as in
         /// `{ key: 2, time: 1 }`.
         columns: Columns;
@@ -1173,6 +1173,10 @@ pub(super) enum Format {
     Twitter,
     /// The `kvcache` traces of Meta's CacheLib.
     Kvcache,
+    /// The traces of the ARC paper (`.lis`): each line has a first block and a number of blocks.
+    Arc,
+    /// The traces of cache2k: big-endian key numbers of 32 bits.
+    Cache2k,
     /// A text file with one key per line.
     Ids,
     /// The output of `redis-cli MONITOR`. Dangerous commands and commands with unknown keys are skipped.

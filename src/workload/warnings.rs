@@ -197,10 +197,9 @@ fn nothing_is_evicted(plan: &Plan) -> Option<String> {
 fn sizes_are_unknown(plan: &Plan) -> Option<String> {
     let lacks_sizes = |load: &Load| {
         load.fills()
-            && load
-                .recorded
-                .as_ref()
-                .is_some_and(|trace| trace.format == TraceFormat::Ids)
+            && load.recorded.as_ref().is_some_and(|trace| {
+                matches!(trace.format, TraceFormat::Ids | TraceFormat::Numbered(_))
+            })
     };
     default_sizes(plan).filter(|_| plan.loads().any(lacks_sizes))
 }

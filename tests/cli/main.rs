@@ -67,6 +67,7 @@ mod smallest_size;
 mod spawning;
 mod stalls;
 mod steady_state;
+mod studies;
 mod tool;
 mod topology;
 mod trace_as_workload;

@@ -1927,7 +1927,7 @@ w.yaml:2:11: `file` is missing; write which trace to replay, as in file: traces/
   |
 2 | phases: [ replay: { clients: 2 } ]
   |           ^
-w.yaml:2:11: `format` is missing; write the format of the trace: oracle_general, lcs, csv, twitter, kvcache, ids or monitor
+w.yaml:2:11: `format` is missing; write the format of the trace: oracle_general, lcs, csv, twitter, kvcache, arc, cache2k, ids or monitor
   |
 2 | phases: [ replay: { clients: 2 } ]
   |           ^

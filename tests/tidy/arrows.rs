@@ -207,6 +207,7 @@ const PRIVILEGES: &[Privilege] = &[
             "traces::key_pattern::matching",
             "traces::reactions::uses",
             "planning::patterns",
+            "simulator::script",
             "model::server_memory",
         ],
         "name the server crate, which is known through a socket",

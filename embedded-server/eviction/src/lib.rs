@@ -2,7 +2,7 @@
 //!
 //! Each policy is one file. The policies of a server implement [`EvictionPolicy`] and are listed in `policy_name.rs`: they store 32
 //! bits of metadata with each key. A simulator can run them too, and others that implement [`SimulatedEviction`] and are listed in
-//! `simulated.rs`.
+//! `table.rs`.
 
 #![warn(missing_docs)]
 
@@ -12,6 +12,7 @@ mod arc;
 mod clock;
 mod eviction_pool;
 mod evictor;
+mod exact_lfu;
 mod exact_lru;
 #[doc(hidden)]
 pub mod expire_cycle;
@@ -41,6 +42,9 @@ mod s3_fifo;
 mod sampled;
 mod sieve;
 mod simulated;
+mod slru;
+#[doc(hidden)]
+pub mod table;
 mod two_q;
 mod volatile_ttl;
 mod w_tiny_lfu;

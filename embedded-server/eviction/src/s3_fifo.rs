@@ -13,6 +13,11 @@
 
 use crate::key_queues::KeyQueues;
 use crate::simulated::SimulatedEviction;
+use crate::table::{Parameter, TunedPolicy};
+
+pub(crate) const SMALL_SHARE: Parameter = Parameter::share("small", 0.99);
+pub(crate) const GHOST_SHARE: Parameter = Parameter::share("ghost", 10.0);
+pub(crate) const PROMOTION: Parameter = Parameter::count("promotion", 1, 3);
 
 const SMALL: usize = 0;
 const MAIN: usize = 1;
@@ -67,8 +72,15 @@ struct S3Fifo {
     has_evicted: bool,
 }
 
-pub(crate) fn create() -> impl SimulatedEviction {
-    with(PAPER)
+pub(crate) fn create(tuned: TunedPolicy) -> impl SimulatedEviction {
+    with(Parameters {
+        small: tuned.value(&SMALL_SHARE).unwrap_or(PAPER.small),
+        ghosts: tuned.value(&GHOST_SHARE).unwrap_or(PAPER.ghosts),
+        promotion: tuned
+            .value(&PROMOTION)
+            .map_or(PAPER.promotion, |accesses| accesses as u8),
+        ..PAPER
+    })
 }
 
 /// Creates the S3-FIFO policy of foyer-memory 0.22.

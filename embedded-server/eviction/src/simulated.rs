@@ -1,8 +1,8 @@
-//! The policies of the simulator: the trait that they implement, and the table of their names.
+//! The policies of the simulator: the trait that they implement, and the released enum of their names.
 
 use crate::policy::{EvictionPolicy, PolicyParameters};
 use crate::policy_name::{PolicyName, names};
-use crate::{arc, clock, fifo, gdsf, lirs, s3_fifo, sieve, two_q, w_tiny_lfu};
+use crate::table::{Row, TunedPolicy};
 
 /// An eviction policy for a simulated cache, whose keys are numbered from 0. The policy itself knows which keys are in the cache.
 ///
@@ -64,59 +64,54 @@ pub trait UsePolicy {
     fn server(self, name: PolicyName, policy: Box<dyn EvictionPolicy>) -> Self::Output;
 }
 
-/// Declares the policies of the simulator. Each row has an enum variant, a name and the function that creates the policy, or the
-/// server's policy of the same name.
-macro_rules! simulated_policies {
-    (
-        simulator { $($policy:ident $name:literal $create:path;)* }
-        server { $($server:ident $server_name:literal;)* }
-    ) => {
+/// Declares the released enum, which cannot grow. A new policy gets a row in `table.rs` only.
+macro_rules! released_policies {
+    ($($policy:ident $name:literal;)*) => {
         names! {
             /// An eviction policy of the simulator. The module of each policy describes it.
-            SimulatedPolicy: $($policy $name;)* $($server $server_name;)*
+            SimulatedPolicy: $($policy $name;)*
         }
 
-        impl SimulatedPolicy {
-            /// Creates the eviction policy of this name for an empty cache, and passes it to `user`.
-            pub fn create<U: UsePolicy>(self, parameters: &PolicyParameters, user: U) -> U::Output {
-                let server = match self {
-                    $(Self::$policy => return user.simulated($create()),)*
-                    $(Self::$server => PolicyName::$server,)*
-                };
-                user.server(server, server.create(parameters))
+        impl From<SimulatedPolicy> for TunedPolicy {
+            fn from(policy: SimulatedPolicy) -> Self {
+                match policy { $(SimulatedPolicy::$policy => Self::of(Row::$policy),)* }
             }
         }
     };
 }
 
-simulated_policies! {
-    simulator {
-        Lru "lru" fifo::create_lru;
-        Fifo "fifo" fifo::create;
-        Clock "clock" clock::create;
-        Sieve "sieve" sieve::create_simulated;
-        S3Fifo "s3-fifo" s3_fifo::create;
-        Arc "arc" arc::create;
-        TwoQ "2q" two_q::create;
-        Lirs "lirs" lirs::create;
-        WTinyLfu "w-tinylfu" w_tiny_lfu::create;
-        Gdsf "gdsf" gdsf::create;
-        Caffeine "caffeine-3" w_tiny_lfu::create_caffeine;
-        Moka "moka-0.12" w_tiny_lfu::create_moka;
-        FoyerLfu "foyer-0.22-lfu" w_tiny_lfu::create_foyer;
-        FoyerS3Fifo "foyer-0.22-s3-fifo" s3_fifo::create_foyer;
-        QuickCache "quick_cache-0.8" s3_fifo::create_quick_cache;
-    }
-    server {
-        AllKeysLru "allkeys-lru";
-        AllKeysLrm "allkeys-lrm";
-        AllKeysLfu "allkeys-lfu";
-        AllKeysRandom "allkeys-random";
-        VolatileLru "volatile-lru";
-        VolatileLrm "volatile-lrm";
-        VolatileLfu "volatile-lfu";
-        VolatileRandom "volatile-random";
-        VolatileTtl "volatile-ttl";
-        NoEviction "noeviction";
+released_policies! {
+    Lru "lru";
+    Fifo "fifo";
+    Clock "clock";
+    Sieve "sieve";
+    S3Fifo "s3-fifo";
+    Arc "arc";
+    TwoQ "2q";
+    Lirs "lirs";
+    WTinyLfu "w-tinylfu";
+    Gdsf "gdsf";
+    Caffeine "caffeine-3";
+    Moka "moka-0.12";
+    FoyerLfu "foyer-0.22-lfu";
+    FoyerS3Fifo "foyer-0.22-s3-fifo";
+    QuickCache "quick_cache-0.8";
+    AllKeysLru "allkeys-lru";
+    AllKeysLrm "allkeys-lrm";
+    AllKeysLfu "allkeys-lfu";
+    AllKeysRandom "allkeys-random";
+    VolatileLru "volatile-lru";
+    VolatileLrm "volatile-lrm";
+    VolatileLfu "volatile-lfu";
+    VolatileRandom "volatile-random";
+    VolatileTtl "volatile-ttl";
+    NoEviction "noeviction";
+}
+
+impl SimulatedPolicy {
+    /// Creates the eviction policy of this name for an empty cache, and passes it to `user`.
+    pub fn create<U: UsePolicy>(self, parameters: &PolicyParameters, user: U) -> U::Output {
+        // None of these policies needs the size of its cache.
+        TunedPolicy::from(self).create(parameters, u64::MAX, user)
     }
 }

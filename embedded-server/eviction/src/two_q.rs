@@ -8,6 +8,10 @@
 
 use crate::key_queues::KeyQueues;
 use crate::simulated::SimulatedEviction;
+use crate::table::{Parameter, TunedPolicy};
+
+pub(crate) const NEW_SHARE: Parameter = Parameter::share("in", 0.99);
+pub(crate) const GHOST_SHARE: Parameter = Parameter::share("ghost", 10.0);
 
 /// The FIFO queue of new keys (A1in in the paper).
 const NEW: usize = 0;
@@ -18,13 +22,19 @@ const GHOSTS: usize = 2;
 
 #[derive(Default)]
 struct TwoQ {
+    new_share: f64,
+    ghost_share: f64,
     keys: KeyQueues<(), 3>,
     /// Whether the key that will be inserted next was evicted before and is still remembered.
     is_returning: bool,
 }
 
-pub(crate) fn create() -> impl SimulatedEviction {
-    TwoQ::default()
+pub(crate) fn create(tuned: TunedPolicy) -> impl SimulatedEviction {
+    TwoQ {
+        new_share: tuned.value(&NEW_SHARE).unwrap_or(0.25),
+        ghost_share: tuned.value(&GHOST_SHARE).unwrap_or(0.5),
+        ..TwoQ::default()
+    }
 }
 
 impl SimulatedEviction for TwoQ {
@@ -66,15 +76,16 @@ impl SimulatedEviction for TwoQ {
 
     #[inline]
     fn evict(&mut self) -> Option<u32> {
-        let room = self.keys.len(NEW) + self.keys.len(RETURNED);
-        if self.keys.len(NEW) <= room / 4
+        let room = f64::from((self.keys.len(NEW) + self.keys.len(RETURNED)) as u32);
+        if self.keys.len(NEW) <= (room * self.new_share) as usize
             && let Some(key) = self.keys.remove_oldest(RETURNED)
         {
             return Some(key);
         }
         let key = self.keys.oldest(NEW)?;
         self.keys.move_to(GHOSTS, key);
-        self.keys.shrink_to(GHOSTS, room / 2);
+        self.keys
+            .shrink_to(GHOSTS, (room * self.ghost_share) as usize);
         Some(key)
     }
 }

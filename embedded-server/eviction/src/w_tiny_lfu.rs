@@ -17,6 +17,10 @@ use crate::frequency_sketch::FrequencySketch;
 use crate::hill_climber::HillClimber;
 use crate::key_queues::KeyQueues;
 use crate::simulated::SimulatedEviction;
+use crate::table::{Parameter, TunedPolicy};
+
+pub(crate) const WINDOW_SHARE: Parameter = Parameter::share("window", 0.99);
+pub(crate) const PROTECTED_SHARE: Parameter = Parameter::share("protected", 1.0);
 
 const WINDOW: usize = 0;
 const PROBATION: usize = 1;
@@ -81,8 +85,12 @@ struct WTinyLfu {
     climber: Option<HillClimber>,
 }
 
-pub(crate) fn create() -> impl SimulatedEviction {
-    with(PAPER)
+pub(crate) fn create(tuned: TunedPolicy) -> impl SimulatedEviction {
+    with(Parameters {
+        window: tuned.value(&WINDOW_SHARE).unwrap_or(PAPER.window),
+        protected: tuned.value(&PROTECTED_SHARE).unwrap_or(PAPER.protected),
+        ..PAPER
+    })
 }
 
 /// Creates the policy of Caffeine 3.

@@ -18,11 +18,11 @@ use crate::text::sha1;
 const SANDBOX: &[u8] = include_bytes!("sandbox.lua");
 
 /// Position in the Lua stack of the function that adds details to errors. This value and the next five always stay in the stack.
-const COMPLETE: usize = 1;
+pub(super) const COMPLETE: usize = 1;
 /// Position in the Lua stack of the table with the global variables.
-const GLOBALS: usize = 2;
+pub(super) const GLOBALS: usize = 2;
 /// Position in the Lua stack of the metatable through which Lua code reads the global variables.
-const ACCESS: usize = 3;
+pub(super) const ACCESS: usize = 3;
 /// Position in the Lua stack of the table with the global variables for the code of a function library while it is loaded.
 const LOADING: usize = 4;
 /// Position in the Lua stack of the text `KEYS`, the name of a global variable.
@@ -360,7 +360,7 @@ fn push_words(stack: &mut lua_state::Stack, words: &Arguments<'_>) {
 }
 
 /// Returns the text of the error at the top of the Lua stack.
-fn error_text(stack: &mut lua_state::Stack) -> Vec<u8> {
+pub(super) fn error_text(stack: &mut lua_state::Stack) -> Vec<u8> {
     let error = stack.len();
     // If the error is not a table, Lua itself has run out of memory or stack space.
     if let Some(text) = stack.bytes(error) {

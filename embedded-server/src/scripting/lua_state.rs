@@ -33,6 +33,8 @@ const MEMORY_BYTES_MAX: usize = 1 << 30;
 /// The error that ends a script after SCRIPT KILL, and a function after FUNCTION KILL.
 pub(super) const KILLED: &CStr = c"Script killed by user with SCRIPT KILL...";
 
+const ENDLESS: &CStr = c"this call does not end; look for an endless loop";
+
 /// A function that scripts can call. Its arguments are on the Lua stack. It pushes its results and returns their
 /// number.
 pub(super) type Native = fn(&mut Stack, &mut Host<'_>) -> Result<usize, Raised>;
@@ -88,6 +90,8 @@ struct Shared {
     time_limit_ns: Cell<u64>,
     /// The error with which the script ends at the next check, if it has been killed.
     killed: Cell<Option<&'static CStr>>,
+    /// How many more calls of [`check`] the script survives, if its instructions are limited.
+    checks_left: Cell<Option<u32>>,
     /// A panic in a native function, which is resumed after Lua's stack frames have been left.
     panic: Cell<Option<Box<dyn Any + Send>>>,
 }
@@ -207,6 +211,13 @@ impl State {
         Progress::Done(self.end(status))
     }
 
+    /// Makes scripts end with an error after about this many more instructions.
+    pub(super) fn limit_instructions(&mut self, instructions: u32) {
+        self.shared()
+            .checks_left
+            .set(Some(instructions / INSTRUCTIONS as u32));
+    }
+
     /// Makes a suspended script end with the error `text` when it is continued.
     pub(super) fn kill(&mut self, text: &'static CStr) {
         self.shared().killed.set(Some(text));
@@ -280,6 +291,10 @@ unsafe extern "C-unwind" fn check(state: *mut lua::lua_State, _: *mut lua::lua_D
         let mut shared = ptr::null_mut();
         lua::lua_getallocf(state, &raw mut shared);
         let shared = &*shared.cast::<Shared>();
+        match shared.checks_left.get() {
+            Some(0) => shared.killed.set(Some(ENDLESS)),
+            left => shared.checks_left.set(left.map(|left| left - 1)),
+        }
         if shared.killed.get().is_none() {
             let since = shared.since.get().unwrap_or_else(Stopwatch::start);
             shared.since.set(Some(since));
@@ -474,6 +489,20 @@ impl Stack {
         unsafe {
             let bytes = lua::lua_tolstring(self.0, at(index), &raw mut len);
             Some(std::slice::from_raw_parts(bytes.cast(), len))
+        }
+    }
+
+    /// Returns the line in which the function at `index` on the Lua stack begins, or `None` for other values.
+    pub(super) fn first_line(&mut self, index: usize) -> Option<c_int> {
+        if self.kind(index) != Kind::Function {
+            return None;
+        }
+        self.push_copy(index);
+        // SAFETY: the record has only numbers and pointers, and `>` takes the function from the top of the Lua stack.
+        unsafe {
+            let mut record: lua::lua_Debug = std::mem::zeroed();
+            lua::lua_getinfo(self.0, c">S".as_ptr(), &raw mut record);
+            Some(record.linedefined)
         }
     }
 

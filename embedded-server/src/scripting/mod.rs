@@ -17,6 +17,7 @@ mod redis_table;
 mod register_function;
 mod sandbox;
 mod shebang;
+mod standalone;
 
 use std::rc::Rc;
 
@@ -33,6 +34,7 @@ pub use host::Rules;
 pub(crate) use host::{Node, Receivers, Run};
 pub use shebang::Header;
 pub(crate) use shebang::{flags, read_library, rules_of_code};
+pub use standalone::Standalone;
 
 /// The SHA-1 digest of a script, which identifies it in EVALSHA.
 pub type Digest = [u8; DIGEST_BYTES];

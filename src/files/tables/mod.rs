@@ -19,7 +19,7 @@ const LOST_WRITES_FILE: &str = "lost_writes.csv";
 
 /// Returns `text` as a field of a table, in quotes if it contains special characters. Where a spreadsheet would run the
 /// text as a formula, a `'` stands before it.
-pub(crate) fn field(text: &str) -> Cow<'_, str> {
+pub fn field(text: &str) -> Cow<'_, str> {
     let is_formula = matches!(
         text.trim_start().as_bytes(),
         [b'=' | b'+' | b'-' | b'@', ..]

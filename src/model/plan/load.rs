@@ -426,6 +426,18 @@ pub enum TraceFormat {
     Ids,
     /// The output of `redis-cli MONITOR`.
     Monitor,
+    /// A format that has only the numbers of keys.
+    Numbered(NumberedFormat),
+}
+
+/// The formats of public traces that have only the numbers of their keys.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum NumberedFormat {
+    /// The traces of the ARC paper: each line has a first block, a number of blocks and two unused numbers.
+    Arc,
+    /// The traces of cache2k: big-endian numbers of 32 bits.
+    Cache2k,
 }
 
 impl TraceFormat {
@@ -435,7 +447,7 @@ impl TraceFormat {
         match self {
             Self::OracleGeneral | Self::Lcs | Self::Twitter | Self::Kvcache | Self::Monitor => true,
             Self::Csv(columns) => columns.time.is_some(),
-            Self::Ids => false,
+            Self::Ids | Self::Numbered(_) => false,
         }
     }
 }

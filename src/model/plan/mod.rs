@@ -70,7 +70,7 @@ pub use key_traffic::{
 pub use keys::{
     Contents, GeneratedValues, HistogramBucket, KeySpace, SizeDistribution, Space, Template, Values,
 };
-pub use load::{Action, Load, Phase, RecordedTrace, TraceColumns, TraceFormat};
+pub use load::{Action, Load, NumberedFormat, Phase, RecordedTrace, TraceColumns, TraceFormat};
 pub use load::{
     FanOut, KeyDistribution, PhaseEnd, PopularityShare, Rate, RateStep, ReadFrom, Speed,
     Subscription, TraceContent, TraceOperation, Ttl,

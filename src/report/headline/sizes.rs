@@ -83,17 +83,20 @@ pub(super) fn compare(
     })
 }
 
-/// Says which setting is clearly the best at which size.
+/// Says which settings are clearly the best at which size.
 fn winners(run: &Run<'_>, subject: &Subject<'_>, sizes: &[&[Entry<'_>]]) -> String {
-    let mut winners: Vec<(String, Vec<String>)> = Vec::new();
+    let mut winners: Vec<(Vec<String>, Vec<String>)> = Vec::new();
     for entries in sizes {
-        let [winner] = leaders(subject, entries) else {
+        let leading = leaders(subject, entries);
+        if leading.len() > 1 && leading.len() == entries.len() {
             continue;
-        };
-        let (name, size) = (setting(run, winner.variant), room(winner.variant).1);
-        match winners.iter_mut().find(|(known, _)| *known == name) {
+        }
+        let mut names = Vec::from_iter(leading.iter().map(|leader| setting(run, leader.variant)));
+        names.sort();
+        let size = room(entries[0].variant).1;
+        match winners.iter_mut().find(|(known, _)| *known == names) {
             Some((_, won)) => won.push(size),
-            None => winners.push((name, vec![size])),
+            None => winners.push((names, vec![size])),
         }
     }
     let at = |won: &[String]| match won.len() {
@@ -102,14 +105,22 @@ fn winners(run: &Run<'_>, subject: &Subject<'_>, sizes: &[&[Entry<'_>]]) -> Stri
     };
     let told = winners
         .iter()
-        .map(|(name, won)| format!("{name} {}", at(won)));
+        .map(|(names, won)| format!("{} {}", list(names), at(won)));
+    let ahead = |names: &[String]| {
+        format!(
+            "{} {} ahead",
+            list(names),
+            if names.len() > 1 { "are" } else { "is" }
+        )
+    };
     match winners.as_slice() {
         [] => "No variant is clearly ahead of the others of its size".to_owned(),
-        [(name, won)] if won.len() == sizes.len() => {
-            format!("{name} is ahead at each of the compared sizes")
+        [(names, won)] if won.len() == sizes.len() => {
+            format!("{} at each of the compared sizes", ahead(names))
         }
-        [(name, won)] => format!(
-            "{name} is ahead {}, with no clear winner at the other sizes",
+        [(names, won)] => format!(
+            "{} {}, with no clear winner at the other sizes",
+            ahead(names),
             at(won)
         ),
         _ => format!(

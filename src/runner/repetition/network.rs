@@ -144,6 +144,17 @@ impl<'a> Run<'a> {
         let is_log = load.recorded.as_ref().is_some_and(|trace| trace.is_log());
         record.batched = self.takes_turns() && is_log
             || batch.is_some() && !is_unjudged_warm_up(self.plan, index);
+        if let Some((timeline, trace)) =
+            record.cache_timeline.as_mut().zip(load.recorded.as_deref())
+            && let Some(tick_s) = self.traces.tick_s(trace)
+        {
+            timeline.fit_to_ticks(
+                tick_s,
+                load.until
+                    .elapsed()
+                    .map_or(f64::INFINITY, |length| length.as_secs_f64()),
+            );
+        }
         stalls::add_to(&mut record, driven, &state.nodes());
         record
     }

@@ -1,6 +1,7 @@
 //! Runs the miniature of a full cache until its misses stay the same.
 
-use eviction::{PolicyParameters, SimulatedPolicy};
+use eviction::PolicyParameters;
+use eviction::table::TunedPolicy;
 
 use super::requests::Requests;
 use super::scaled::{Scale, ScaledClass};
@@ -28,7 +29,7 @@ const KEY_UNITS: u32 = 1024;
 /// A cache that is too small for its traffic.
 pub(super) struct Evicting<'a> {
     pub(super) patterns: &'a [Pattern],
-    pub(super) policy: SimulatedPolicy,
+    pub(super) policy: TunedPolicy,
     pub(super) parameters: PolicyParameters,
     pub(super) cycle: Option<Cycle>,
     /// The room for these patterns, in keys or else in bytes.

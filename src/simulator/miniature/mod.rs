@@ -56,8 +56,8 @@ pub enum NeverSteady {
     RefusesWrites,
     /// It has no limit, and new keys without a TTL pile up.
     Grows,
-    /// Its policy must know all requests in advance.
-    NeedsFuture,
+    /// Its policy must know all requests in advance, or is a script, which may depend on the true number of keys.
+    NeedsAllRequests,
 }
 
 impl Miniature<'_> {
@@ -172,7 +172,7 @@ impl Miniature<'_> {
     /// When the cache has no steady state.
     pub fn steady(&self, effort: f64) -> Result<Steady, NeverSteady> {
         let Policy::Eviction(policy) = self.setting.policy else {
-            return Err(NeverSteady::NeedsFuture);
+            return Err(NeverSteady::NeedsAllRequests);
         };
         let room = self.room();
         let mut keys = self.keys_without_eviction();
@@ -248,7 +248,7 @@ impl Miniature<'_> {
     /// The same cache with LRU. It is full as soon as one that refuses writes.
     #[must_use]
     pub fn with_lru(mut self) -> Self {
-        self.setting.policy = Policy::Eviction(eviction::SimulatedPolicy::AllKeysLru);
+        self.setting.policy = Policy::Eviction(eviction::table::TunedPolicy::ALLKEYS_LRU);
         self
     }
 
@@ -301,7 +301,7 @@ impl Miniature<'_> {
     fn evicting<'p>(
         &self,
         patterns: &'p [Pattern],
-        policy: eviction::SimulatedPolicy,
+        policy: eviction::table::TunedPolicy,
     ) -> Option<Evicting<'p>> {
         let age_s = self.age_s();
         let counts_keys = self.counts_keys();

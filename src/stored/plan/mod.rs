@@ -20,8 +20,8 @@ use crate::ExpectationExt as _;
 use cachebench_model::plan::clean_up::CleanUp;
 use cachebench_model::plan::following::Following;
 use cachebench_model::plan::{
-    Action, ClusterPipeline, Deployment, Event, Phase, PhaseOptions, PhaseValues, Plan,
-    Preparation, RateSource, Servers, SpawnCommand, SurvivalCsv, TraceColumns, TraceFormat,
+    Action, ClusterPipeline, Deployment, Event, NumberedFormat, Phase, PhaseOptions, PhaseValues,
+    Plan, Preparation, RateSource, Servers, SpawnCommand, SurvivalCsv, TraceColumns, TraceFormat,
     ValueOptions,
 };
 use notes::{json_note, note, word_note};
@@ -127,6 +127,9 @@ struct ExactTrace {
     /// The column with the times, if the phase has no `time_unit`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     time: Option<String>,
+    /// How its list of keys is encoded, if that is no text with one key per line.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    format: Option<NumberedFormat>,
 }
 
 impl ExactTrace {
@@ -142,10 +145,18 @@ impl ExactTrace {
             }
             _ => None,
         };
-        (time.is_some() || trace.files.len() > 1 && trace.files.iter().any(has_and)).then(|| Self {
+        let format = match trace.format {
+            TraceFormat::Numbered(format) => Some(format),
+            _ => None,
+        };
+        (time.is_some()
+            || format.is_some()
+            || trace.files.len() > 1 && trace.files.iter().any(has_and))
+        .then(|| Self {
             phase: index,
             files: trace.files.clone(),
             time,
+            format,
         })
     }
 
@@ -158,6 +169,9 @@ impl ExactTrace {
             .as_deref_mut()?;
         if parts::joined(&trace.files) == parts::joined(&self.files) {
             trace.files = self.files;
+            if let (TraceFormat::Ids, Some(format)) = (&trace.format, self.format) {
+                trace.format = TraceFormat::Numbered(format);
+            }
         }
         if let TraceFormat::Csv(columns) = &mut trace.format
             && self.time.is_some()

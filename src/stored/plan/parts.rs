@@ -43,6 +43,7 @@ twins! {
 
 twins! {
     TraceFormat, OracleGeneral, Lcs, Twitter, Kvcache, Ids, Monitor;
+    TraceFormat::Numbered(_) => Self::Ids,
     TraceFormat::Csv(columns) => Self::Csv((&columns).into());
     frozen::TraceFormat::Csv(columns) => Self::Csv((&columns).into())
 }

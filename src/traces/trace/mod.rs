@@ -21,6 +21,7 @@ mod lcs;
 pub mod memcached_watch;
 mod monitor;
 pub mod no_traffic;
+mod numbered;
 mod operation;
 mod oracle_general;
 mod recognize;
@@ -199,6 +200,7 @@ trait Reader {
 enum Records {
     OracleGeneral(oracle_general::Records),
     Lcs(lcs::Records),
+    Numbered(numbered::Records),
     Columns(Box<csv::Records>),
     Ids(key_list::Ids),
     Monitor(monitor::Records),
@@ -307,6 +309,7 @@ impl Trace {
         let next = match &mut self.records {
             Records::OracleGeneral(records) => records.next(),
             Records::Lcs(records) => records.next(),
+            Records::Numbered(records) => records.next(),
             Records::Columns(records) => records.next(),
             Records::Ids(records) => records.next(),
             Records::Monitor(records) => records.next(),
@@ -329,6 +332,7 @@ impl Trace {
         let result = match &mut self.records {
             Records::OracleGeneral(records) => for_each(records, read, consumer),
             Records::Lcs(records) => for_each(records, read, consumer),
+            Records::Numbered(records) => for_each(records, read, consumer),
             Records::Columns(records) => for_each(records.as_mut(), read, consumer),
             Records::Ids(records) => for_each(records, read, consumer),
             Records::Monitor(records) => for_each(records, read, consumer),
@@ -436,6 +440,7 @@ where
         let next = match &mut self.records {
             Records::OracleGeneral(records) => records.next().map(alone),
             Records::Lcs(records) => records.next().map(alone),
+            Records::Numbered(records) => records.next().map(alone),
             Records::Columns(records) => records.next().map(|row| match (row, &mut self.spelled) {
                 (
                     Some(Request {
@@ -492,6 +497,7 @@ fn records(
     let records = match format {
         Format::OracleGeneral => Records::OracleGeneral(oracle_general::Records::new(bytes)?),
         Format::Lcs => Records::Lcs(lcs::Records::new(bytes)?),
+        Format::Numbered(format) => Records::Numbered(numbered::Records::new(bytes, *format)?),
         Format::Twitter => Records::Columns(Box::new(csv::Records::twitter(text::text(bytes)?)?)),
         Format::Kvcache => Records::Columns(Box::new(csv::Records::kvcache(text::text(bytes)?)?)),
         Format::Monitor => {

@@ -8,7 +8,7 @@ use super::{
     checked, lcs,
 };
 
-const RECORD_BYTES: usize = 24;
+pub(super) const RECORD_BYTES: usize = 24;
 /// Number of records that are read at once, because reading each record by itself would take longer than decoding it.
 const BLOCK_RECORDS: usize = 2048;
 

@@ -5,8 +5,10 @@ use std::io::{Cursor, Read};
 
 use super::text::{SAMPLE, Text, lines, text};
 use super::{
-    Fault, Format, TraceError, columns, decompress, lcs, located, monitor, oracle_general, recorded,
+    Fault, Format, TraceError, columns, decompress, lcs, located, monitor, numbered,
+    oracle_general, recorded,
 };
+use cachebench_model::plan::NumberedFormat;
 use cachebench_support::input::is_utf16;
 use cachebench_support::words::monitor_risk;
 
@@ -29,11 +31,11 @@ pub fn recognize(
     file: &str,
     bytes: impl Read + Send + 'static,
 ) -> Result<Option<Format>, TraceError> {
-    let format = decompress::unpacked(bytes).and_then(of);
+    let format = decompress::unpacked(bytes).and_then(|bytes| of(file, bytes));
     format.map_err(|fault| located(file, 0, fault))
 }
 
-fn of(mut bytes: decompress::Bytes) -> Result<Option<Format>, Fault> {
+fn of(file: &str, mut bytes: decompress::Bytes) -> Result<Option<Format>, Fault> {
     let mut begin = Vec::new();
     bytes.by_ref().take(SAMPLE).read_to_end(&mut begin)?;
     if recorded::is_trace(&begin) {
@@ -43,7 +45,13 @@ fn of(mut bytes: decompress::Bytes) -> Result<Option<Format>, Fault> {
         return Ok(Some(Format::Lcs));
     }
     let binary = begin.get(..BINARY_BEGIN).unwrap_or(&begin);
-    if binary.contains(&0) && oracle_general::is_plausible(binary) {
+    let is_oracle_general = binary.contains(&0) && oracle_general::is_plausible(binary);
+    if numbered::is_cache2k(binary)
+        && (!is_oracle_general || binary.len() < oracle_general::RECORD_BYTES)
+    {
+        return Ok(Some(Format::Numbered(NumberedFormat::Cache2k)));
+    }
+    if is_oracle_general {
         return Ok(Some(Format::OracleGeneral));
     }
     if binary.contains(&0) && !is_utf16(binary) {
@@ -52,6 +60,19 @@ fn of(mut bytes: decompress::Bytes) -> Result<Option<Format>, Fault> {
         return Err(Fault::malformed(0, what.to_owned()));
     }
     let text = text(Box::new(Cursor::new(begin).chain(bytes)))?;
+    // Other tables have four numbers too.
+    let is_named_arc = file
+        .split('.')
+        .skip(1)
+        .any(|ending| ending.eq_ignore_ascii_case("lis"));
+    if is_named_arc
+        && lines(text.sample())
+            .next()
+            .and_then(numbered::blocks)
+            .is_some()
+    {
+        return Ok(Some(Format::Numbered(NumberedFormat::Arc)));
+    }
     of_text(&text).map_err(|what| Fault::malformed(0, what.to_owned()))
 }
 
@@ -196,8 +217,8 @@ mod tests {
 
     #[test]
     fn other_binary_files_are_refused() {
-        // A trace with 4-byte object numbers in big-endian order.
-        let ids: Vec<u8> = (1..=99_u32).flat_map(u32::to_be_bytes).collect();
+        // A trace with 8-byte object numbers in big-endian order.
+        let ids: Vec<u8> = (1..=99_u64).flat_map(u64::to_be_bytes).collect();
         let error = recognize("web.trace", std::io::Cursor::new(ids)).unwrap_err();
         assert!(error.to_string().contains("traceConv"), "{error}");
     }

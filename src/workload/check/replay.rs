@@ -10,8 +10,8 @@ use crate::problem::Span;
 use crate::quantity::CommandText;
 use crate::syntax::{self, Columns, Format, Meaning, TraceFiles};
 use cachebench_model::plan::{
-    Action, Effect, FollowUp, FollowUpCondition, Load, Operation, Phase, Rate, RecordedTrace,
-    Speed, TraceColumns, TraceFormat, Ttl,
+    Action, Effect, FollowUp, FollowUpCondition, Load, NumberedFormat, Operation, Phase, Rate,
+    RecordedTrace, Speed, TraceColumns, TraceFormat, Ttl,
 };
 use cachebench_support::input::is_stdin;
 use cachebench_support::words;
@@ -101,6 +101,8 @@ fn format(phase: &syntax::Replay, cx: &Context<'_>) -> TraceFormat {
     let format = match phase.format.get() {
         Some((Format::Csv, span)) => return TraceFormat::Csv(columns(phase, span, cx)),
         Some((Format::OracleGeneral, _)) => TraceFormat::OracleGeneral,
+        Some((Format::Arc, _)) => TraceFormat::Numbered(NumberedFormat::Arc),
+        Some((Format::Cache2k, _)) => TraceFormat::Numbered(NumberedFormat::Cache2k),
         Some((Format::Lcs, _)) => TraceFormat::Lcs,
         Some((Format::Twitter, _)) => TraceFormat::Twitter,
         Some((Format::Kvcache, _)) => TraceFormat::Kvcache,

@@ -341,7 +341,13 @@ pub(super) fn check_directives(plan: &Plan, workload: &Workload, cx: &Context<'_
     if !plan.target.is_embedded() {
         return;
     }
-    let support = |directive: &Directive| (cx.try_directive)(&plan.target, directive);
+    let support = |directive: &Directive| {
+        // The simulator has more policies than the server, and their names have been checked.
+        if cx.is_simulated && directive.name == crate::POLICY {
+            return Ok(None);
+        }
+        (cx.try_directive)(&plan.target, directive)
+    };
     let compared = || plan.variants.iter().flat_map(|variant| &variant.directives);
     let written = workload.compare.get().map(|(entries, _)| &entries.0);
     let written = written.into_iter().flatten();

@@ -85,6 +85,29 @@ impl CacheInterval {
 }
 
 impl CacheTimeline {
+    /// For requests whose times were rounded down to ticks: moves the borders of the intervals to whole ticks, and lets the last tick end,
+    /// unless the phase ended at `limit_s`.
+    pub fn fit_to_ticks(&mut self, tick_s: f64, limit_s: f64) {
+        /// Times are sums of decimal fractions.
+        const ROUNDING: f64 = 1e-6;
+        let end_s = (((self.elapsed_s() / tick_s + ROUNDING).floor() + 1.0) * tick_s)
+            .min(limit_s.max(self.elapsed_s()));
+        let tick_from = |at_s: f64| ((at_s / tick_s - ROUNDING).ceil().abs() * tick_s).min(end_s);
+        let mut intervals = std::mem::take(&mut self.intervals).into_iter().peekable();
+        while let Some(interval) = intervals.next() {
+            let at_s = tick_from(interval.at_s);
+            let length_s = intervals.peek().map_or(end_s, |next| tick_from(next.at_s)) - at_s;
+            match self.intervals.last_mut() {
+                Some(before) if length_s <= 0.0 => before.absorb(&interval),
+                _ => self.intervals.push(CacheInterval {
+                    at_s,
+                    length_s,
+                    ..interval
+                }),
+            }
+        }
+    }
+
     pub fn elapsed_s(&self) -> f64 {
         self.intervals.last().map_or(0.0, CacheInterval::end_s)
     }
@@ -154,5 +177,36 @@ impl Repetition {
             }
         })
         .collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_trace_with_coarse_times_keeps_its_rate_in_every_interval() {
+        for tick_s in [1, 60] {
+            let mut recorder = recorder::Recorder::default();
+            for tick in 0..120 {
+                recorder.add(
+                    tick * tick_s * 1000,
+                    &CacheInterval {
+                        misses: 5 * tick_s,
+                        ..CacheInterval::default()
+                    },
+                );
+            }
+            let mut timeline = recorder.finish(0);
+            timeline.fit_to_ticks(tick_s as f64, f64::INFINITY);
+            assert_eq!(timeline.elapsed_s(), 120.0 * tick_s as f64);
+            for interval in timeline.intervals {
+                assert_eq!(
+                    interval.misses as f64 / interval.length_s,
+                    5.0,
+                    "{interval:?}"
+                );
+            }
+        }
     }
 }

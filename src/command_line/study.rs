@@ -1,0 +1,199 @@
+//! Simulates the same policies and sizes on each of several traces.
+
+use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::thread;
+
+use super::cache_options::{self, Size};
+use super::long_step::LongStep;
+use super::terminal;
+use super::trace_args::TraceArgs;
+use cachebench_model::plan::Plan;
+use cachebench_model::server_memory::ServerMemory;
+use cachebench_report::study::{FailedTrace, Study, StudyRow};
+use cachebench_simulator::{Policy, simulate, variants};
+use cachebench_support::input::BadInput;
+use cachebench_traces::Traces;
+
+/// One of each family: by age, by recency, by frequency, with early eviction of new keys, and by reuse distance.
+const USUAL_POLICIES: [&str; 6] = ["fifo", "lru", "lfu-exact", "sieve", "s3-fifo", "lirs"];
+const USUAL_SIZES: [Size; 2] = [Size::OfKeys(0.01), Size::OfKeys(0.1)];
+
+/// The caches that each trace gets.
+pub(super) struct Caches {
+    policies: Vec<Policy>,
+    sizes: Vec<Size>,
+    /// The share of the keys that are simulated.
+    sample: f64,
+}
+
+#[derive(Default)]
+pub(super) struct Simulated {
+    pub(super) rows: Vec<StudyRow>,
+    pub(super) warnings: Vec<String>,
+}
+
+/// Changes the plan of a trace as the options say, and returns the server whose memory per key counts.
+pub(super) type Adjust<'a> = &'a (dyn Fn(&mut Plan) -> anyhow::Result<Option<ServerMemory>> + Sync);
+
+impl Caches {
+    /// An empty list stands for the usual ones.
+    pub(super) fn new(
+        mut policies: Vec<Policy>,
+        mut sizes: Vec<Size>,
+        sample: f64,
+    ) -> Result<Self, BadInput> {
+        if policies.is_empty() {
+            policies = cache_options::policies(&USUAL_POLICIES)?;
+        } else if !policies.contains(&Policy::FIFO) {
+            policies.insert(0, Policy::FIFO);
+        }
+        if sizes.is_empty() {
+            sizes = USUAL_SIZES.into();
+        }
+        Ok(Self {
+            policies,
+            sizes,
+            sample,
+        })
+    }
+
+    pub(super) fn simulate(
+        &self,
+        file: &Path,
+        mut plan: Plan,
+        traces: &Traces,
+        server: Option<ServerMemory>,
+    ) -> Result<Simulated, BadInput> {
+        let capacities = cache_options::capacities(&self.sizes, &plan, traces, self.sample)?;
+        let rooms = Vec::from_iter(
+            capacities
+                .into_iter()
+                .map(|capacity| variants::size(capacity, server)),
+        );
+        let settings = variants::choose(
+            &mut plan,
+            traces,
+            server,
+            &self.policies,
+            &rooms,
+            self.sample,
+        )?;
+        let recording = simulate(&plan, traces, &settings, self.sample, Vec::new())?;
+        let warnings = recording.warning_sentences();
+        // On a small trace, several shares can be the same cache.
+        let row = |size: Size, room, policy: Policy| {
+            let index = settings
+                .iter()
+                .position(|setting| setting.policy == policy && setting.size == room)?;
+            let variant = recording
+                .variants
+                .iter()
+                .find(|variant| variant.label == plan.variants[index].label)?;
+            let repetition = variant.repetitions.first()?;
+            let phase = repetition.phases.first()?;
+            let reads = phase.hits + phase.misses;
+            (reads > 0).then(|| StudyRow {
+                trace: file.display().to_string(),
+                policy: policy.text(),
+                size: size.text(),
+                capacity_keys: repetition.capacity_keys,
+                capacity_bytes: Some(repetition.maxmemory_bytes).filter(|bytes| *bytes > 0),
+                reads,
+                misses: phase.misses,
+                miss_ratio: phase.misses as f64 / reads as f64,
+                byte_miss_ratio: phase
+                    .value_bytes
+                    .map(|bytes| bytes.misses as f64 / (bytes.hits + bytes.misses) as f64),
+            })
+        };
+        let mut rows = Vec::new();
+        for (size, room) in self.sizes.iter().zip(rooms) {
+            for policy in &self.policies {
+                // A warning says why a cache has no result.
+                rows.push(
+                    row(*size, room, *policy)
+                        .ok_or_else(|| BadInput(warnings.last().cloned().unwrap_or_default()))?,
+                );
+            }
+        }
+        Ok(Simulated { rows, warnings })
+    }
+
+    fn failed_script(&self) -> Option<&'static str> {
+        self.policies.iter().find_map(|policy| policy.failure())
+    }
+
+    /// Each cache of a trace can use a core, so only as many traces are in memory as it takes to use all. One more covers the times in
+    /// which a trace is only read.
+    fn traces_at_once(&self) -> usize {
+        let cores = thread::available_parallelism().map_or(1, usize::from);
+        (cores.div_ceil(self.policies.len() * self.sizes.len()) + 1).min(cores)
+    }
+
+    pub(super) fn study(
+        &self,
+        files: &[PathBuf],
+        reading: &TraceArgs,
+        adjust: Adjust<'_>,
+    ) -> Result<Study, BadInput> {
+        let of_file = |file: &Path| -> anyhow::Result<Simulated> {
+            let reading = reading.alone();
+            let mut plan = reading.plan(file)?;
+            let server = adjust(&mut plan)?;
+            Ok(self.simulate(file, plan, reading.traces(), server)?)
+        };
+        let step = LongStep::begin(&format!("simulating {} traces", files.len()), false);
+        let outcomes = Vec::from_iter(files.iter().map(|_| OnceLock::new()));
+        let [next, done] = [0; 2].map(AtomicUsize::new);
+        let work = || {
+            while self.failed_script().is_none()
+                && let Some((file, outcome)) =
+                    files.iter().zip(&outcomes).nth(next.fetch_add(1, Relaxed))
+            {
+                outcome.get_or_init(|| of_file(file));
+                step.reached((done.fetch_add(1, Relaxed) + 1) as f64 / files.len() as f64);
+            }
+        };
+        thread::scope(|scope| (0..self.traces_at_once()).for_each(|_| drop(scope.spawn(work))));
+        if let Some(why) = self.failed_script() {
+            return Err(BadInput(why.to_owned()));
+        }
+        let mut all = Simulated::default();
+        let mut failed = Vec::new();
+        for (file, outcome) in files
+            .iter()
+            .zip(outcomes.into_iter().filter_map(OnceLock::into_inner))
+        {
+            let trace = file.display().to_string();
+            let without_name = |text: &str| {
+                text.strip_prefix(&format!("{trace}: "))
+                    .unwrap_or(text)
+                    .to_owned()
+            };
+            match outcome {
+                Ok(simulated) => {
+                    all.rows.extend(simulated.rows);
+                    all.warnings.extend(
+                        simulated
+                            .warnings
+                            .iter()
+                            .map(|warning| format!("{trace}: {}", without_name(warning))),
+                    );
+                }
+                Err(error) => failed.push(FailedTrace {
+                    error: without_name(&terminal::with_causes(&error)),
+                    trace,
+                }),
+            }
+        }
+        match failed.first() {
+            Some(first) if all.rows.is_empty() => Err(BadInput(format!(
+                "no trace could be simulated. The first is {}: {}",
+                first.trace, first.error
+            ))),
+            _ => Ok(Study::new(all.rows, failed, all.warnings)),
+        }
+    }
+}

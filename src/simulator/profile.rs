@@ -1,0 +1,147 @@
+//! Finds the footprint, the popularity and the reuse distances of a trace in one pass.
+
+use super::accesses::for_each_chunk;
+use super::error::SimulateError;
+use super::lru_curve::LruCurve;
+use super::request::Request;
+use cachebench_model::plan::Plan;
+use cachebench_model::trace_profile::TraceProfile;
+use cachebench_traces::Traces;
+use cachebench_traffic::belady::Use;
+use cachebench_traffic::key_frequency::key_frequencies;
+
+/// The next point of a curve on a logarithmic axis.
+fn next_point(point: u64) -> u64 {
+    point + (point / 5).max(1)
+}
+
+fn points_up_to(last: u64) -> impl Iterator<Item = u64> {
+    let points = std::iter::successors(Some(1), |point| Some(next_point(*point)));
+    points.take_while(move |point| *point < last).chain([last])
+}
+
+#[derive(Default)]
+struct Counter {
+    /// By the number of the key.
+    requests: Vec<u64>,
+    largest_bytes: Vec<u32>,
+    keys: u64,
+    keys_used_once: u64,
+    used_once: Vec<(u64, f64)>,
+}
+
+impl Counter {
+    fn add(&mut self, request: &Request) {
+        if !matches!(request.kind.used(), Some(Use::Read | Use::Write)) {
+            return;
+        }
+        let key = request.key as usize;
+        if key >= self.requests.len() {
+            self.requests.resize(key + 1, 0);
+            self.largest_bytes.resize(key + 1, 0);
+        }
+        self.largest_bytes[key] = self.largest_bytes[key].max(request.bytes);
+        self.requests[key] += 1;
+        match self.requests[key] {
+            1 => {
+                if self.keys
+                    == self
+                        .used_once
+                        .last()
+                        .map_or(1, |(keys, _)| next_point(*keys))
+                {
+                    self.used_once.push((self.keys, self.used_once_share()));
+                }
+                self.keys += 1;
+                self.keys_used_once += 1;
+            }
+            2 => self.keys_used_once -= 1,
+            _ => {}
+        }
+    }
+
+    fn used_once_share(&self) -> f64 {
+        self.keys_used_once as f64 / self.keys as f64
+    }
+}
+
+/// The smallest distance within which half of the reuses lie.
+fn median_distance(curve: &LruCurve, keys: u64) -> Option<u64> {
+    let reads = curve.misses(0);
+    let reuses = reads - curve.misses(u64::MAX);
+    let mut distances = 0..keys;
+    while !distances.is_empty() {
+        let middle = distances.start.midpoint(distances.end);
+        if 2 * (reads - curve.misses(middle + 1)) >= reuses {
+            distances.end = middle;
+        } else {
+            distances.start = middle + 1;
+        }
+    }
+    (reuses > 0).then_some(distances.start)
+}
+
+pub fn of(plan: &Plan, traces: &Traces) -> Result<TraceProfile, SimulateError> {
+    let mut counter = Counter::default();
+    let mut curve = LruCurve::default();
+    for_each_chunk(plan, traces, None, None, &mut |requests| {
+        curve.run(requests);
+        requests.iter().for_each(|request| counter.add(request));
+    })?;
+    let census = key_frequencies(counter.requests.iter().copied()).ok_or_else(|| {
+        SimulateError::Trace(
+            "the trace neither reads nor writes a key; check that it is the right file".to_owned(),
+        )
+    })?;
+    counter.requests.sort_unstable_by(|a, b| b.cmp(a));
+    let keys = counter.keys;
+    let reads = curve.misses(0);
+    counter.used_once.push((keys, counter.used_once_share()));
+    Ok(TraceProfile {
+        requests: census.requests,
+        reads,
+        keys,
+        bytes: Some(counter.largest_bytes.iter().copied().map(u64::from).sum())
+            .filter(|bytes| *bytes > 0),
+        used_once_share: counter.used_once_share(),
+        zipf_exponent: census.exponent,
+        hottest_percent_share: census.hottest_percent_share,
+        median_reuse_distance: median_distance(&curve, keys),
+        popularity: points_up_to(keys)
+            .map(|rank| (rank, counter.requests[rank as usize - 1] as f64))
+            .collect(),
+        reuse: points_up_to(keys)
+            .map(|room| {
+                (
+                    room,
+                    (reads - curve.misses(room)) as f64 / reads.max(1) as f64,
+                )
+            })
+            .collect(),
+        used_once: counter.used_once,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_loop_is_reused_at_its_length() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, "a\nb\nc\n".repeat(3) + "once\n").unwrap();
+        let text = format!(
+            "phases: [ replay: {{ file: {}, format: ids, on_miss: set }} ]",
+            file.path().display()
+        );
+        let profile = of(
+            &cachebench_workload::parse(&text).unwrap(),
+            &Traces::default(),
+        )
+        .unwrap();
+        assert_eq!((profile.keys, profile.median_reuse_distance), (4, Some(2)));
+        assert_eq!(profile.reuse, [(1, 0.0), (2, 0.0), (3, 0.6), (4, 0.6)]);
+        assert_eq!(profile.popularity, [(1, 3.0), (2, 3.0), (3, 3.0), (4, 1.0)]);
+        assert_eq!(profile.used_once, [(1, 1.0), (2, 1.0), (3, 0.0), (4, 0.25)]);
+    }
+}
