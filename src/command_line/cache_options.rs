@@ -1,7 +1,7 @@
 //! The values of `--policy` and `--capacity` for simulated caches.
 
 use cachebench_model::plan::{Capacity, Plan};
-use cachebench_simulator::{Policy, SimulateError, profile, variants};
+use cachebench_simulator::{Policy, SimulateError, profile};
 use cachebench_support::input::BadInput;
 use cachebench_support::words::{counted, percent};
 use cachebench_traces::Traces;
@@ -83,7 +83,7 @@ pub(super) fn capacities(
     let mut keys = 0;
     let mut bytes = 0;
     if sizes.iter().any(|size| matches!(size, Size::OfKeys(_))) {
-        keys = variants::count_keys(plan, traces, sample)?;
+        keys = profile::footprint(plan, traces, sample)?;
     }
     if sizes.iter().any(|size| matches!(size, Size::OfBytes(_))) {
         bytes = profile::of(plan, traces)?

@@ -193,7 +193,7 @@ impl Caches {
                 "no trace could be simulated. The first is {}: {}",
                 first.trace, first.error
             ))),
-            _ => Ok(Study::new(all.rows, failed, all.warnings)),
+            _ => Ok(Study::new(all.rows, failed, all.warnings, self.sample)),
         }
     }
 }

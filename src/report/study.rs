@@ -192,9 +192,20 @@ pub(crate) fn miss_ratios(results: &[StudyRow]) -> TableOf<&[StudyRow]> {
 }
 
 impl Study {
-    /// The `results` are ordered by trace and size. Each has the same policies, among which is FIFO.
-    pub fn new(results: Vec<StudyRow>, failed: Vec<FailedTrace>, warnings: Vec<String>) -> Self {
+    /// The `results` are ordered by trace and size. Each has the same policies, among which is FIFO. `sample` is the simulated share of the keys.
+    pub fn new(
+        results: Vec<StudyRow>,
+        failed: Vec<FailedTrace>,
+        warnings: Vec<String>,
+        sample: f64,
+    ) -> Self {
         let mut answer = leaders(&results);
+        if sample < 1.0 {
+            answer = format!(
+                "These are estimates from {} of the keys. {answer}",
+                percent(sample, 6)
+            );
+        }
         if !failed.is_empty() {
             answer = format!(
                 "{} could not be simulated, so only the others count. {answer}",
@@ -316,6 +327,15 @@ mod tests {
         assert_eq!(
             leaders(&results),
             "With room for 9 keys, lru is best, with 12.5% fewer misses than FIFO on average."
+        );
+    }
+
+    #[test]
+    fn a_sample_is_named_first() {
+        let study = Study::new(Vec::new(), Vec::new(), Vec::new(), 0.1);
+        assert_eq!(
+            study.answer.trim_end(),
+            "These are estimates from 10% of the keys."
         );
     }
 }

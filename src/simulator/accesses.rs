@@ -103,7 +103,7 @@ fn execute_all(
 }
 
 /// Calls `accept` for all requests of a plan, in chunks.
-fn read_all(
+pub(super) fn read_all(
     requests: &mut PlanRequests<'_>,
     accept: &mut dyn FnMut(&[Request]),
 ) -> Result<(), SimulateError> {

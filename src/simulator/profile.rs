@@ -1,9 +1,15 @@
 //! Finds the footprint, the popularity and the reuse distances of a trace in one pass.
 
-use super::accesses::for_each_chunk;
+use super::accesses::{for_each_chunk, read_all};
+use super::by_key::ByKey;
 use super::error::SimulateError;
+use super::key_sampling::KeySampling;
 use super::lru_curve::LruCurve;
+use super::plan_requests::PlanRequests;
+use super::reading::has_log;
 use super::request::Request;
+use super::value_sizes::ValueSizes;
+use super::variants::count_keys;
 use cachebench_model::plan::Plan;
 use cachebench_model::trace_profile::TraceProfile;
 use cachebench_traces::Traces;
@@ -20,6 +26,34 @@ fn points_up_to(last: u64) -> impl Iterator<Item = u64> {
     points.take_while(move |point| *point < last).chain([last])
 }
 
+/// A key that is only deleted never takes room.
+fn is_use(request: &Request) -> bool {
+    matches!(request.kind.used(), Some(Use::Read | Use::Write))
+}
+
+/// The `keys` of the profile, estimated from a `share` of them. A workload's generated keys all count.
+pub fn footprint(plan: &Plan, traces: &Traces, share: f64) -> Result<u64, SimulateError> {
+    // The profile of a log would hold all keys in memory, which a sample is to avoid.
+    if plan.loads().any(|load| load.recorded.is_none()) || has_log(plan) && share < 1.0 {
+        return count_keys(plan, traces, share);
+    }
+    if has_log(plan) {
+        return Ok(of(plan, traces)?.keys);
+    }
+    let mut requests = PlanRequests::new(plan, traces, ValueSizes::new(plan, None, false));
+    requests.sampling = KeySampling::new(share);
+    requests.expiry = None;
+    let mut is_used = ByKey::default();
+    let mut keys = 0;
+    read_all(&mut requests, &mut |chunk| {
+        keys += chunk
+            .iter()
+            .filter(|request| is_use(request) && !is_used.set(request.key, true))
+            .count();
+    })?;
+    Ok((keys as f64 / share).round() as u64)
+}
+
 #[derive(Default)]
 struct Counter {
     /// By the number of the key.
@@ -32,7 +66,7 @@ struct Counter {
 
 impl Counter {
     fn add(&mut self, request: &Request) {
-        if !matches!(request.kind.used(), Some(Use::Read | Use::Write)) {
+        if !is_use(request) {
             return;
         }
         let key = request.key as usize;
@@ -143,5 +177,22 @@ mod tests {
         assert_eq!(profile.reuse, [(1, 0.0), (2, 0.0), (3, 0.6), (4, 0.6)]);
         assert_eq!(profile.popularity, [(1, 3.0), (2, 3.0), (3, 3.0), (4, 1.0)]);
         assert_eq!(profile.used_once, [(1, 1.0), (2, 1.0), (3, 0.0), (4, 0.25)]);
+    }
+
+    #[test]
+    fn a_key_that_is_only_deleted_is_not_in_the_footprint() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(
+            &file,
+            "0,a,1,9,1,get,0\n0,b,1,9,1,delete,0\n0,c,1,9,1,set,0\n0,a,1,9,1,get,0\n",
+        )
+        .unwrap();
+        let text = format!(
+            "phases: [ replay: {{ file: {}, format: twitter, on_miss: set }} ]",
+            file.path().display()
+        );
+        let plan = cachebench_workload::parse(&text).unwrap();
+        assert_eq!(footprint(&plan, &Traces::default(), 1.0).unwrap(), 2);
+        assert_eq!(of(&plan, &Traces::default()).unwrap().keys, 2);
     }
 }

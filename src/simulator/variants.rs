@@ -279,7 +279,7 @@ pub(super) fn capacity(size: CacheSize) -> Capacity {
 
 /// Returns the number of different keys that `plan` requests, estimated from a `share` of the keys in its traces. This reads the
 /// traces once.
-pub fn count_keys(plan: &Plan, traces: &Traces, share: f64) -> Result<u64, SimulateError> {
+pub(super) fn count_keys(plan: &Plan, traces: &Traces, share: f64) -> Result<u64, SimulateError> {
     if has_log(plan) || KeyForms::of(plan).are_random() {
         let sampled = PlanSteps::after_all(plan, traces, KeySampling::new(share))?.sampled_keys();
         return Ok((sampled as f64 / share).round() as u64);

@@ -262,7 +262,7 @@ fn with_effort(caches: Caches<'_>, effort: f64) -> Result<Recording, SimulateErr
         let traffic = traffic(caches, variant)?;
         match caches.miniature(variant, caches.settings[variant], &traffic).steady(effort) {
             Err(NeverSteady::Grows) => Err(SimulateError::Directive("new keys without a TTL pile up for ever in an unlimited cache; give them a `ttl`, or add --capacity".to_owned())),
-            Err(NeverSteady::NeedsAllRequests) => Err(SimulateError::Directive("belady has no steady state, and neither has a script, because they need the real requests; leave such a policy out".to_owned())),
+            Err(NeverSteady::NeedsAllRequests) => Err(SimulateError::Directive("scripts and belady have no steady state, because they need the real requests; leave such a policy out".to_owned())),
             steady => Ok((traffic, steady.ok())),
         }
     });

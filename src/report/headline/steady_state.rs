@@ -7,6 +7,8 @@ use cachebench_model::plan::metric::{PhaseMeasure, RunMeasure};
 use cachebench_model::recording::metric::{Scope, Selector};
 use cachebench_model::recording::steady_state::{Relation, SteadyState};
 use cachebench_model::stats::format;
+use cachebench_workload::POLICY;
+use cachebench_workload::simulated_policy::is_script;
 
 /// Returns whether the answer needs no other word on how warm the caches were.
 pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) -> bool {
@@ -231,7 +233,16 @@ fn tell_unsteady(run: &Run<'_>, draft: &mut Draft) -> Option<()> {
     if is_about_hits && names_memory {
         steady = [steady, format::bytes(state.used_memory_bytes as f64)].join(" and ");
     }
-    if run.is_compared {
+    let mut compared = run
+        .plan
+        .variants
+        .iter()
+        .flat_map(|variant| &variant.directives);
+    if compared.any(|directive| directive.name == POLICY && is_script(&directive.value)) {
+        draft.begin_with(
+            "A script has no warm figures, so lengthen the warm-up before you choose.".to_owned(),
+        );
+    } else if run.is_compared {
         let mut ranked = warm.clone();
         ranked.sort_by(|a, b| b.value.total_cmp(&a.value));
         draft.begin_with(format!(
