@@ -106,7 +106,16 @@ impl Scripted {
             .lua
             .as_mut()?
             .call(function as usize, key, size.map(|size| size as f64));
-        result.inspect_err(|why| self.fail(why)).ok()?
+        result.inspect_err(|why| self.fail_in(function, why)).ok()?
+    }
+
+    /// Lua knows no line after a tail call or without memory, so the function's first one stands in.
+    #[cold]
+    fn fail_in(&mut self, function: Function, why: &str) {
+        match self.line_of(function) {
+            Some(line) if !why.starts_with("line ") => self.fail(&format!("line {line}: {why}")),
+            _ => self.fail(why),
+        }
     }
 
     #[cold]
@@ -159,11 +168,13 @@ impl SimulatedEviction for Scripted {
             self.forget(key);
             return Some(key);
         }
-        let line = self.line_of(Function::Evict)?;
+        if self.script.failure.get().is_some() {
+            return None;
+        }
         let what = returned.map_or("no key".to_owned(), |number| {
             format!("{number}, which is not in the cache")
         });
-        self.fail(&format!("line {line}: `evict` has returned {what}; return a key that was inserted, and neither evicted nor removed since"));
+        self.fail_in(Function::Evict, &format!("`evict` has returned {what}; return a key that was inserted, and neither evicted nor removed since"));
         None
     }
 }
@@ -215,8 +226,9 @@ mod tests {
             ),
             (
                 "while true do pcall(function() while true do end end) end",
-                "line 3: this call does not end",
+                "line 2: this call does not end",
             ),
+            ("while true do end", "line 3: this call does not end"),
             ("return )", "line 3: unexpected symbol"),
         ] {
             let code = format!(

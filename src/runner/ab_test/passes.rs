@@ -29,6 +29,8 @@ use cachebench_workload::shortest_ttl;
 /// A time slice fills all pipelines at least this often. With fewer rounds, its latencies would be those of its start and its end. With
 /// many more, the speed of a shared machine would change between the turns of the servers.
 const ROUNDS_MIN: u64 = 3;
+/// On a busy machine, a single client would otherwise send too little to show a difference.
+const REQUESTS_MIN: f64 = 10.0;
 /// A slow preparation makes the pairs at most this many times as long.
 const LENGTHENING_MAX: u32 = 4;
 
@@ -355,7 +357,7 @@ impl<'a> AbRun<'a> {
         surcharge_s: f64,
     ) -> Result<f64, RunError> {
         let in_flight = f64::from(self.load.clients.max(1)) * f64::from(self.load.pipeline.max(1));
-        let least = ROUNDS_MIN as f64 * in_flight;
+        let least = (ROUNDS_MIN as f64 * in_flight).max(REQUESTS_MIN);
         let wanted_ns = self.contest.timing.slice.as_nanos() as f64;
         loop {
             let began = Instant::now();
