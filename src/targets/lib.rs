@@ -64,7 +64,7 @@ mod sentinel;
 mod shard_map;
 mod shards;
 pub mod slowlog;
-mod snapshot;
+pub mod snapshot;
 mod spawned;
 mod spawned_cluster;
 mod spawned_sentinels;
@@ -119,7 +119,6 @@ pub use removals::Removals;
 pub use replica_lag::ReplicaLag;
 pub use restore_config::restore_all;
 pub use restore_config::take_unrestored;
-pub use snapshot::Snapshot;
 pub use spawned::take_unstopped;
 
 use cachebench_loadgen::AccessExt as _;

@@ -233,22 +233,8 @@ fn tell_unsteady(run: &Run<'_>, draft: &mut Draft) -> Option<()> {
     if is_about_hits && names_memory {
         steady = [steady, format::bytes(state.used_memory_bytes as f64)].join(" and ");
     }
-    let mut compared = run
-        .plan
-        .variants
-        .iter()
-        .flat_map(|variant| &variant.directives);
-    if compared.any(|directive| directive.name == POLICY && is_script(&directive.value)) {
-        draft.begin_with(
-            "A script has no warm figures, so lengthen the warm-up before you choose.".to_owned(),
-        );
-    } else if run.is_compared {
-        let mut ranked = warm.clone();
-        ranked.sort_by(|a, b| b.value.total_cmp(&a.value));
-        draft.begin_with(format!(
-            "Choose by the warm figures: {}.",
-            listing(run, &ranked, say_figure)
-        ));
+    if run.is_compared {
+        draft.begin_with(how_to_choose(run, warm.clone(), say_figure));
     } else {
         draft.forget_sentence_with(&format!(": {found}."));
     }
@@ -265,6 +251,23 @@ fn tell_unsteady(run: &Run<'_>, draft: &mut Draft) -> Option<()> {
     }
     draft.add(advice(run, state.relation == Relation::ExpiryWaves).to_owned());
     Some(())
+}
+
+fn how_to_choose(run: &Run<'_>, mut warm: Vec<Entry<'_>>, say_figure: fn(f64) -> String) -> String {
+    let mut compared = run
+        .plan
+        .variants
+        .iter()
+        .flat_map(|variant| &variant.directives);
+    if compared.any(|directive| directive.name == POLICY && is_script(&directive.value)) {
+        return "A script has no warm figures, so lengthen the warm-up before you choose."
+            .to_owned();
+    }
+    warm.sort_by(|a, b| b.value.total_cmp(&a.value));
+    format!(
+        "Choose by the warm figures: {}.",
+        listing(run, &warm, say_figure)
+    )
 }
 
 /// Says why the `measured` figure is not the `steady` one, and when the cache gets there.
