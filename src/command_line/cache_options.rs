@@ -10,7 +10,7 @@ use cachebench_workload::{capacity, share};
 
 /// `words` were separated by commas, which may also stand between the parameters of one policy.
 pub(super) fn policies(words: &[impl AsRef<str>]) -> Result<Vec<Policy>, BadInput> {
-    let words = Vec::from_iter(words.iter().map(AsRef::as_ref));
+    let words = words.iter().map(AsRef::as_ref).collect::<Vec<_>>();
     let is_parameter = |word: &str| {
         !is_script(word)
             && word
@@ -109,7 +109,7 @@ mod tests {
         let found =
             policies(&["s3-fifo:small=20%", "ghost=50%", "2q:in=10%", "lru", "lru"]).unwrap();
         assert_eq!(
-            Vec::from_iter(found.into_iter().map(Policy::text)),
+            found.into_iter().map(Policy::text).collect::<Vec<_>>(),
             ["s3-fifo:small=20%:ghost=50%", "2q:in=10%", "lru"]
         );
     }

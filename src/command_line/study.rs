@@ -67,11 +67,10 @@ impl Caches {
         server: Option<ServerMemory>,
     ) -> Result<Simulated, BadInput> {
         let capacities = cache_options::capacities(&self.sizes, &plan, traces, self.sample)?;
-        let rooms = Vec::from_iter(
-            capacities
-                .into_iter()
-                .map(|capacity| variants::size(capacity, server)),
-        );
+        let rooms = capacities
+            .into_iter()
+            .map(|capacity| variants::size(capacity, server))
+            .collect::<Vec<_>>();
         let settings = variants::choose(
             &mut plan,
             traces,
@@ -145,7 +144,7 @@ impl Caches {
             Ok(self.simulate(file, plan, reading.traces(), server)?)
         };
         let step = LongStep::begin(&format!("simulating {} traces", files.len()), false);
-        let outcomes = Vec::from_iter(files.iter().map(|_| OnceLock::new()));
+        let outcomes = files.iter().map(|_| OnceLock::new()).collect::<Vec<_>>();
         let [next, done] = [0; 2].map(AtomicUsize::new);
         let work = || {
             while self.failed_script().is_none()

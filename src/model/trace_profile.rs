@@ -26,6 +26,6 @@ pub struct TraceProfile {
     pub popularity: Vec<(u64, f64)>,
     /// Numbers of keys, each with the share of the reads whose reuse distance is smaller. Without TTLs, that is the hit ratio of LRU.
     pub reuse: Vec<(u64, f64)>,
-    /// Numbers of keys, each with the share of them that had a single request when the trace had reached so many.
+    /// For growing prefixes of the trace: the number of different keys, and the share of them that were requested only once.
     pub used_once: Vec<(u64, f64)>,
 }

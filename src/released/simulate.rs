@@ -155,7 +155,10 @@ pub fn simulate(
     Ok((&cachebench_simulator::simulate(
         &plan.into(),
         &Traces::default(),
-        &Vec::from_iter(settings.iter().map(CacheSetting::current)),
+        &settings
+            .iter()
+            .map(CacheSetting::current)
+            .collect::<Vec<_>>(),
         share,
         command,
     )?)
@@ -183,7 +186,10 @@ pub mod variants {
                 own,
                 &Default::default(),
                 server,
-                &Vec::from_iter(policies.iter().map(|policy| policy.current())),
+                &policies
+                    .iter()
+                    .map(|policy| policy.current())
+                    .collect::<Vec<_>>(),
                 sizes,
                 share,
             )

@@ -28,9 +28,9 @@ pub struct StudyRow {
     pub policy: String,
     /// The size in words, such as `10% of the keys`.
     pub size: String,
-    /// The room of the cache in keys; null if it is in bytes.
+    /// The capacity of the cache in keys; null if it is in bytes.
     pub capacity_keys: Option<u64>,
-    /// The room of the cache in bytes; null if it is in keys.
+    /// The capacity of the cache in bytes; null if it is in keys.
     pub capacity_bytes: Option<u64>,
     /// The number of reads.
     pub reads: u64,
@@ -149,7 +149,7 @@ pub(crate) fn leaders(results: &[StudyRow]) -> String {
             ));
         }
         let tied = rivals.filter(|standing| percent(standing.mean_reduction, 1) == saved);
-        let names = Vec::from_iter(tied.map(|standing| &standing.policy));
+        let names = tied.map(|standing| &standing.policy).collect::<Vec<_>>();
         Some(format!(
             "With room for {}, {} {} best, with {saved} fewer misses than FIFO{}.",
             best.size,
@@ -162,12 +162,11 @@ pub(crate) fn leaders(results: &[StudyRow]) -> String {
             }
         ))
     };
-    Vec::from_iter(
-        standings(results)
-            .chunk_by(|a, b| a.size == b.size)
-            .filter_map(sentence),
-    )
-    .join(" ")
+    standings(results)
+        .chunk_by(|a, b| a.size == b.size)
+        .filter_map(sentence)
+        .collect::<Vec<_>>()
+        .join(" ")
 }
 
 /// A row for each trace and size, with the miss ratio of each policy.
@@ -238,7 +237,7 @@ impl Study {
             mean: standing.mean_reduction,
             reductions: &standing.reductions,
         });
-        miss_reductions::draw(&Vec::from_iter(rows))
+        miss_reductions::draw(&rows.collect::<Vec<_>>())
     }
 
     pub fn describe(&self, plots: &[Plot]) -> Document {

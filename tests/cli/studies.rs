@@ -9,7 +9,11 @@ fn with_traces(workload: &str) -> Place {
     let place = Place::with(workload);
     let pairs = (0..100_u32).flat_map(|number| (number / 2).to_be_bytes());
     fs::write(place.folder().join("loop.lis"), "0 100 0 0\n".repeat(5)).unwrap();
-    fs::write(place.folder().join("pairs.trace"), Vec::from_iter(pairs)).unwrap();
+    fs::write(
+        place.folder().join("pairs.trace"),
+        pairs.collect::<Vec<_>>(),
+    )
+    .unwrap();
     place
 }
 
@@ -30,7 +34,11 @@ fn each_trace_gets_its_share_and_a_broken_one_ends_no_other() {
         "pairs.trace,lru,10% of the keys,5,,100,50,0.500000,",
     ];
     assert_eq!(
-        Vec::from_iter(place.text("out/study.csv").lines().skip(1)),
+        place
+            .text("out/study.csv")
+            .lines()
+            .skip(1)
+            .collect::<Vec<_>>(),
         expected
     );
 }

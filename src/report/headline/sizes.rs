@@ -91,7 +91,10 @@ fn winners(run: &Run<'_>, subject: &Subject<'_>, sizes: &[&[Entry<'_>]]) -> Stri
         if leading.len() > 1 && leading.len() == entries.len() {
             continue;
         }
-        let mut names = Vec::from_iter(leading.iter().map(|leader| setting(run, leader.variant)));
+        let mut names = leading
+            .iter()
+            .map(|leader| setting(run, leader.variant))
+            .collect::<Vec<_>>();
         names.sort();
         let size = room(entries[0].variant).1;
         match winners.iter_mut().find(|(known, _)| *known == names) {

@@ -110,7 +110,7 @@ pub(super) fn warnings(tests: &[&TestResult]) -> Vec<String> {
                 .push(format!("`{}`", test.name));
         }
     }
-    let mut names = Vec::from_iter(names);
+    let mut names = names.into_iter().collect::<Vec<_>>();
     names.sort_by_key(|(_, names)| Reverse(names.len()));
     let sentence = |(warning, names): (&str, Vec<String>)| match names.as_slice() {
         [name] => format!("{name}: {}", abridged(warning, REASON_CHARACTERS)),

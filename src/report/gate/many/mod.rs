@@ -1,4 +1,4 @@
-//! The common result of several workloads: how each has ended, with its most telling change.
+//! The combined result of several workloads: the verdict of each, and the change of its main metric.
 
 mod describe;
 #[cfg(test)]
