@@ -14,9 +14,9 @@ pub struct Spike {
 }
 
 /// Returns nothing if the server refuses LATENCY. LATENCY LATEST names the events, and LATENCY HISTORY gives all spikes of each.
-pub fn read(control: &mut Control) -> Vec<Spike> {
+pub fn read(control: &mut Control) -> Option<Vec<Spike>> {
     let Ok(Value::List(latest)) = control.ask(&["LATENCY", "LATEST"]) else {
-        return Vec::new();
+        return None;
     };
     let events = latest.iter().filter_map(|entry| match entry {
         Value::List(fields) => fields.first()?.text(),
@@ -28,7 +28,7 @@ pub fn read(control: &mut Control) -> Vec<Spike> {
             &control.ask(&["LATENCY", "HISTORY", event]).ok()?,
         ))
     });
-    histories.flatten().collect()
+    Some(histories.flatten().collect())
 }
 
 fn spikes(event: &str, history: &Value) -> Vec<Spike> {

@@ -1,7 +1,6 @@
 //! Reads who has sent the slow commands of a server. Their arguments are dropped here, because they hold other applications' data.
 
 use super::admin_connection::Control;
-use cachebench_loadgen::Access;
 use cachebench_loadgen::resp::value::Value;
 
 /// The default of `slowlog-max-len`.
@@ -21,18 +20,16 @@ pub struct SlowCommand {
 }
 
 /// Returns nothing if the server refuses SLOWLOG.
-pub fn read(node: &Access, key_prefix: &str) -> Vec<SlowCommand> {
-    let replies = Control::without_ping(node).and_then(|mut control| {
-        let command = ["SLOWLOG", "GET", ENTRIES].map(str::as_bytes).to_vec();
-        control.pipeline(&[command], "SLOWLOG")
-    });
-    match replies.ok().and_then(|mut replies| replies.pop()) {
-        Some(Value::List(entries)) => entries
+pub fn read(control: &mut Control, key_prefix: &str) -> Option<Vec<SlowCommand>> {
+    let Ok(Value::List(entries)) = control.ask(&["SLOWLOG", "GET", ENTRIES]) else {
+        return None;
+    };
+    Some(
+        entries
             .iter()
             .filter_map(|entry| parse(entry, key_prefix))
             .collect(),
-        _ => Vec::new(),
-    }
+    )
 }
 
 fn parse(entry: &Value, key_prefix: &str) -> Option<SlowCommand> {

@@ -1,6 +1,6 @@
 //! Gives the stalls of a finished repetition their causes.
 
-use std::cell::{OnceCell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::BTreeMap;
 use std::ops::{Range, RangeInclusive};
 
@@ -26,6 +26,7 @@ const TRIAL_S: f64 = 0.5;
 struct Server<'a> {
     polled: &'a Polled,
     access: Access,
+    control: Cell<Option<Control>>,
     slowlog: OnceCell<Vec<SlowCommand>>,
     spikes: OnceCell<Vec<Spike>>,
     /// Whether it has the advised value of a directive; `None` if it does not tell.
@@ -33,11 +34,22 @@ struct Server<'a> {
 }
 
 impl Server<'_> {
+    /// Asks all questions on one connection, but takes a new one after a failure, because a proxy can close it.
+    fn ask<T>(&self, question: impl FnOnce(&mut Control) -> Option<T>) -> Option<T> {
+        let mut control = self
+            .control
+            .take()
+            .or_else(|| Control::open(&self.access).ok())?;
+        let answer = question(&mut control)?;
+        self.control.set(Some(control));
+        Some(answer)
+    }
+
     /// See [`Cause::directive`].
     fn has_directive(&self, cause: Cause) -> Option<bool> {
         let (name, is_advised) = cause.directive()?;
         *self.directives.borrow_mut().entry(name).or_insert_with(|| {
-            let told = Control::open(&self.access).ok()?.configuration(name).ok()?;
+            let told = self.ask(|control| control.configuration(name).ok())?;
             Some(is_advised(told.get(name)?))
         })
     }
@@ -49,11 +61,7 @@ impl Server<'_> {
             if self.has_directive(Cause::Unexplained) == Some(false) {
                 return Vec::new();
             }
-            let control = Control::open(&self.access);
-            control.map_or_else(
-                |_| Vec::new(),
-                |mut control| latency_monitor::read(&mut control),
-            )
+            self.ask(latency_monitor::read).unwrap_or_default()
         });
         let seconds = server_seconds(window);
         let is_near = |spike: &&Spike| {
@@ -109,6 +117,7 @@ pub(crate) fn explain(
             peer: polled.peer.clone(),
             ..access.alone()
         },
+        control: Cell::new(None),
         slowlog: OnceCell::new(),
         spikes: OnceCell::new(),
         directives: RefCell::default(),
@@ -350,9 +359,11 @@ impl Evidence<'_> {
         let Some(seconds) = server_seconds(window) else {
             return Vec::new();
         };
-        let slowlog = server
-            .slowlog
-            .get_or_init(|| slowlog::read(&server.access, &prefix_of(self.plan)));
+        let slowlog = server.slowlog.get_or_init(|| {
+            server
+                .ask(|control| slowlog::read(control, &prefix_of(self.plan)))
+                .unwrap_or_default()
+        });
         let is_near = |command: &&SlowCommand| {
             command.name == first_word(name) && seconds.contains(&command.ended_s)
         };
