@@ -9,7 +9,6 @@ use super::report_output::{Output, describe_files, write_report};
 use super::study::{Caches, Simulated};
 use super::trace_args::{ReadingArgs, TraceArgs};
 use super::{file_kind, key_patterns, plan_sources, test_runs};
-use cachebench_files::write::RECORDING_FILE;
 use cachebench_planning::contents;
 use cachebench_planning::files::Files;
 use cachebench_report as report;
@@ -95,8 +94,7 @@ fn results_of_tests(source: &Path) -> Option<PathBuf> {
         // A recording can have this name too.
         return test_runs::read(source).is_ok().then(|| source.to_owned());
     }
-    let file = source.join(RESULTS_FILE);
-    (file.exists() && !source.join(RECORDING_FILE).exists()).then_some(file)
+    test_runs::are_in(source).then(|| source.join(RESULTS_FILE))
 }
 
 fn report_of_trace(arguments: &Arguments) -> anyhow::Result<Exit> {

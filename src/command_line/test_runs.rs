@@ -8,8 +8,9 @@ use super::long_step::LongStep;
 use super::one_line::memtier::redis_test::Skipped;
 use super::terminal;
 use super::test_files::TestFile;
+use cachebench_files::write::RECORDING_FILE;
 use cachebench_model::stats::format;
-use cachebench_report::gate::many::{Ending, TestResult, TestResults};
+use cachebench_report::gate::many::{Ending, RESULTS_FILE, TestResult, TestResults};
 use cachebench_runner::StopFlag;
 use cachebench_support::input::read_text;
 use cachebench_support::mask;
@@ -21,6 +22,11 @@ const RESULTS_BYTES: usize = 64 << 20;
 pub(super) fn read(file: &Path) -> Result<TestResults, String> {
     let text = read_text(file, RESULTS_BYTES, "the results of several workloads");
     TestResults::read(&text.map_err(|error| error.to_string())?)
+}
+
+/// Whether `folder` has the results of several workloads, and no single run has been written over them.
+pub(super) fn are_in(folder: &Path) -> bool {
+    folder.join(RESULTS_FILE).exists() && !folder.join(RECORDING_FILE).exists()
 }
 
 /// Why the test that ended with `error` was skipped, if it was.

@@ -34,6 +34,10 @@ pub struct Snapshot {
     pub original: Info,
 }
 
+/// A server has refused SAVE, or its file could not be kept.
+#[derive(Debug)]
+pub struct NotSaved;
+
 fn spawned(server: &mut RunningTarget) -> Option<&mut Spawned> {
     match &mut server.kind {
         Kind::Spawned(spawned) => Some(spawned),
@@ -61,11 +65,20 @@ fn info_if_suitable(server: &mut RunningTarget, limit: Duration) -> Option<Info>
 
 impl Snapshot {
     /// Saves the data of all `servers`, if each can be expected to load it in less than `limit`.
-    pub fn of_all(servers: &mut [&mut RunningTarget], limit: Duration) -> Option<Vec<Self>> {
+    pub fn of_all(
+        servers: &mut [&mut RunningTarget],
+        limit: Duration,
+    ) -> Result<Option<Vec<Self>>, NotSaved> {
         let originals = servers
             .iter_mut()
             .map(|server| info_if_suitable(server, limit));
-        let originals: Vec<Info> = originals.collect::<Option<_>>()?;
+        let Some(originals) = originals.collect() else {
+            return Ok(None);
+        };
+        Self::save(servers, originals).map(Some).ok_or(NotSaved)
+    }
+
+    fn save(servers: &mut [&mut RunningTarget], originals: Vec<Info>) -> Option<Vec<Self>> {
         let accesses: Vec<_> = servers.iter().map(|server| server.access.clone()).collect();
         let saved = at_once(&accesses, |access| {
             let control = Control::open(access).ok()?;

@@ -108,9 +108,7 @@ fn stored_baseline(arguments: &Arguments) -> Option<PathBuf> {
 /// Whether the baseline is the folder with the results of several workloads, and the subject may be one of them.
 pub(super) fn has_baselines(arguments: &Arguments) -> bool {
     has_ending(&arguments.subject, &["yaml", "yml"])
-        && stored_baseline(arguments).is_some_and(|folder| {
-            folder.join(RESULTS_FILE).exists() && !folder.join(RECORDING_FILE).exists()
-        })
+        && stored_baseline(arguments).is_some_and(|folder| test_runs::are_in(&folder))
 }
 
 /// The options that decide a verdict. Paths and addresses are left out, because they can differ between the jobs of one gate.

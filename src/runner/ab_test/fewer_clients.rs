@@ -26,7 +26,9 @@ impl AbRun<'_> {
         let is_local = [self.contest.baseline, self.contest.candidate]
             .iter()
             .all(|plan| !plan.target.is_external());
+        // A time limit could end the test before it has replaced the pairs that it drops.
         let is_open = is_local
+            && !self.has_time_limit
             && self.contest.timing.slice == Timing::default().slice
             && self.together.len() == 1
             && self.launches == 1

@@ -11,7 +11,7 @@ use crate::RunError;
 use cachebench_model::command_table::{Command, Flag, command_keys};
 use cachebench_model::plan::{Load, Operation, Plan};
 use cachebench_targets::Info;
-use cachebench_targets::snapshot::Snapshot;
+use cachebench_targets::snapshot::{NotSaved, Snapshot};
 use cachebench_verdicts::gate::ab::{AbMetric, Finding, Rules, Samples, judge};
 use cachebench_verdicts::gate::ab_decision::{PAIRS_A_LAUNCH, Verdict};
 use cachebench_workload::tolerance::AmountExt as _;
@@ -30,6 +30,7 @@ pub(super) struct Reuse {
     /// One for each server.
     snapshots: Option<Vec<Snapshot>>,
     has_tried_to_save: bool,
+    has_loaded: bool,
     /// Tells the user whether the data was reused, once that was tried.
     pub(super) note: Option<String>,
 }
@@ -88,7 +89,10 @@ impl<'a> AbRun<'a> {
         if is_slow && !self.reuse.has_tried_to_save && leave_only_keys(plan, end) {
             let mut servers: Vec<_> = sides.present().collect();
             let for_each = took / servers.len() as u32;
-            self.reuse.snapshots = Snapshot::of_all(&mut servers, for_each);
+            match Snapshot::of_all(&mut servers, for_each) {
+                Ok(snapshots) => self.reuse.snapshots = snapshots,
+                Err(NotSaved) => self.give_up_reuse("a server could not save an RDB file"),
+            }
             self.reuse.has_tried_to_save = true;
         }
         Ok(())
@@ -99,9 +103,8 @@ impl<'a> AbRun<'a> {
         let Some(snapshots) = &self.reuse.snapshots else {
             return Ok(false);
         };
-        let is_all_built = self.reuse.note.is_none();
         if self.pairs.len() < PAIRS_A_LAUNCH
-            || is_all_built && shows_change(&self.pairs, &self.rules)
+            || !self.reuse.has_loaded && shows_change(&self.pairs, &self.rules)
         {
             return Ok(false);
         }
@@ -119,21 +122,26 @@ impl<'a> AbRun<'a> {
                     )),
                 }
             });
-        let test = &self.name;
-        self.reuse.note = Some(match &loaded {
-            Ok(()) => format!(
-                "The data for `{test}` was reused: later starts loaded it from an RDB file, with the same keys and memory."
-            ),
-            Err(why) => {
-                format!("The data for `{test}` was built anew for later starts, because {why}.")
-            }
-        });
-        if loaded.is_err() {
-            self.reuse.snapshots = None;
+        if let Err(why) = loaded {
+            self.give_up_reuse(&why);
             sides.0.clear();
             *sides = self.start()?;
+            return Ok(false);
         }
-        Ok(loaded.is_ok())
+        self.reuse.has_loaded = true;
+        self.reuse.note = Some(format!(
+            "The data for `{}` was reused: later starts loaded it from an RDB file, with the same keys and memory.",
+            self.name
+        ));
+        Ok(true)
+    }
+
+    fn give_up_reuse(&mut self, why: &str) {
+        self.reuse.snapshots = None;
+        self.reuse.note = Some(format!(
+            "The data for `{}` was built anew for later starts, because {why}.",
+            self.name
+        ));
     }
 }
 

@@ -113,6 +113,7 @@ pub fn measure_suite(
         runs: whole.runs,
         tell,
         interrupt: &interrupt.for_one_run().with_time_limit(time_limit),
+        has_time_limit: time_limit.is_some(),
     };
     let has_failed = whole.runs.both.is_some() && (whole.have_failed)(whole.runs);
     let mut runs = suite.runs(tests, &resolved, shared);

@@ -67,6 +67,7 @@ pub(super) struct Shared<'a> {
     pub(super) tell: &'a Tell<'a>,
     /// Set by the user or by the time limit.
     pub(super) interrupt: &'a StopFlag,
+    pub(super) has_time_limit: bool,
 }
 
 pub(super) struct AbRun<'a> {
@@ -75,6 +76,7 @@ pub(super) struct AbRun<'a> {
     pub(super) rules: Rules,
     tell: &'a Tell<'a>,
     pub(super) interrupt: &'a StopFlag,
+    pub(super) has_time_limit: bool,
     /// The load of the measured phase.
     pub(super) load: Load,
     /// Its clients in the workload, if it has fewer now.
@@ -129,6 +131,7 @@ impl<'a> AbRun<'a> {
             runs,
             tell,
             interrupt,
+            has_time_limit,
             ..
         }: Shared<'a>,
     ) -> Self {
@@ -155,6 +158,7 @@ impl<'a> AbRun<'a> {
             rules,
             tell,
             interrupt,
+            has_time_limit,
             load,
             written_clients: None,
             shares: shares
