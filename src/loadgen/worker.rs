@@ -403,6 +403,8 @@ async fn run_until_done(shared: &Shared, job: &Job<'_>, line: &Line<'_>) {
     // The rest of the time limit for outstanding replies. It decreases with every tick, so that replies which arrived while
     // the machine stood still are read before the limit has passed.
     let mut patience = job.limits.drain;
+    let mut has_waited_for_queue = false;
+    let began = std::time::Instant::now();
     let (mut running, mut tick) = (true, interval(TICK));
     tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let mut look = interval((job.limits.reply / LOOKS_PER_LIMIT).clamp(LOOK_MIN, TICK));
@@ -421,7 +423,8 @@ async fn run_until_done(shared: &Shared, job: &Job<'_>, line: &Line<'_>) {
                 }
             }
             _ = tick.tick() => {
-                if !running && has_only_blocked(shared, job).await {
+                let is_cut_off = has_waited_for_queue && line.interrupt.is_stopped();
+                if is_cut_off || !running && has_only_blocked(shared, job).await {
                     return;
                 } else if !running {
                     patience = match patience.checked_sub(TICK) {
@@ -431,7 +434,14 @@ async fn run_until_done(shared: &Shared, job: &Job<'_>, line: &Line<'_>) {
                         None if shared.with(|state| state.engine.stop_sending()) => {
                             job.limits.drain
                         }
-                        None => return,
+                        None => {
+                            let rest = shared.time_for_queue(began.elapsed());
+                            if has_waited_for_queue || rest < TICK {
+                                return;
+                            }
+                            has_waited_for_queue = true;
+                            rest.min(job.limits.reply)
+                        }
                     };
                 } else if line.interrupt.is_stopped() {
                     running = false;
@@ -520,6 +530,19 @@ impl Shared {
     /// free.
     fn end(&self) {
         self.with(|state| state.engine.ended = true);
+    }
+
+    /// Twice the time in which the server, at its pace so far, answers what a closed loop has in flight. With many clients and slow
+    /// commands, that queue is seconds long although the server is healthy.
+    fn time_for_queue(&self, elapsed: Duration) -> Duration {
+        let state = self.state.borrow();
+        let schedule = &state.engine.schedule;
+        let in_flight = state.engine.in_flight;
+        let answered = schedule.taken().saturating_sub(in_flight);
+        if schedule.is_open_loop() || answered == 0 {
+            return Duration::ZERO;
+        }
+        elapsed.mul_f64(2.0 * in_flight as f64 / answered as f64)
     }
 
     /// Stops sending requests, because the user has stopped the run.

@@ -264,6 +264,18 @@ expect: [mix.connections == 199, mix.hits == 600, mix.connect.p50 > 0s, mix.byte
 }
 
 #[test]
+fn a_closed_loop_waits_for_its_long_queue_at_the_end() {
+    let Some(server) = redis(&[]) else { return };
+    // Each request takes 20 ms, so the queue is 2 s long.
+    let script = "local function now() local t = redis.call([[TIME]]) return t[1] * 1e6 + t[2] end local e = now() + 2e4 while now() < e do end";
+    passes(&format!(
+        "target: {{ endpoint: {{ url: '{}', allow: [flush, scripts] }} }}\nkeys: 1\ntimeouts: {{ request: 60s }}
+phases: [ mix: {{ operations: {{ slow: {{ send: 'EVAL \"{script}\" 0' }} }}, clients: 100, for: 2500ms }} ]\nexpect: [mix.unanswered == 0]",
+        server.url()
+    ));
+}
+
+#[test]
 fn tls_handshakes_are_timed() {
     let Some(certificates) = Certificates::make() else {
         return;

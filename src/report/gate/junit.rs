@@ -93,7 +93,12 @@ pub fn of_tests(results: &TestResults) -> io::Result<String> {
                 inner =
                     inner.with_attribute(("message", reason.lines().next().unwrap_or_default()));
             }
-            inner.write_text_content(BytesText::new(&reason)).map(drop)
+            let text = [std::slice::from_ref(&test.reason), &test.warnings]
+                .concat()
+                .join("\n");
+            inner
+                .write_text_content(BytesText::new(&printable(&text)))
+                .map(drop)
         })
         .map(drop)
     };

@@ -7,10 +7,13 @@ use std::time::Duration;
 
 use super::Timing;
 use super::timed::AbRun;
+use cachebench_verdicts::SampleExt as _;
 use cachebench_verdicts::gate::ab_decision::Verdict;
 
 /// While one client reads its replies, others must keep the server busy.
 const CLIENTS_MIN: u32 = 4;
+/// The share of a core from which a server counts as saturated. Within a slice, it also waits for the load generator.
+const SATURATED: f64 = 1.0 / 3.0;
 
 /// The clients with which slices have about their usual length, if one with all `clients` outlasts a server's share of a pair.
 fn reduced(clients: u32, slice: Duration) -> Option<u32> {
@@ -32,6 +35,7 @@ impl AbRun<'_> {
             && self.contest.timing.slice == Timing::default().slice
             && self.together.len() == 1
             && self.launches == 1
+            && self.is_saturated()
             && self.written_clients.is_none()
             && self.judgement().overall() == Verdict::CannotTell
             && !self.has_wrong_reply();
@@ -39,6 +43,15 @@ impl AbRun<'_> {
             self.written_clients = Some(std::mem::replace(&mut self.load.clients, clients));
             self.forget_pairs();
         }
+    }
+
+    /// Whether the clients wait for each other. A server with spare time has other reasons to be slow, such as the timeout of BLPOP.
+    fn is_saturated(&self) -> bool {
+        let shares = self
+            .pairs
+            .iter()
+            .filter_map(|pair| pair.baseline.busy_share());
+        shares.sum::<f64>() > SATURATED * self.pairs.len() as f64
     }
 
     pub(super) fn note_on_clients(&self) -> Option<String> {

@@ -83,7 +83,7 @@ impl Passes {
         }
         self.restores.then(|| {
             format!(
-                "`{test}` finds other data when it is repeated, so the data was restored after every {}, outside the timing.",
+                "`{test}` can find other data when it is repeated, so the data was restored after every {}, outside the timing.",
                 counted(self.requests, "request")
             )
         })

@@ -129,6 +129,11 @@ pub impl Sample {
         }
     }
 
+    /// The share of a core that the server has used while it had the load.
+    fn busy_share(&self) -> Option<f64> {
+        Some(self.cpu_s? * self.figures.throughput / self.figures.requests.max(1) as f64)
+    }
+
     fn with_details(self, resident_bytes: Option<u64>, commands: Vec<(String, Sample)>) -> Self {
         Self {
             resident_bytes,
