@@ -90,14 +90,17 @@ pub(super) fn capacities(
             .bytes
             .ok_or(SimulateError::NoSizes)?;
     }
-    // As a float, 29% of 100 is just below 29.
-    let part = |whole: u64, share: f64| ((whole as f64 * share).next_up() as u64).max(1);
     let capacity = |size: &Size| match *size {
         Size::Fixed(capacity) => capacity,
         Size::OfKeys(share) => Capacity::Keys(part(keys, share)),
         Size::OfBytes(share) => Capacity::Bytes(part(bytes, share)),
     };
     Ok(sizes.iter().map(capacity).collect())
+}
+
+pub(super) fn part(whole: u64, share: f64) -> u64 {
+    // As a float, 29% of 100 is just below 29.
+    ((whole as f64 * share).next_up() as u64).max(1)
 }
 
 #[cfg(test)]

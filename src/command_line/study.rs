@@ -10,11 +10,13 @@ use super::long_step::LongStep;
 use super::terminal;
 use super::trace_args::TraceArgs;
 use cachebench_model::plan::Plan;
+use cachebench_model::recording::records::Reads;
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_report::study::{FailedTrace, Study, StudyRow};
+use cachebench_simulator::read_trace::{Outcome, ReadTrace};
 use cachebench_simulator::{Policy, simulate, variants};
 use cachebench_support::input::BadInput;
-use cachebench_traces::Traces;
+use cachebench_traces::{Traces, check_traces};
 
 /// One of each family: by age, by recency, by frequency, with early eviction of new keys, and by reuse distance.
 const USUAL_POLICIES: [&str; 6] = ["fifo", "lru", "lfu-exact", "sieve", "s3-fifo", "lirs"];
@@ -36,6 +38,23 @@ pub(super) struct Simulated {
 
 /// Changes the plan of a trace as the options say, and returns the server whose memory per key counts.
 pub(super) type Adjust<'a> = &'a (dyn Fn(&mut Plan) -> anyhow::Result<Option<ServerMemory>> + Sync);
+
+/// A row without its capacity.
+fn row_of(file: &Path, policy: Policy, size: Size, outcome: Outcome) -> StudyRow {
+    let miss_ratio = |reads: Reads| reads.misses as f64 / (reads.hits + reads.misses) as f64;
+    StudyRow {
+        trace: file.display().to_string(),
+        policy: policy.text(),
+        size: size.text(),
+        capacity_keys: None,
+        capacity_bytes: None,
+        reads: outcome.reads.hits + outcome.reads.misses,
+        misses: outcome.reads.misses,
+        miss_ratio: miss_ratio(outcome.reads),
+        byte_miss_ratio: (outcome.value_bytes != Reads::default())
+            .then(|| miss_ratio(outcome.value_bytes)),
+    }
+}
 
 impl Caches {
     /// An empty list stands for the usual ones.
@@ -59,6 +78,44 @@ impl Caches {
         })
     }
 
+    /// The faster way to the same rows; `None` unless the trace has only reads, and all sizes are shares of its keys.
+    fn simulate_reads(
+        &self,
+        file: &Path,
+        plan: &Plan,
+        traces: &Traces,
+    ) -> Result<Option<Simulated>, BadInput> {
+        let share = |size: &Size| match size {
+            Size::OfKeys(share) if self.sample >= 1.0 => Some(*share),
+            _ => None,
+        };
+        let Some(shares) = self.sizes.iter().map(share).collect::<Option<Vec<_>>>() else {
+            return Ok(None);
+        };
+        let Some(trace) = ReadTrace::open(plan, traces, &self.policies)? else {
+            return Ok(None);
+        };
+        let warnings = check_traces::look(plan, traces).map_err(BadInput)?.remarks;
+        let rooms: Vec<_> = shares
+            .into_iter()
+            .map(|share| cache_options::part(trace.keys, share))
+            .collect();
+        let mut outcomes = trace.simulate(&rooms)?.into_iter();
+        let mut rows = Vec::new();
+        for (size, room) in self.sizes.iter().zip(rooms) {
+            rows.extend(
+                self.policies
+                    .iter()
+                    .zip(&mut outcomes)
+                    .map(|(policy, outcome)| StudyRow {
+                        capacity_keys: Some(room),
+                        ..row_of(file, *policy, *size, outcome)
+                    }),
+            );
+        }
+        Ok(Some(Simulated { rows, warnings }))
+    }
+
     pub(super) fn simulate(
         &self,
         file: &Path,
@@ -66,6 +123,9 @@ impl Caches {
         traces: &Traces,
         server: Option<ServerMemory>,
     ) -> Result<Simulated, BadInput> {
+        if let Some(simulated) = self.simulate_reads(file, &plan, traces)? {
+            return Ok(simulated);
+        }
         let capacities = cache_options::capacities(&self.sizes, &plan, traces, self.sample)?;
         let rooms = capacities
             .into_iter()
@@ -92,19 +152,17 @@ impl Caches {
                 .find(|variant| variant.label == plan.variants[index].label)?;
             let repetition = variant.repetitions.first()?;
             let phase = repetition.phases.first()?;
-            let reads = phase.hits + phase.misses;
-            (reads > 0).then(|| StudyRow {
-                trace: file.display().to_string(),
-                policy: policy.text(),
-                size: size.text(),
+            let outcome = Outcome {
+                reads: Reads {
+                    hits: phase.hits,
+                    misses: phase.misses,
+                },
+                value_bytes: phase.value_bytes.unwrap_or_default(),
+            };
+            (phase.hits + phase.misses > 0).then(|| StudyRow {
                 capacity_keys: repetition.capacity_keys,
                 capacity_bytes: Some(repetition.maxmemory_bytes).filter(|bytes| *bytes > 0),
-                reads,
-                misses: phase.misses,
-                miss_ratio: phase.misses as f64 / reads as f64,
-                byte_miss_ratio: phase
-                    .value_bytes
-                    .map(|bytes| bytes.misses as f64 / (bytes.hits + bytes.misses) as f64),
+                ..row_of(file, policy, size, outcome)
             })
         };
         let mut rows = Vec::new();

@@ -94,6 +94,9 @@ fn begin_of(file: &Path) -> String {
     let mut begin = Vec::new();
     let file = input::open(file).map(|file| file.take(limits::FILE_BYTES as u64));
     match file.and_then(|mut file| file.read_to_end(&mut begin)) {
+        Ok(_) if trace::is_compressed(&mut std::io::Cursor::new(&begin)).unwrap_or(false) => {
+            String::new()
+        }
         Ok(_) => decode(&begin).unwrap_or_default().to_string(),
         Err(_) => String::new(),
     }

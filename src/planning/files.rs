@@ -280,8 +280,11 @@ fn peek_for_info<R: Read>(
     mut file: R,
 ) -> (bool, std::io::Chain<std::io::Cursor<Vec<u8>>, R>) {
     let mut start = Vec::new();
-    // Whoever reads the file meets the error again.
-    let _ = (&mut file).take(INFO_START_BYTES).read_to_end(&mut start);
+    let is_text = !begin.contains(&0) || input::is_utf16(begin);
+    if is_text {
+        // Whoever reads the file meets the error again.
+        let _ = (&mut file).take(INFO_START_BYTES).read_to_end(&mut start);
+    }
     let is_info = !is_rdb(begin) && pasted::is_info(&decode(&start).unwrap_or_default());
     (is_info, std::io::Cursor::new(start).chain(file))
 }

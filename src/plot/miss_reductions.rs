@@ -61,7 +61,7 @@ fn lay_out(canvas: &mut Canvas, rows: &[Row<'_>]) -> f64 {
     let mut y = ROW_HEIGHT / 2.0;
     for group in groups {
         canvas.text(Text::new(canvas.left(), y, group[0].size, theme::BODY, Ink::Text).bold());
-        let names = Vec::from_iter(group.iter().map(|row| row.policy));
+        let names = group.iter().map(|row| row.policy).collect::<Vec<_>>();
         for (row, name) in group.iter().zip(text_width::truncate_distinct(
             &names,
             theme::BODY,

@@ -62,11 +62,11 @@ impl Curve<'_> {
                 value
             }
         };
-        let values = Vec::from_iter(
-            self.points
-                .iter()
-                .map(|(keys, value)| ((*keys as f64).log10(), Some(place(*value)))),
-        );
+        let values = self
+            .points
+            .iter()
+            .map(|(keys, value)| ((*keys as f64).log10(), Some(place(*value))))
+            .collect::<Vec<_>>();
         let largest = self
             .points
             .iter()

@@ -28,7 +28,7 @@ pub enum SimulateError {
     TooManyKeys(u64),
     /// Every cache holds too few of the keys that `--sample` has chosen.
     #[error(
-        "every cache holds too few of the sampled keys for a result; sample a larger share of the keys, as in --sample 10%, or \
+        "every cache holds too few of the sampled keys for a result; raise --sample, or \
          give larger caches with --capacity"
     )]
     SampleTooSmall,

@@ -37,6 +37,7 @@ mod plan_requests;
 mod plan_steps;
 pub mod profile;
 mod read_ahead;
+pub mod read_trace;
 mod reading;
 mod recorded_steps;
 pub mod request;

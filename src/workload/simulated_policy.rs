@@ -40,7 +40,7 @@ pub fn parse(text: &str) -> Result<TunedPolicy, String> {
         return Err(words::unknown(
             "eviction policy",
             name,
-            &Vec::from_iter(known.chain([BELADY])),
+            &known.chain([BELADY]).collect::<Vec<_>>(),
         ));
     };
     parts.try_fold(*policy, tune)
@@ -59,11 +59,10 @@ fn tune(policy: TunedPolicy, setting: &str) -> Result<TunedPolicy, String> {
                 .is_some_and(|(_, rest)| rest == name)
     };
     let Some(parameter) = parameters.iter().find(is_meant) else {
-        let known = Vec::from_iter(
-            parameters
-                .iter()
-                .map(|parameter| format!("`{}`", parameter.name)),
-        );
+        let known = parameters
+            .iter()
+            .map(|parameter| format!("`{}`", parameter.name))
+            .collect::<Vec<_>>();
         let advice = if known.is_empty() {
             "write its name alone".to_owned()
         } else {

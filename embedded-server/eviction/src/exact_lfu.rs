@@ -116,7 +116,7 @@ mod tests {
             .for_each(|key| lfu.on_access(key));
         lfu.remove(4);
         assert_eq!(
-            Vec::from_iter(std::iter::from_fn(|| lfu.evict())),
+            std::iter::from_fn(|| lfu.evict()).collect::<Vec<_>>(),
             [3, 2, 1, 0]
         );
     }

@@ -143,6 +143,7 @@ impl<T: Copy + Default, const LISTS: usize> KeyQueues<T, LISTS> {
         self.keys[oldest as usize].list = NO_LIST;
         let list = &mut self.lists[list];
         list.outdate(list.oldest);
+        list.oldest += 1;
         Some(oldest)
     }
 

@@ -70,6 +70,15 @@ struct S3Fifo {
     /// Whether the key that will be inserted next was evicted before and is still remembered.
     is_returning: bool,
     has_evicted: bool,
+    rooms: Rooms,
+}
+
+/// The sizes of the queues, which are kept because the number of keys in a full cache rarely changes.
+#[derive(Default)]
+struct Rooms {
+    for_keys: usize,
+    small: usize,
+    ghosts: usize,
 }
 
 pub(crate) fn create(tuned: TunedPolicy) -> impl SimulatedEviction {
@@ -99,19 +108,24 @@ fn with(parameters: Parameters) -> S3Fifo {
         keys: KeyQueues::default(),
         is_returning: false,
         has_evicted: false,
+        rooms: Rooms::default(),
     }
 }
 
 impl S3Fifo {
     /// Returns the number of keys in the cache.
-    #[inline]
+    #[inline(always)]
     fn len(&self) -> usize {
         self.keys.len(SMALL) + self.keys.len(MAIN)
     }
 
-    #[inline]
-    fn small_room(&self) -> usize {
-        (self.len() as f64 * self.parameters.small) as usize
+    fn fit_rooms(&mut self) {
+        let keys = self.len();
+        self.rooms = Rooms {
+            for_keys: keys,
+            small: (keys as f64 * self.parameters.small) as usize,
+            ghosts: (keys as f64 * self.parameters.ghosts) as usize,
+        };
     }
 
     /// At the first eviction, leaves as many of the oldest keys in the small queue as it has room for, and moves the others to the
@@ -119,7 +133,7 @@ impl S3Fifo {
     fn divide(&mut self) {
         self.has_evicted = true;
         let mut next = self.keys.oldest(SMALL);
-        for _ in 0..self.small_room() {
+        for _ in 0..self.rooms.small {
             next = next.and_then(|number| self.keys.newer(number));
         }
         while let Some(number) = next {
@@ -128,52 +142,53 @@ impl S3Fifo {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn evict_small(&mut self) -> Option<u32> {
-        while let Some(key) = self.keys.oldest(SMALL) {
+        loop {
+            let key = self.keys.remove_oldest(SMALL)?;
             let accesses = self.keys.value(key);
             if accesses < self.parameters.promotion {
-                let room = self.len() as f64 * self.parameters.ghosts;
-                self.keys.move_to(GHOSTS, key);
-                self.keys.shrink_to(GHOSTS, room as usize);
+                self.keys.push(GHOSTS, key, accesses);
+                self.keys.shrink_to(GHOSTS, self.rooms.ghosts);
                 return Some(key);
             }
-            let left = accesses.saturating_sub(self.parameters.promotion_cost);
-            self.keys.set_value(key, left);
-            self.keys.move_to(MAIN, key);
+            self.keys.push(
+                MAIN,
+                key,
+                accesses.saturating_sub(self.parameters.promotion_cost),
+            );
         }
-        None
     }
 
-    #[inline]
+    #[inline(always)]
     fn evict_main(&mut self) -> Option<u32> {
-        while let Some(key) = self.keys.oldest(MAIN)
-            && let accesses @ 1.. = self.keys.value(key)
-        {
-            self.keys.set_value(key, accesses - 1);
-            self.keys.move_to(MAIN, key);
+        loop {
+            let key = self.keys.remove_oldest(MAIN)?;
+            match self.keys.value(key) {
+                0 => return Some(key),
+                accesses => self.keys.push(MAIN, key, accesses - 1),
+            }
         }
-        self.keys.remove_oldest(MAIN)
     }
 }
 
 impl SimulatedEviction for S3Fifo {
-    #[inline]
+    #[inline(always)]
     fn contains(&self, key: u32) -> bool {
         self.keys.list(key).is_some_and(|list| list < GHOSTS)
     }
 
-    #[inline]
+    #[inline(always)]
     fn prefetch(&self, key: u32) {
         self.keys.prefetch(key);
     }
 
-    #[inline]
+    #[inline(always)]
     fn on_miss(&mut self, key: u32, _: u64) {
         self.is_returning = self.keys.remove(key).is_some();
     }
 
-    #[inline]
+    #[inline(always)]
     fn insert(&mut self, key: u32) {
         let list = match std::mem::take(&mut self.is_returning) {
             true => MAIN,
@@ -182,27 +197,31 @@ impl SimulatedEviction for S3Fifo {
         self.keys.push(list, key, 0);
     }
 
-    #[inline]
+    #[inline(always)]
     fn on_access(&mut self, key: u32) {
         let accesses = self.keys.value(key);
-        if accesses < self.parameters.accesses_max {
-            self.keys.set_value(key, accesses + 1);
-        }
+        self.keys
+            .set_value(key, (accesses + 1).min(self.parameters.accesses_max));
     }
 
-    #[inline]
+    #[inline(always)]
     fn remove(&mut self, key: u32) {
         self.keys.remove(key);
     }
 
-    #[inline]
+    #[inline(always)]
     fn evict(&mut self) -> Option<u32> {
+        if self.rooms.for_keys != self.len() {
+            self.fit_rooms();
+        }
         if !self.has_evicted {
             self.divide();
         }
         let small = self.keys.len(SMALL);
-        let is_small_full = small > 0 && small >= self.small_room();
-        let evicted = is_small_full.then(|| self.evict_small()).flatten();
-        evicted.or_else(|| self.evict_main())
+        let is_small_full = small > 0 && small >= self.rooms.small;
+        if is_small_full && let Some(key) = self.evict_small() {
+            return Some(key);
+        }
+        self.evict_main()
     }
 }

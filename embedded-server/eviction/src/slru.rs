@@ -112,7 +112,7 @@ mod tests {
         slru.remove(2);
         slru.insert(4);
         assert_eq!(
-            Vec::from_iter(std::iter::from_fn(|| slru.evict())),
+            std::iter::from_fn(|| slru.evict()).collect::<Vec<_>>(),
             [3, 4, 1, 0]
         );
     }

@@ -105,7 +105,7 @@ mod tests {
             };
             let mut records = Records::new(Box::new(bytes), format).ok().unwrap();
             assert_eq!(
-                Vec::from_iter(std::iter::from_fn(|| records.next_id().ok()?)),
+                std::iter::from_fn(|| records.next_id().ok()?).collect::<Vec<_>>(),
                 [7, 8, 258]
             );
         }
