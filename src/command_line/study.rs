@@ -10,7 +10,7 @@ use super::long_step::LongStep;
 use super::terminal;
 use super::trace_args::TraceArgs;
 use cachebench_model::plan::Plan;
-use cachebench_model::recording::records::Reads;
+use cachebench_model::recording::records::{Reads, Recording};
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_report::study::{FailedTrace, Study, StudyRow};
 use cachebench_simulator::read_trace::{Outcome, ReadTrace};
@@ -54,6 +54,28 @@ fn row_of(file: &Path, policy: Policy, size: Size, outcome: Outcome) -> StudyRow
         byte_miss_ratio: (outcome.value_bytes != Reads::default())
             .then(|| miss_ratio(outcome.value_bytes)),
     }
+}
+
+/// What the answer for a single trace would say about its hit ratios.
+fn doubts(recording: &Recording) -> Vec<String> {
+    let variants = &recording.variants;
+    let mut doubts = Vec::new();
+    if variants
+        .iter()
+        .any(|variant| variant.hit_ranges(|_| true).is_some())
+    {
+        doubts.push("its misses are estimates, because it does not show which keys were cached; simulate it alone for their range".to_owned());
+    }
+    let mut phases = variants
+        .iter()
+        .flat_map(|variant| &variant.repetitions)
+        .flat_map(|repetition| &repetition.phases);
+    if phases.all(|phase| phase.hits == 0 && phase.misses > 0) {
+        doubts.push(
+            "every read has missed, so all policies tie; check --on-miss and --capacity".to_owned(),
+        );
+    }
+    doubts
 }
 
 impl Caches {
@@ -140,7 +162,7 @@ impl Caches {
             self.sample,
         )?;
         let recording = simulate(&plan, traces, &settings, self.sample, Vec::new())?;
-        let warnings = recording.warning_sentences();
+        let warnings = [doubts(&recording), recording.warning_sentences()].concat();
         // On a small trace, several shares can be the same cache.
         let row = |size: Size, room, policy: Policy| {
             let index = settings
@@ -196,7 +218,7 @@ impl Caches {
         adjust: Adjust<'_>,
     ) -> Result<Study, BadInput> {
         let of_file = |file: &Path| -> anyhow::Result<Simulated> {
-            let reading = reading.alone();
+            let reading = reading.alone(file);
             let mut plan = reading.plan(file)?;
             let server = adjust(&mut plan)?;
             Ok(self.simulate(file, plan, reading.traces(), server)?)

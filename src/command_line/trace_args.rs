@@ -134,9 +134,15 @@ impl From<&ReadingArgs> for TraceArgs {
 }
 
 impl TraceArgs {
-    /// The arguments for one trace of a study.
-    pub(super) fn alone(&self) -> Self {
-        (&self.reading).into()
+    /// The arguments for one trace of a study. Its formats may differ, so `--time-unit` applies only to its tables with times.
+    pub(super) fn alone(&self, trace: &Path) -> Self {
+        let mut own = Self::from(&self.reading);
+        if own.reading.time_unit.is_some()
+            && !matches!(self.reading.format(trace), Ok(TraceFormat::Csv(columns)) if columns.time.is_some())
+        {
+            own.reading.time_unit = None;
+        }
+        own
     }
 
     /// Whether `first` and the further files are separate traces, and not the logs of one cache.

@@ -131,6 +131,7 @@ pub(super) fn count_sampled_keys(
 ) -> Result<u64, SimulateError> {
     let mut requests = PlanRequests::new(plan, traces, ValueSizes::new(plan, None, false));
     requests.sampling = sampling;
+    requests.expiry = None;
     read_all(&mut requests, &mut |_| ())?;
     Ok(requests.keys())
 }

@@ -2,6 +2,7 @@
 //!
 //! A cache that evicts writes keys again at other times, so it has deadlines of its own: see `lifetimes.rs`.
 
+use super::by_key::ByKey;
 use super::request::{Accesses, KEEP, Kind, NEVER, Request};
 use cachebench_traces::execution::Deadlines;
 
@@ -9,6 +10,7 @@ use cachebench_traces::execution::Deadlines;
 #[derive(Debug, Default)]
 pub(super) struct Expiry {
     deadlines: Deadlines,
+    is_stored: ByKey<bool>,
 }
 
 impl Expiry {
@@ -17,6 +19,7 @@ impl Expiry {
         let mut with_expirations = Vec::with_capacity(requests.len() * 2);
         for request in requests.drain(..) {
             while let Some((key, at_ms)) = self.deadlines.take_expired(request.at_ms) {
+                self.is_stored.set(key, false);
                 with_expirations.push(Request {
                     at_ms,
                     key,
@@ -36,11 +39,21 @@ impl Expiry {
     }
 
     /// Updates when the key of `request` expires.
-    fn note(&mut self, request: &Request) {
+    #[inline]
+    pub(super) fn note(&mut self, request: &Request) {
+        let was_stored = match request.kind {
+            Kind::ReadAndFill | Kind::Add | Kind::Write => self.is_stored.set(request.key, true),
+            Kind::Delete => self.is_stored.set(request.key, false),
+            _ => false,
+        };
         let deadline_ms = match (request.kind, request.ttl_ms) {
             (Kind::Delete, _) => 0,
             (_, KEEP) | (Kind::Read | Kind::Peek | Kind::Expire, _) => return,
-            (Kind::ReadAndFill | Kind::Add, _) if self.deadlines.of(request.key) > 0 => return,
+            (Kind::ReadAndFill | Kind::Add, _)
+                if was_stored || self.deadlines.of(request.key) > 0 =>
+            {
+                return;
+            }
             (_, NEVER) => 0,
             (_, ttl_ms) => request.at_ms.saturating_add(u64::from(ttl_ms)),
         };
@@ -122,6 +135,15 @@ mod tests {
         assert_eq!(
             expirations(vec![read(1), read(8), read(30), read(99)]),
             [(11, 0), (40, 0)]
+        );
+    }
+
+    #[test]
+    fn a_hit_gives_no_ttl_to_a_key_without_one() {
+        let read = |at_ms, ttl_ms| request(at_ms, 0, Kind::ReadAndFill, ttl_ms);
+        assert_eq!(
+            expirations(vec![read(1, NEVER), read(8, 5), read(99, 5)]),
+            []
         );
     }
 }

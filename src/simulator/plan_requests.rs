@@ -270,10 +270,10 @@ impl<'a> PlanRequests<'a> {
             Some(Source::Generated(source)) => self.generate(source, chunk),
         }
         self.turns = turns;
-        if self.has_ttl
-            && let Some(expiry) = &mut self.expiry
-        {
-            expiry.insert_into(chunk);
+        match &mut self.expiry {
+            Some(expiry) if self.has_ttl => expiry.insert_into(chunk),
+            Some(expiry) => chunk.iter().for_each(|request| expiry.note(request)),
+            None => {}
         }
         Ok(())
     }

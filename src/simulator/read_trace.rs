@@ -170,6 +170,7 @@ impl<'a> ReadTrace<'a> {
             self.traces,
             ValueSizes::new(self.plan, None, false),
         );
+        requests.expiry = None;
         let mut chunk = Vec::new();
         let mut batch = Batch::new();
         requests.next_turn().map_err(SimulateError::Trace)?;
