@@ -538,8 +538,9 @@ impl Shared {
         let state = self.state.borrow();
         let schedule = &state.engine.schedule;
         let in_flight = state.engine.in_flight;
-        let answered = schedule.taken().saturating_sub(in_flight);
-        if schedule.is_open_loop() || answered == 0 {
+        // This worker's requests can all be behind those of others.
+        let answered = schedule.taken().saturating_sub(in_flight).max(1);
+        if schedule.is_open_loop() {
             return Duration::ZERO;
         }
         elapsed.mul_f64(2.0 * in_flight as f64 / answered as f64)
