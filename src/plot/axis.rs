@@ -97,6 +97,12 @@ impl Axis {
         Self::logarithmic((from, to), room, &units, format::redis_memory)
     }
 
+    /// Like [`Self::log_memory`], in the units of a run's tables and not those of price lists.
+    pub(super) fn log_bytes(from: f64, to: f64, room: f64) -> Self {
+        let units = [0, 1, 2, 3, 4].map(|power| 1024_f64.powi(power));
+        Self::logarithmic((from, to), room, &units, format::bytes)
+    }
+
     /// Creates a logarithmic axis for counts, with as many round labels as fit into `room` pixels.
     pub(super) fn log_counts(from: f64, to: f64, room: f64) -> Self {
         let units = [0, 1, 2, 3, 4].map(|power| 1000_f64.powi(power));

@@ -3,9 +3,10 @@
 //! Plots add shapes from back to front, with coordinates in pixels. [`draw`] lets each plot lay itself out twice, for a desktop and
 //! for a phone, because a picture that is only scaled down cannot be read.
 
-use super::readings::{Line, Point, Readings, Spot};
+use super::readings::{Fit, Line, Point, Readings, Spot};
 use super::svg::Svg;
 use super::theme::Ink;
+use super::time_scale::TimeScale;
 use super::{svg, text_width, theme};
 
 /// The error for a plot that could not be written as SVG.
@@ -72,8 +73,19 @@ pub(super) struct Text {
     pub(super) bold: bool,
     /// Whether the text is rotated to read upwards, as for the name of a vertical axis.
     pub(super) upwards: bool,
-    /// Whether it labels a tick. Its neighbours tell its value, so it gives way to other texts.
-    pub(super) is_tick: bool,
+    pub(super) role: Role,
+}
+
+/// What a page does with a text when it changes an axis.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Role {
+    Plain,
+    /// The neighbours of a tick tell its value, so its label gives way to other texts.
+    Tick,
+    /// It stands above a panel and names a moment or a phase.
+    Timed,
+    /// The name of a horizontal axis.
+    Axis,
 }
 
 impl Text {
@@ -86,7 +98,7 @@ impl Text {
             ink,
             bold: false,
             upwards: false,
-            is_tick: false,
+            role: Role::Plain,
         }
     }
 
@@ -105,8 +117,12 @@ impl Text {
         self
     }
 
-    pub(super) fn of_tick(mut self) -> Self {
-        self.is_tick = true;
+    pub(super) fn of_tick(self) -> Self {
+        self.with_role(Role::Tick)
+    }
+
+    pub(super) fn with_role(mut self, role: Role) -> Self {
+        self.role = role;
         self
     }
 
@@ -333,12 +349,12 @@ impl Canvas {
         });
         let mut kept: Vec<Text> = shapes
             .filter_map(|shape| match shape {
-                Shape::Text(text) if !text.is_tick => Some(text.clone()),
+                Shape::Text(text) if text.role != Role::Tick => Some(text.clone()),
                 _ => None,
             })
             .collect();
         self.shapes.retain(|shape| match shape {
-            Shape::Text(text) if text.is_tick => {
+            Shape::Text(text) if text.role == Role::Tick => {
                 let is_free = !kept.iter().any(|other| text.touches(other));
                 kept.extend(is_free.then(|| text.clone()));
                 is_free
@@ -388,6 +404,23 @@ impl Canvas {
     pub(super) fn read_line(&mut self, ink: Ink, name: &str, points: impl Iterator<Item = Point>) {
         if let Some((zone, readings)) = self.collecting() {
             readings.lines.push(Line::new(zone, ink, name, points));
+        }
+    }
+
+    /// Gives the latest curve the vertical axis that a page takes if no higher curve is shown.
+    pub(super) fn fit_line(&mut self, fit: Fit) {
+        if let Some(line) = self
+            .collecting()
+            .and_then(|(_, readings)| readings.lines.last_mut())
+        {
+            line.fit = Some(fit);
+        }
+    }
+
+    /// Says which times the latest zone shows.
+    pub(super) fn read_time(&mut self, scale: &TimeScale, end: f64) {
+        if let Some((_, readings)) = self.collecting() {
+            readings.time = Some(scale.up_to(end));
         }
     }
 

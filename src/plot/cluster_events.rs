@@ -1,6 +1,6 @@
 //! Draws cluster events, such as failovers, into a panel over time.
 
-use super::canvas::{Canvas, Rect, Stroke, Text};
+use super::canvas::{Canvas, Rect, Role, Stroke, Text};
 use super::panel::Panel;
 use super::text_width;
 use super::theme;
@@ -87,7 +87,7 @@ pub(super) fn name_above(canvas: &mut Canvas, panel: &Panel, time: &LoadTime, ev
     let top = panel.area.top - PHASE_NAMES - label_height(panel, time, events);
     for (x, line, name) in places(panel, time, events) {
         let y = top + 9.0 + line as f64 * LABEL_HEIGHT;
-        canvas.text(Text::new(x, y, name, theme::SMALL, Ink::Text));
+        canvas.text(Text::new(x, y, name, theme::SMALL, Ink::Text).with_role(Role::Timed));
     }
 }
 

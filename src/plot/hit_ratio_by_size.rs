@@ -133,7 +133,7 @@ fn lay_out(
         area,
         x: match is_in_keys {
             true => Axis::log_counts(from, to, area.width()),
-            false => Axis::log_memory(from, to, area.width()),
+            false => Axis::log_bytes(from, to, area.width()),
         },
         y: Axis::shares(area.height()),
     };

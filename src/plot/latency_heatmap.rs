@@ -13,6 +13,7 @@ use super::svg::Svg;
 use super::theme::Ink;
 use super::time_axis::LoadTime;
 use super::time_rows::{draw_bands, key_of_phases, time_axis};
+use super::time_scale::TimeScale;
 use cachebench_model::recording::latency::quarter_s;
 use cachebench_model::recording::records::{Interval, Recording, Repetition, VariantRecord};
 use cachebench_model::stats::format;
@@ -38,6 +39,7 @@ struct Heat<'a> {
     variant: &'a VariantRecord,
     ink: Ink,
     time: LoadTime,
+    scale: TimeScale,
     slices: Vec<TimeSlice>,
 }
 
@@ -58,7 +60,7 @@ pub(super) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
     let slices = SLICES / recording.variants.len().clamp(1, 3);
     let variants = recording.variants.iter();
     let heats: Vec<Heat<'_>> = variants
-        .filter_map(|variant| heat(variant, Ink::of_variant(recording, variant), slices))
+        .filter_map(|variant| heat(recording, variant, slices))
         .collect();
     let Some(range) = range(&heats) else {
         return Ok(None);
@@ -118,7 +120,7 @@ fn entries(heats: &[Heat<'_>]) -> Vec<Entry> {
     shades.into_iter().chain(p99).chain(stalls).collect()
 }
 
-fn heat(variant: &VariantRecord, ink: Ink, slices: usize) -> Option<Heat<'_>> {
+fn heat<'a>(recording: &Recording, variant: &'a VariantRecord, slices: usize) -> Option<Heat<'a>> {
     let time = LoadTime::of(&variant.repetitions)?;
     let mut slices = vec![TimeSlice::default(); slices];
     for repetition in &variant.repetitions {
@@ -129,7 +131,8 @@ fn heat(variant: &VariantRecord, ink: Ink, slices: usize) -> Option<Heat<'_>> {
     let has_latencies = slices.iter().any(|slice| !slice.counts.is_empty());
     has_latencies.then_some(Heat {
         variant,
-        ink,
+        ink: Ink::of_variant(recording, variant),
+        scale: TimeScale::real(recording, &time, [variant], usize::MAX),
         time,
         slices,
     })
@@ -190,6 +193,7 @@ impl Heat<'_> {
         draw_bands(canvas, panel, &self.time, true);
         stalls::draw_bands(canvas, panel, &self.time, self.variant);
         panel.draw_frame(canvas);
+        canvas.read_time(&self.scale, panel.x.to);
         panel.draw_x_ticks(canvas);
         if is_leftmost {
             panel.draw_y_ticks(canvas);

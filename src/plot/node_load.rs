@@ -15,6 +15,7 @@ use super::theme;
 use super::theme::Ink;
 use super::time_axis::LoadTime;
 use super::time_rows::{draw_bands, key_of_phases, short, time_axis};
+use super::time_scale::TimeScale;
 use cachebench_model::recording::records::{
     ClusterLoad, ClusterSlice, Recording, Repetition, VariantRecord,
 };
@@ -43,6 +44,7 @@ struct Block<'a> {
     repetition: &'a Repetition,
     load: &'a ClusterLoad,
     time: LoadTime,
+    scale: TimeScale,
     masters: Vec<Period>,
 }
 
@@ -54,7 +56,7 @@ pub(super) fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
     let variants = recording
         .variants
         .iter()
-        .filter_map(|variant| block(variant, Ink::of_variant(recording, variant)));
+        .filter_map(|variant| block(recording, variant));
     let blocks: Vec<Block<'_>> = variants.take(VARIANTS_MAX).collect();
     let Some((most, cut)) = scale(&blocks) else {
         return Ok(None);
@@ -112,15 +114,17 @@ fn entries(blocks: &[Block<'_>]) -> Vec<Entry> {
         .collect()
 }
 
-fn block(variant: &VariantRecord, ink: Ink) -> Option<Block<'_>> {
+fn block<'a>(recording: &Recording, variant: &'a VariantRecord) -> Option<Block<'a>> {
     let repetition = variant.repetitions.first()?;
     let load = repetition.cluster.as_ref()?;
+    let time = LoadTime::of(&variant.repetitions)?;
     Some(Block {
         variant,
-        ink,
+        ink: Ink::of_variant(recording, variant),
         repetition,
         load,
-        time: LoadTime::of(&variant.repetitions)?,
+        scale: TimeScale::real(recording, &time, [variant], 1),
+        time,
         masters: slot_owners::periods(load),
     })
 }
@@ -205,6 +209,7 @@ impl Block<'_> {
                 y: Axis::from_zero(most, 1.0, ROW, short),
             };
             panel.draw_frame(canvas);
+            canvas.read_time(&self.scale, panel.x.to);
             panel.draw_y_ticks(canvas);
             self.draw_node(canvas, &panel, *node);
             self.name_node(canvas, &panel.area, *node);

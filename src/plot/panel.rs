@@ -1,8 +1,8 @@
 //! A panel of a plot: a rectangle with two axes, into which data is drawn.
 
 use super::axis::Axis;
-use super::canvas::{Align, Canvas, Rect, Stroke, Text};
-use super::readings::Point;
+use super::canvas::{Align, Canvas, Rect, Role, Stroke, Text};
+use super::readings::{Fit, Point};
 use super::theme;
 use super::theme::Ink;
 
@@ -113,6 +113,33 @@ impl Panel {
             })
         });
         canvas.read_line(ink, name, points);
+        // Values that the whole axis leaves out, such as those of a warm-up, do not count for a part of it either.
+        let highest = values
+            .iter()
+            .filter_map(|(x, y)| Some((*x, (*y)?)))
+            .filter(|(_, y)| *y <= self.y.to)
+            .max_by(|a, b| a.1.total_cmp(&b.1));
+        if let Some((x, y)) = highest {
+            canvas.fit_line(self.fit(y, |tick| say(x, tick).1));
+        }
+    }
+
+    /// The lower part of the vertical axis that holds the value `highest`.
+    fn fit(&self, highest: f64, label: impl Fn(f64) -> String) -> Fit {
+        let top = (share(&self.y, highest) * 1.1).min(1.0);
+        let end = self.y.from + top * (self.y.to - self.y.from);
+        let mut ticks = self.y.ticks.clone();
+        ticks.retain(|(at, _)| *at <= end);
+        if ticks.len() < 2 && top > 0.0 {
+            ticks = Axis::linear(self.y.from, end, self.area.height().max(84.0), 28.0, label).ticks;
+        }
+        Fit {
+            top: top as f32,
+            ticks: ticks
+                .into_iter()
+                .map(|(at, label)| (share(&self.y, at) as f32, label))
+                .collect(),
+        }
     }
 
     /// Draws the range from the minimum to the maximum over repetitions as a band.
@@ -143,7 +170,7 @@ pub(super) fn draw_x_axis_name(canvas: &mut Canvas, area: &Rect, name: &str) {
         theme::BODY,
         Ink::Text,
     );
-    canvas.text(text.align(Align::Middle));
+    canvas.text(text.align(Align::Middle).with_role(Role::Axis));
 }
 
 /// Writes the name of the vertical axis at the left edge of the plot, centred on `area`.

@@ -1,15 +1,26 @@
 //! The values that a page shows at the pointer. They are formatted here, so that the script of the page knows no units.
 
 use serde::Serialize;
+use serde_json::Number;
 
 use super::canvas::Rect;
 use super::theme::Ink;
+use super::time_scale::TimeScale;
 
 /// The values in one zone of a plot. Positions are in thousandths of the zone, from its upper left corner.
 #[derive(Debug, Clone, Default, Serialize)]
 pub(super) struct Readings {
     pub(super) lines: Vec<Line>,
     pub(super) spots: Vec<Spot>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) time: Option<TimeScale>,
+}
+
+/// A vertical axis that ends just above a curve. Heights are shares of the zone.
+#[derive(Debug, Clone, Serialize)]
+pub(super) struct Fit {
+    pub(super) top: f32,
+    pub(super) ticks: Vec<(f32, String)>,
 }
 
 /// A point of a curve.
@@ -25,7 +36,9 @@ pub(super) struct Line {
     ink: &'static str,
     name: String,
     /// The position, the title and the value of each point.
-    points: Vec<(i32, i32, String, String)>,
+    points: Vec<(i32, Number, String, String)>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) fit: Option<Fit>,
 }
 
 impl Line {
@@ -37,11 +50,18 @@ impl Line {
     ) -> Self {
         let point = |point: Point| {
             let [x, y] = within(zone, point.pixels);
+            let exact = 1000.0 * (point.pixels.1 - zone.top) / zone.height();
+            // A page can stretch the lowest part of a zone to its full height.
+            let y = match Number::from_f64((exact * 100.0).round() / 100.0) {
+                Some(precise) if (900.0..1000.0).contains(&exact) => precise,
+                _ => y.into(),
+            };
             (x, y, point.title, point.value)
         };
         Self {
             ink: ink.colour(),
             name: name.to_owned(),
+            fit: None,
             points: points.map(point).collect(),
         }
     }

@@ -17,6 +17,7 @@ use super::theme;
 use super::theme::Ink;
 use super::time_axis::LoadTime;
 use super::time_rows::{draw_bands, key_of_phases, time_axis};
+use super::time_scale::TimeScale;
 use cachebench_model::ClusterLoadExt as _;
 use cachebench_model::plan::SLOTS;
 use cachebench_model::recording::packed_columns::unpack_numbers;
@@ -51,6 +52,7 @@ struct Heat<'a> {
     repetition: &'a Repetition,
     load: &'a ClusterLoad,
     time: LoadTime,
+    scale: TimeScale,
     matrix: Matrix,
     fields: Vec<Field>,
 }
@@ -160,12 +162,14 @@ fn heat<'a>(recording: &Recording, variant: &'a VariantRecord) -> Option<Heat<'a
         .filter(|load| load.has_hash_slots())?;
     let (matrix, fields) =
         Matrix::of(load)?.fields_up_to(RECTANGLES_MAX / recording.variants.len());
+    let time = LoadTime::of(&variant.repetitions)?;
     Some(Heat {
         variant,
         ink: Ink::of_variant(recording, variant),
         repetition,
         load,
-        time: LoadTime::of(&variant.repetitions)?,
+        scale: TimeScale::real(recording, &time, [variant], 1),
+        time,
         matrix,
         fields,
     })
@@ -332,6 +336,7 @@ impl Heat<'_> {
             panel.draw_y_ticks(canvas);
         }
         panel.draw_frame(canvas);
+        canvas.read_time(&self.scale, panel.x.to);
         self.draw_fields(canvas, panel);
         cluster_events::draw(canvas, panel, &self.time, &Events::of(self.repetition));
         cluster_events::name_above(canvas, panel, &self.time, &Events::of(self.repetition));

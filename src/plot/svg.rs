@@ -4,13 +4,15 @@ use std::fmt::Write as _;
 use std::ops::Range;
 use std::sync::Arc;
 
-use super::canvas::{Align, Canvas, Rect, Shape, Text};
+use super::canvas::{Align, Canvas, Rect, Role, Shape, Text};
 use super::png::Picture;
 use super::theme::Ink;
 use super::{text_width, theme};
 
 /// Coordinates are whole tenths of a pixel, which are short and quick to write.
 pub const UNITS_PER_PIXEL: f64 = 10.0;
+
+const FLAT_PIXELS: f64 = 12.0;
 
 pub const WIDE: &str = "<svg class=\"wide\"";
 pub const NARROW: &str = "<svg class=\"narrow\"";
@@ -94,6 +96,9 @@ fn write_shape(svg: &mut String, shape: &Shape) {
                 svg,
                 "<polyline fill=\"none\" stroke=\"{colour}\" stroke-width=\"{width}\""
             );
+            if stroke.ink == Ink::Grid {
+                *svg += " class=\"grid\"";
+            }
             if stroke.dashed {
                 let _ = write!(svg, " stroke-dasharray=\"{0} {0}\"", units(theme::DASH));
             }
@@ -130,9 +135,16 @@ fn write_shape(svg: &mut String, shape: &Shape) {
 
 /// Leaves out the points in the middle of horizontal stretches.
 fn write_points(svg: &mut String, points: &[(f64, f64)]) {
-    let mut kept: Vec<(i32, i32)> = Vec::with_capacity(points.len());
+    // A page can stretch a flat curve to the height of its panel.
+    let is_flat = points.len() > 2
+        && points
+            .iter()
+            .all(|point| (point.1 - points[0].1).abs() < FLAT_PIXELS);
+    let precision = if is_flat { 100.0 } else { 1.0 };
+    let mut kept: Vec<(i32, f64)> = Vec::with_capacity(points.len());
     for point in points {
-        let (x, y) = (units(point.0), units(point.1));
+        let x = units(point.0);
+        let y = f64::from(units(point.1 * precision)) / precision;
         if let [.., a, b] = kept[..]
             && (a.1, b.1) == (y, y)
             && (a.0 <= b.0) == (b.0 <= x)
@@ -159,6 +171,12 @@ fn write_text(svg: &mut String, text: &Text) {
         Align::Start => "",
         Align::Middle => " text-anchor=\"middle\"",
         Align::End => " text-anchor=\"end\"",
+    };
+    *svg += match text.role {
+        Role::Plain => "",
+        Role::Tick => " class=\"tick\"",
+        Role::Timed => " class=\"timed\"",
+        Role::Axis => " class=\"axis\"",
     };
     if text.bold {
         *svg += " font-weight=\"bold\"";

@@ -136,13 +136,13 @@ impl LoadTime {
 }
 
 /// The start and the duration of a phase, or of several phases that ran in parallel.
-struct Span {
+pub(super) struct Span {
     name: String,
-    from: f64,
-    to: f64,
+    pub(super) from: f64,
+    pub(super) to: f64,
 }
 
-fn spans(repetition: &Repetition) -> Vec<Span> {
+pub(super) fn spans(repetition: &Repetition) -> Vec<Span> {
     let mut spans: Vec<Span> = Vec::new();
     for phase in &repetition.phases {
         let (from, to) = (phase.started_s, phase.started_s + phase.elapsed_s);

@@ -2,7 +2,7 @@
 //! more of them than colours. The plots of throughput, errors and memory are made with this module.
 
 use super::axis::Axis;
-use super::canvas::{self, Align, Canvas, PlotError, Rect, Stroke, Text};
+use super::canvas::{self, Align, Canvas, PlotError, Rect, Role, Stroke, Text};
 use super::cited::draw_rings;
 use super::cluster_events::{self, Events};
 use super::labels::{self, Entry, Swatch};
@@ -14,6 +14,7 @@ use super::text_width;
 use super::theme;
 use super::theme::Ink;
 use super::time_axis::LoadTime;
+use super::time_scale::TimeScale;
 use cachebench_model::recording::records::{Recording, Repetition, VariantRecord};
 use cachebench_model::stats::format;
 
@@ -160,6 +161,7 @@ pub(super) fn draw(recording: &Recording, subject: &Subject) -> Result<Option<Sv
         repeats(recording)
     );
     let sheet = Sheet {
+        recording,
         rows: &rows,
         columns: &columns,
         is_alone: recording.variants.len() == 1,
@@ -321,6 +323,7 @@ fn pooled(periods: &[Period], from: f64, to: f64, range: Range) -> Option<f64> {
 }
 
 struct Sheet<'a> {
+    recording: &'a Recording,
     /// The rows that show something, with their indices.
     rows: &'a [(usize, &'a Row)],
     columns: &'a [Column<'a>],
@@ -392,7 +395,7 @@ impl Sheet<'_> {
             ..whole
         };
         let name = if self.is_in_cache_time {
-            "time of the cache"
+            "simulated time"
         } else {
             "time under load"
         };
@@ -475,6 +478,16 @@ impl Sheet<'_> {
         cluster_events::draw(canvas, &whole, &own, &column.events());
         cluster_events::name_above(canvas, &whole, &own, &column.events());
         whole.draw_x_ticks(canvas);
+        let scale = if self.is_in_cache_time {
+            TimeScale::simulated(&column.time)
+        } else {
+            TimeScale::real(
+                self.recording,
+                &column.time,
+                column.lines.iter().map(|line| line.variant),
+                usize::MAX,
+            )
+        };
         let height = self.row_height();
         for (place, (index, row)) in self.rows.iter().enumerate() {
             let top = area.top + ROW_NAME + place as f64 * (ROW_NAME + height);
@@ -488,6 +501,7 @@ impl Sheet<'_> {
                 y: self.y_axis(*index, row),
             };
             panel.draw_frame(canvas);
+            canvas.read_time(&scale, panel.x.to);
             self.draw_row(canvas, column, &panel, *index, row);
             if is_leftmost {
                 panel.draw_y_ticks(canvas);
@@ -667,7 +681,7 @@ pub(super) fn draw_bands(canvas: &mut Canvas, panel: &Panel, time: &LoadTime, is
                 theme::SMALL,
                 Ink::Muted,
             );
-            canvas.text(text.align(Align::Middle));
+            canvas.text(text.align(Align::Middle).with_role(Role::Timed));
         }
     }
 }

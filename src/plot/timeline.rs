@@ -52,7 +52,7 @@ pub fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
         recording,
         &Subject {
             title: "Requests over time",
-            how_to_read: "each row shows a rate or a ratio over time. The shading separates the phases.",
+            how_to_read: "the shading separates the phases.",
             rows,
             ..Subject::default()
         },

@@ -36,7 +36,7 @@ pub fn draw(recording: &Recording, metrics: &[Cited<'_>]) -> Option<Svg> {
         false => "",
     };
     let how_to_read = format!(
-        "{}: each bar is one variant.{repeats}{}",
+        "{}: bars with the same unit have the same scale.{repeats}{}",
         recording.plan.name,
         cited::noise_note(&metrics)
     );
@@ -114,6 +114,19 @@ impl<'a> Bars<'a> {
             let (y, say) = (f64::midpoint(row.top, row.bottom), |value| {
                 self.metric.unit().format(value)
             });
+            // A bar of any length would read as a time.
+            if value.mean.is_infinite() {
+                canvas.text(
+                    Text::new(area.left + 6.0, y, say(value.mean), theme::BODY, Ink::Bad).bold(),
+                );
+                canvas.read_spot(
+                    ink,
+                    row,
+                    &variant.label,
+                    &[(&self.metric.title, say(value.mean))],
+                );
+                continue;
+            }
             let half = row.height() * 0.32;
             canvas.rect(
                 Rect {

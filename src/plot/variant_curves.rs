@@ -23,10 +23,10 @@ const NARROW_HEIGHT: f64 = 130.0;
 const LOG_FROM: f64 = 8.0;
 
 /// The variants that differ only in the number on the horizontal axis, each with its place on this axis.
-struct Line<'a> {
-    name: String,
-    ink: Ink,
-    points: Vec<(f64, &'a VariantRecord)>,
+pub(super) struct Line<'a> {
+    pub(super) name: String,
+    pub(super) ink: Ink,
+    pub(super) points: Vec<(f64, &'a VariantRecord)>,
 }
 
 struct Curves<'a> {
@@ -131,7 +131,7 @@ fn axis(dimension: &Dimension) -> (Axis, Vec<f64>, &'static str) {
     (axis, places, if is_log { " (log)" } else { "" })
 }
 
-fn lines<'a>(
+pub(super) fn lines<'a>(
     recording: &'a Recording,
     matrix: &Matrix,
     across: &Dimension,

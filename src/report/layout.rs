@@ -19,6 +19,8 @@ const CURVES: &str = "curves";
 /// The name of the plot with the curve behind an answer about a moment. It comes first if the answer is of that topic.
 const MOMENT: &str = "moment";
 
+const BY_THROUGHPUT: &str = "latency_by_throughput";
+
 const BY_SIZE: &str = "hit_ratio_by_size";
 
 /// A taller plot would not end within the first 1,000 pixels of the page.
@@ -27,7 +29,15 @@ const HEIGHT_MAX: f64 = 520.0;
 /// Draws all plots of a report.
 pub(super) fn plots(recording: &Recording, headline: &Headline) -> Result<Vec<Plot>, PlotError> {
     let metrics = metrics(recording, headline);
+    let timed = headline
+        .phases
+        .first()
+        .filter(|phase| headline.topic == Topic::Speed && recording.plan.search(phase).is_none());
     let own = [
+        (
+            BY_THROUGHPUT,
+            timed.and_then(|phase| plot::latency_by_throughput::draw(recording, phase)),
+        ),
         (
             CURVES,
             plot::variant_curves::draw(recording, &metrics, &headline.chosen),
@@ -67,7 +77,7 @@ pub(super) fn plots(recording: &Recording, headline: &Headline) -> Result<Vec<Pl
 /// Whether the report of any recording can have a plot with this name.
 pub(super) fn is_plot_name(name: &str) -> bool {
     plot::names()
-        .chain([MOMENT, CURVES, SIDE_BY_SIDE])
+        .chain([MOMENT, CURVES, BY_THROUGHPUT, SIDE_BY_SIDE])
         .any(|known| known == name)
 }
 
@@ -174,7 +184,7 @@ impl Plots {
         let names = [
             ages.as_slice(),
             moment.as_slice(),
-            &[CURVES],
+            &[CURVES, BY_THROUGHPUT],
             bars.as_slice(),
             stalls,
             telling(headline.topic),

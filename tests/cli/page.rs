@@ -139,6 +139,8 @@ fn every_page_works_in_a_browser() {
     let rows = fs::read_to_string(folder.join("cluster/lost_writes.csv")).unwrap();
     let lost = rows.lines().skip(1);
     assert!(lost.clone().count() > 100 && lost.clone().all(|row| row.ends_with(",nothing,")));
+    check_time_axes(&mut browser, &folder.join("cluster"));
+    check_rescaling(&mut browser, folder);
     open(&mut browser, &folder.join("everything/report.html"));
     check_links(&mut browser);
     check_copy(&mut browser, "| allkeys-lfu |");
@@ -161,7 +163,7 @@ fn check_layout_and_values(browser: &mut Browser, page: &str) {
     browser.evaluate("probe.all('details').forEach((fold) => fold.open = true)");
     let plots = plots(browser);
     assert_eq!(
-        browser.evaluate("probe.all('figure button').length"),
+        browser.evaluate("probe.all('figure .tools button').length"),
         2 * plots.len()
     );
     for (width, point) in [
@@ -184,6 +186,62 @@ fn check_layout_and_values(browser: &mut Browser, page: &str) {
             assert_eq!(tip, json!([true, true]), "{plot} of {page} at {width}");
         }
     }
+}
+
+fn check_time_axes(browser: &mut Browser, results: &Path) {
+    browser.evaluate("probe.all('details').forEach((fold) => fold.open = true)");
+    let others = "probe.picture('latency_over_time').innerHTML";
+    let whole = browser.evaluate(others);
+    let [middle, end]: [[f64; 2]; 2] = serde_json::from_value(
+        browser.evaluate("[0.5, 1].map((share) => probe.across('timeline', share))"),
+    )
+    .unwrap();
+    browser.hover(middle);
+    assert_eq!(
+        browser.evaluate("probe.all('#latency_over_time .rule').length"),
+        1
+    );
+    browser.drag(middle, end);
+    let first_s = browser.evaluate("parseFloat(probe.ticks('latency_over_time', 'middle')[0])");
+    assert!(first_s.as_f64().unwrap() >= 0.45, "{first_s}");
+    browser.click("document.querySelector('#timeline .time button')");
+    assert_eq!(browser.evaluate(others), whole);
+
+    browser.evaluate(
+        "Object.assign(document.querySelector('.time select'), { value: 'UTC' }).onchange()",
+    );
+    let [x, y]: [f64; 2] =
+        serde_json::from_value(browser.evaluate("probe.across('timeline', 1)")).unwrap();
+    browser.hover([x + 2.0, y]);
+    let recording = cachebench::recording::read::read(results).unwrap();
+    let repetition = &recording.variants[0].repetitions[0];
+    let last = &repetition.phases[1];
+    let ended = recording.started_at.parse::<jiff::Timestamp>().unwrap()
+        + jiff::SignedDuration::from_secs_f64(
+            repetition.started_s + last.started_s + last.elapsed_s,
+        );
+    let shown =
+        browser.evaluate("probe.tip()[probe.tip().indexOf('time of day') + 1].split(' ')[0]");
+    let shown: jiff::Timestamp = format!("{}T{}Z", ended.strftime("%F"), shown.as_str().unwrap())
+        .parse()
+        .unwrap();
+    assert!(
+        shown.duration_since(ended).abs().as_millis() <= 2,
+        "{shown} and {ended}"
+    );
+}
+
+fn check_rescaling(browser: &mut Browser, folder: &Path) {
+    cachebench(
+        folder,
+        "run small.yaml --quiet --values 1kb,100kb --out sizes",
+    );
+    open(browser, &folder.join("sizes/report.html"));
+    browser.evaluate("probe.all('details').forEach((fold) => fold.open = true)");
+    let has_mib = "probe.ticks('memory', 'end').some((label) => label.endsWith('MiB'))";
+    assert_eq!(browser.evaluate(has_mib), true);
+    browser.click("probe.all('[data-ink]', probe.picture('memory'))[1]");
+    assert_eq!(browser.evaluate(has_mib), false);
 }
 
 fn check_copy(browser: &mut Browser, row: &str) {

@@ -1,7 +1,7 @@
 //! Renders a document as a single HTML file without external resources. It has a light and a dark theme, and it can be read on
 //! phones and printed.
 //!
-//! maud escapes all text. The content security policy allows only `page.js`, by its checksum, and no network access.
+//! maud escapes all text. The content security policy allows only the page's own script, by its checksum, and no network access.
 
 use base64::Engine as _;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
@@ -14,7 +14,7 @@ use super::text::{Kind, Text};
 use cachebench_plot as plot;
 
 const STYLE: &str = include_str!("page.css");
-const SCRIPT: &str = include_str!("page.js");
+const SCRIPT: &str = concat!(include_str!("axes.js"), include_str!("page.js"));
 
 pub(crate) fn render(document: &Document) -> String {
     let outline = Outline::of(document);

@@ -1,10 +1,12 @@
-// The controls of a page: values at the pointer, switches for series, downloads, copying, and links into folded parts. Without
+// The controls of a page: values at the pointer, switches for series, zoom, downloads, copying, and links into folded parts. Without
 // this script, the page can still be read. Names from a recording only ever become `textContent`.
 addEventListener("DOMContentLoaded", () => {
   // A curve has a value at the pointer if one of its points is this near, in thousandths of the panel's width.
   const SAME_PLACE = 7;
   // How far the pointer may be from a panel, or from a bar or a dot, in pixels.
   const REACH = 14;
+  // A shorter drag, in pixels, is a click.
+  const DRAG_MIN = 6;
   const PNG_SCALE = 2;
   // The width of a common phone, and what the margins of the page and of a card take of it, in pixels.
   const [PHONE, MARGINS] = [390, 38];
@@ -31,8 +33,12 @@ addEventListener("DOMContentLoaded", () => {
     return picture;
   };
 
+  const across = (zone, at) => zone.left + axes.shownAt(zone, at / 1000) * zone.width;
+  const down = (zone, at) => zone.top + zone.height * (1 - (1 - at / 1000) * zone.stretch);
+  const isWithin = (zone, x) => x >= zone.left - 1 && x <= zone.left + zone.width + 1;
+
   const ofLines = (lines, zone, x) => {
-    const place = ((x - zone.left) / zone.width) * 1000;
+    const place = axes.placeShown(zone, (x - zone.left) / zone.width) * 1000;
     const nearest = (points, to) => least(points, ([at]) => Math.abs(at - to));
     const anchor = nearest(lines.flatMap((line) => line.points), place);
     if (!anchor) return;
@@ -43,16 +49,16 @@ addEventListener("DOMContentLoaded", () => {
       title: anchor[2],
       rows: found.map(({ line, point }) => [line.ink, line.name, point[3]]),
       dots: found.map(({ point }) => point),
-      rule: anchor[0],
+      rule: across(zone, anchor[0]),
     };
   };
 
   const ofSpots = (spots, zone, x, y) => {
     const away = ({ corners: [[left, top], [right, bottom]] }) => distance(x, y, {
-      left: zone.left + (left * zone.width) / 1000,
-      top: zone.top + (top * zone.height) / 1000,
-      width: ((right - left) * zone.width) / 1000,
-      height: ((bottom - top) * zone.height) / 1000,
+      left: across(zone, left),
+      top: down(zone, top),
+      width: across(zone, right) - across(zone, left),
+      height: down(zone, bottom) - down(zone, top),
     });
     // Later spots are drawn over earlier ones.
     const spot = least([...spots].reverse(), away);
@@ -60,41 +66,112 @@ addEventListener("DOMContentLoaded", () => {
     return { title: spot.title, rows: spot.values.map((row, index) => [index ? undefined : spot.ink, ...row]), dots: [] };
   };
 
-  const point = (figure, svg, readings, hidden, event) => {
-    clear();
-    if (event.target.closest("[data-ink]")) return;
+  const views = [];
+  const timedViews = () => views.filter(({ zones }) => zones.some((zone) => zone.time));
+
+  // The zones of a view and the pointer, in pixels from the corner of its figure.
+  const measure = ({ figure, svg, zones }, { clientX, clientY }) => {
     const [frame, picture] = [figure, svg].map((element) => element.getBoundingClientRect());
     const [originX, originY] = [frame.left + figure.clientLeft, frame.top + figure.clientTop];
-    const [x, y, scale] = [event.clientX - originX, event.clientY - originY, picture.width / svg.viewBox.baseVal.width];
-    const zones = JSON.parse(svg.dataset.zones).map(([left, top, width, height], index) => ({
-      left: picture.left - originX + left * scale,
-      top: picture.top - originY + top * scale,
-      width: width * scale,
-      height: height * scale,
-      ...readings[index],
+    const scale = picture.width / svg.viewBox.baseVal.width;
+    const [x, y] = [clientX - originX, clientY - originY];
+    const inPixels = zones.map((zone) => ({
+      ...zone,
+      left: picture.left - originX + zone.left * scale,
+      top: picture.top - originY + zone.top * scale,
+      width: zone.width * scale,
+      height: zone.height * scale,
     }));
-    const zone = least(zones, (zone) => distance(x, y, zone));
-    if (!zone || distance(x, y, zone) > REACH) return;
+    const near = inPixels.filter((zone) => distance(x, y, zone) <= REACH);
+    return { frame, x, y, zones: inPixels, zone: least(near, (zone) => distance(x, y, zone)) };
+  };
+
+  const put = (figure, className, box, ...children) => {
+    const element = make("div", { className }, ...children);
+    Object.entries(box).forEach(([name, pixels]) => (element.style[name] = `${pixels}px`));
+    shown.push(figure.appendChild(element));
+    return element;
+  };
+
+  const momentAt = (zone, x) => axes.momentAt(zone.time, axes.placeShown(zone, Math.min(Math.max((x - zone.left) / zone.width, 0), 1)));
+
+  const shareCursor = (source, x) => {
+    const moment = momentAt(source, x);
+    for (const [{ figure }, { zones }] of timedViews().map((view) => [view, measure(view, {})])) {
+      for (const zone of zones.filter(({ time, width }) => width > 0 && time?.clock === source.time.clock)) {
+        const left = across(zone, axes.placeOf(zone.time, moment) * 1000);
+        if (isWithin(zone, left)) put(figure, "rule", { left, top: zone.top, height: zone.height });
+      }
+    }
+  };
+
+  const point = (view, event) => {
+    clear();
+    const { figure, svg, hidden } = view;
+    const { frame, x, y, zone } = measure(view, event);
+    if (!zone || event.target.closest("[data-ink]")) return;
     const visible = (items) => items.filter(({ ink }) => !hidden.has(ink));
     const found = ofSpots(visible(zone.spots), zone, x, y) ?? ofLines(visible(zone.lines), zone, x);
+    if (zone.time) shareCursor(zone, x);
+    else if (found?.rule !== undefined) put(figure, "rule", { left: found.rule, top: zone.top, height: zone.height });
     if (!found) return;
-    const put = (className, left, top, ...children) => {
-      const element = make("div", { className }, ...children);
-      Object.assign(element.style, { left: `${left}px`, top: `${top}px` });
-      shown.push(figure.appendChild(element));
-      return element;
-    };
-    const across = (at) => zone.left + (at * zone.width) / 1000;
-    if (found.rule !== undefined) put("rule", across(found.rule), zone.top).style.height = `${zone.height}px`;
-    found.dots.forEach(([at, down]) => put("dot", across(at), zone.top + (down * zone.height) / 1000));
-    const cells = found.rows.flatMap(([ink, name, value]) => [swatch(svg, ink), make("span", {}, name), make("b", {}, value)]);
-    const tip = put("tip", 0, 0, make("div", {}, found.title), ...cells);
+    const dots = found.dots.map(([at, height]) => ({ left: across(zone, at), top: down(zone, height) }));
+    dots.filter(({ left }) => isWithin(zone, left)).forEach((dot) => put(figure, "dot", dot));
+    const times = zone.time ? axes.times(zone, hidden, (x - zone.left) / zone.width, REACH / 2 / zone.width) : [];
+    const cells = [...found.rows, ...times].flatMap(([ink, name, value]) => [swatch(svg, ink), make("span", {}, name), make("b", {}, value)]);
+    const tip = put(figure, "tip", { left: 0, top: 0 }, make("div", {}, found.title), ...cells);
     const beside = x + 16 + tip.offsetWidth < frame.width ? x + 16 : x - 16 - tip.offsetWidth;
     // A finger would cover a tip at its side.
     const isAbove = event.pointerType === "touch" || beside < 0;
     const left = isAbove ? Math.min(x - tip.offsetWidth / 2, frame.width - tip.offsetWidth - 4) : beside;
     tip.style.left = `${Math.max(left, 2)}px`;
     tip.style.top = `${Math.max(y - (isAbove ? tip.offsetHeight + 28 : tip.offsetHeight / 2), -frame.top)}px`;
+  };
+
+  const changeTime = (change) => {
+    change();
+    clear();
+    for (const view of timedViews()) {
+      axes.redraw(view);
+      view.figure.classList.toggle("zoomed", view.zones.some(({ time }) => axes.ranges.has(time?.clock)));
+    }
+    all(document, ".time select").forEach((select) => (select.value = axes.settings.timeZone));
+  };
+  const showAll = () => changeTime(() => axes.ranges.clear());
+
+  const follow = (view) => {
+    let start;
+    const dragged = (event) => {
+      const { x } = measure(view, event);
+      if (start?.zone?.time && Math.abs(x - start.x) >= DRAG_MIN) return [Math.min(x, start.x), Math.max(x, start.x)];
+    };
+    view.svg.addEventListener("pointerdown", (event) => {
+      point(view, event);
+      if (event.button !== 0 || event.target.closest("[data-ink]")) return;
+      start = measure(view, event);
+      view.svg.setPointerCapture(event.pointerId);
+    });
+    view.svg.addEventListener("pointermove", (event) => {
+      point(view, event);
+      const [left, right] = dragged(event) ?? [];
+      if (right > left) put(view.figure, "selection", { left, top: start.zone.top, width: right - left, height: start.zone.height });
+    });
+    view.svg.addEventListener("pointerup", (event) => {
+      const moments = dragged(event)?.map((x) => momentAt(start.zone, x));
+      if (moments) changeTime(() => axes.ranges.set(start.zone.time.clock, moments));
+    });
+    view.svg.addEventListener("lostpointercapture", () => (start = undefined));
+    view.svg.addEventListener("dblclick", (event) => measure(view, event).zone?.time && showAll());
+    view.svg.addEventListener("pointercancel", clear);
+    view.svg.addEventListener("pointerleave", (event) => event.pointerType === "touch" || clear());
+  };
+
+  const timeControls = (readings) => {
+    const choices = [["", "Time under load"], ["UTC", "Time of day, UTC"], ["local", "Time of day, local"]];
+    const select = make("select", { ariaLabel: "Time axis", onchange: () => changeTime(() => (axes.settings.timeZone = select.value)) },
+      ...choices.map(([value, name]) => make("option", { value }, name)));
+    select.hidden = !readings.some(({ time }) => time?.runs.length);
+    return make("div", { className: "time" }, make("span", {}, "Drag to zoom"), make("button", { onclick: showAll }, "Reset zoom"), select);
   };
 
   // A colour means one thing, so it is all that a series needs as a name.
@@ -108,6 +185,7 @@ addEventListener("DOMContentLoaded", () => {
       name.setAttribute("aria-pressed", wasHidden);
       name.setAttribute("opacity", wasHidden ? 1 : 0.35);
     }
+    views.filter((view) => view.figure === figure).forEach(axes.redraw);
   };
 
   const save = (name, blob) => {
@@ -133,14 +211,11 @@ addEventListener("DOMContentLoaded", () => {
 
   for (const figure of all(document, "figure:has(metadata)")) {
     const hidden = new Set();
-    let readings;
-    for (const svg of all(figure, ":scope > svg")) {
-      const show = (event) => point(figure, svg, (readings ??= JSON.parse(figure.querySelector("metadata").textContent)), hidden, event);
-      svg.addEventListener("pointermove", show);
-      svg.addEventListener("pointerdown", show);
-      svg.addEventListener("pointercancel", clear);
-      svg.addEventListener("pointerleave", (event) => event.pointerType === "touch" || clear());
-    }
+    const readings = JSON.parse(figure.querySelector("metadata").textContent);
+    const own = all(figure, ":scope > svg").map((svg) => axes.viewOf(figure, svg, readings, hidden));
+    own.forEach(follow);
+    views.push(...own);
+    if (readings.some(({ time }) => time)) own.at(-1).svg.after(timeControls(readings));
     for (const name of all(figure, "[data-ink]")) {
       Object.entries({ role: "button", tabindex: 0, "aria-pressed": true }).forEach((pair) => name.setAttribute(...pair));
       name.addEventListener("click", () => toggle(figure, hidden, name.dataset.ink));

@@ -190,6 +190,17 @@ impl Browser {
         }
     }
 
+    pub(super) fn drag(&mut self, from: [f64; 2], to: [f64; 2]) {
+        for (kind, [x, y]) in [
+            ("mousePressed", from),
+            ("mouseMoved", to),
+            ("mouseReleased", to),
+        ] {
+            let event = json!({ "type": kind, "x": x, "y": y, "button": "left", "clickCount": 1 });
+            self.call("Input.dispatchMouseEvent", event);
+        }
+    }
+
     pub(super) fn touch(&mut self, [x, y]: [f64; 2]) {
         for (kind, fingers) in [
             ("touchStart", json!([{ "x": x, "y": y }])),

@@ -18,6 +18,16 @@ window.probe = {
     return [place().x, place().y];
   },
 
+  // Scrolls to the first panel of a plot, and returns the place of a share of its width in the window.
+  across(id, share) {
+    const svg = probe.picture(id);
+    svg.scrollIntoView({ block: "center" });
+    const [[left, top, width, height]] = JSON.parse(svg.dataset.zones);
+    const { x, y } = new DOMPoint(left + width * share, top + height / 2).matrixTransform(svg.getScreenCTM());
+    return [x, y];
+  },
+  ticks: (id, anchor) => probe.all(`.tick[text-anchor=${anchor}]:not([display])`, probe.picture(id)).map((text) => text.textContent),
+
   // Texts may overlap by one pixel.
   flaws() {
     const overlap = (a, b) => a.left + 1 < b.right && b.left + 1 < a.right && a.top + 2 < b.bottom && b.top + 2 < a.bottom;
