@@ -80,7 +80,7 @@ pub(super) fn lines(history: &History, columns: usize, rows: usize) -> Vec<Strin
         .take(4)
         .collect();
     let pairs = charts.len().div_ceil(2);
-    if history.elapsed_s < SHOWN_AFTER_S || columns < COLUMNS_MIN || rows < pairs * HEIGHT_MIN {
+    if history.length_s() < SHOWN_AFTER_S || columns < COLUMNS_MIN || rows < pairs * HEIGHT_MIN {
         return Vec::new();
     }
     let mut waits = history.waits();

@@ -1,4 +1,4 @@
-//! Keeps the recent figures of a running phase for the live view, and notes the times in which requests wait.
+//! Keeps the recent figures of a repetition for the live view, and notes the times in which requests wait.
 
 use std::collections::VecDeque;
 
@@ -33,13 +33,28 @@ struct Wait {
     longest_s: f64,
 }
 
+impl Wait {
+    fn line(&self) -> String {
+        format!(
+            "stall at {}: requests waited up to {}",
+            format::seconds(self.from_s.floor()),
+            format::seconds(self.longest_s)
+        )
+    }
+}
+
 #[derive(Debug, Default)]
 pub(super) struct History {
     /// The oldest first.
     pub(super) moments: VecDeque<Moment>,
     /// The names of the nodes, with their requests at the last moment.
     pub(super) nodes: Vec<(String, u64)>,
-    pub(super) elapsed_s: f64,
+    phase: String,
+    /// The time in this phase, and in those before it.
+    elapsed_s: f64,
+    earlier_s: f64,
+    /// The lines for the waits of earlier phases.
+    earlier_waits: Vec<String>,
     before: PhaseProgress,
     waits: VecDeque<Wait>,
     /// Since when requests are in flight without any reply.
@@ -47,11 +62,30 @@ pub(super) struct History {
 }
 
 impl History {
+    /// Keeps the charts, while the counters and the time start again.
+    pub(super) fn begin_phase(&mut self, name: &str) {
+        let ended = self
+            .waits
+            .drain(..)
+            .map(|wait| format!("{}: {}", self.phase, wait.line()));
+        self.earlier_waits.extend(ended);
+        self.earlier_waits
+            .drain(..self.earlier_waits.len().saturating_sub(WAITS_MAX));
+        name.clone_into(&mut self.phase);
+        self.earlier_s += std::mem::take(&mut self.elapsed_s);
+        self.before = PhaseProgress::default();
+        self.silent_since_s = None;
+    }
+
+    pub(super) fn length_s(&self) -> f64 {
+        self.earlier_s + self.elapsed_s
+    }
+
     /// Adds a moment if one is due, and returns whether it was.
     pub(super) fn add(&mut self, progress: &Progress, servers: &dyn Fn() -> ServersNow) -> bool {
         // Each trial of a search starts its time again.
         if progress.elapsed_s < self.elapsed_s {
-            *self = Self::default();
+            self.begin_phase(&self.phase.clone());
         }
         let passed_s = progress.elapsed_s - self.elapsed_s;
         if passed_s < STEP_S {
@@ -64,6 +98,10 @@ impl History {
         let rate = |((_, now), (_, before)): (&(String, u64), &(String, u64))| {
             now.saturating_sub(*before) as f64 / passed_s
         };
+        // The counters of the nodes include the end of the phase before.
+        if self.elapsed_s == 0.0 {
+            self.nodes.clear();
+        }
         let errors = progress.so_far.counts.errors;
         self.moments.push_back(Moment {
             rate: progress.rate,
@@ -126,13 +164,11 @@ impl History {
 
     /// One line for each recent wait, the latest last.
     pub(super) fn waits(&self) -> Vec<String> {
-        let ended = self.waits.iter().map(|wait| {
-            format!(
-                "stall at {}: requests waited up to {}",
-                format::seconds(wait.from_s.floor()),
-                format::seconds(wait.longest_s)
-            )
-        });
+        let ended = self
+            .earlier_waits
+            .iter()
+            .cloned()
+            .chain(self.waits.iter().map(Wait::line));
         let silent = self.silent_since_s.map(|since_s| {
             format!(
                 "no reply for {}",
@@ -165,5 +201,23 @@ mod tests {
         assert_eq!(after_a_second(&[]), "no reply for 1 s");
         assert_eq!(after_a_second(&[]), "no reply for 2 s");
         assert!(after_a_second(&[2500, 1]).starts_with("stall at 1 s: requests waited up to 2."));
+    }
+
+    #[test]
+    fn the_charts_go_on_in_the_next_phase() {
+        let mut history = History::default();
+        for (phase, rate) in [("day", 10.0), ("sale", 50.0)] {
+            history.begin_phase(phase);
+            history.add(
+                &Progress {
+                    elapsed_s: 2.0,
+                    rate,
+                    ..Progress::default()
+                },
+                &ServersNow::default,
+            );
+        }
+        let rates: Vec<f64> = history.moments.iter().map(|moment| moment.rate).collect();
+        assert_eq!((rates, history.length_s()), (vec![10.0, 50.0], 4.0));
     }
 }

@@ -4,7 +4,9 @@ use std::fmt::Write as _;
 use std::io::{self, Write as _};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-/// The lengths, in characters, of the lines that are now on the terminal. The cursor is at the end of the last line.
+use unicode_width::UnicodeWidthStr as _;
+
+/// The widths, in columns, of the lines that are now on the terminal. The cursor is at the end of the last line.
 static SHOWN: Mutex<Vec<usize>> = Mutex::new(Vec::new());
 
 /// Replaces the live lines on the terminal by `lines`. Each must be shorter than `columns`.
@@ -15,7 +17,7 @@ pub(super) fn show(lines: &[String], columns: usize) {
         let _ = write!(text, "{}{line}\x1b[K", if number == 0 { "" } else { "\n" });
     }
     text.push_str("\x1b[J");
-    *shown = lines.iter().map(|line| line.chars().count()).collect();
+    *shown = lines.iter().map(|line| line.width()).collect();
     // If the terminal was closed, the error is ignored.
     let _ = io::stderr().lock().write_all(text.as_bytes());
 }

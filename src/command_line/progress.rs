@@ -2,6 +2,8 @@
 
 use std::time::{Duration, Instant};
 
+use unicode_truncate::UnicodeTruncateStr as _;
+
 use super::live_history::History;
 use super::long_step::LongStep;
 use super::time_left::TimeLeft;
@@ -152,13 +154,14 @@ impl Progress {
             .saturating_sub(most.min(PASSING_LINES));
         lines
             .skip(older)
-            .map(|line| line.chars().take(room).collect())
+            .map(|line| line.unicode_truncate(room).0.to_owned())
             .collect()
     }
 
     fn began(&mut self, variant: usize, label: &str) {
         self.end_repetition();
         self.variant = variant;
+        self.history = History::default();
         self.time_left
             .repetition_began(self.started.elapsed().as_secs_f64());
         self.begun += 1;
@@ -188,7 +191,7 @@ impl Progress {
             .cloned()
             .collect();
         (self.phase, self.extent) = (name.to_owned(), extent);
-        self.history = History::default();
+        self.history.begin_phase(name);
         self.charts = None;
         self.draw(&runner::Progress::default(), true);
     }

@@ -2,6 +2,9 @@
 
 use std::time::Duration;
 
+use unicode_truncate::UnicodeTruncateStr as _;
+use unicode_width::UnicodeWidthStr as _;
+
 use cachebench_model::stats::format;
 use cachebench_runner::{PhaseLength, Progress};
 
@@ -81,11 +84,11 @@ pub(super) fn step(
         return format!("{title}: {said}{left}");
     };
     let room = room(columns);
-    if title.chars().count() + 2 + said.len() + left.len() <= room {
+    if title.width() + 2 + said.len() + left.len() <= room {
         said.push_str(&left);
     }
     let for_title = room.saturating_sub(said.len() + 2);
-    let for_bar = for_title.saturating_sub(title.chars().count() + 2);
+    let for_bar = for_title.saturating_sub(title.width() + 2);
     let line = match share {
         Some(share) if for_bar >= BAR_WIDTH.0 => format!("{title} {} {said}", bar(share, for_bar)),
         _ => format!("{}: {said}", truncate(title, for_title.max(1))),
@@ -98,8 +101,8 @@ fn head(title: &str, extent: PhaseLength, progress: &Progress, room: usize) -> V
     let Some((share, said)) = reached(extent, progress) else {
         return vec![title.to_owned()];
     };
-    let beside = |taken: usize| room.saturating_sub(taken + said.chars().count() + 4);
-    let on_one_line = beside(title.chars().count() + 1);
+    let beside = |taken: usize| room.saturating_sub(taken + said.width() + 4);
+    let on_one_line = beside(title.width() + 1);
     if on_one_line >= BAR_WIDTH.0 {
         return vec![format!("{title} {} {said}", bar(share, on_one_line))];
     }
@@ -185,13 +188,10 @@ fn grid(figures: &[String], room: usize) -> Vec<String> {
 }
 
 fn truncate(line: &str, room: usize) -> String {
-    if line.chars().count() <= room {
+    if line.width() <= room {
         return line.to_owned();
     }
-    line.chars()
-        .take(room.saturating_sub(1))
-        .chain(['…'])
-        .collect()
+    format!("{}…", line.unicode_truncate(room.saturating_sub(1)).0)
 }
 
 #[cfg(test)]
@@ -218,7 +218,7 @@ mod tests {
         assert_eq!(line(Some(42)), "writing the report [=====     ] 50%, 7s");
         let narrow = line(Some(20));
         assert!(
-            narrow.ends_with(": 50%, 7s") && narrow.chars().count() == 17,
+            narrow.ends_with(": 50%, 7s") && narrow.width() == 17,
             "{narrow}"
         );
     }
@@ -307,5 +307,10 @@ mod tests {
             lines("pause", PhaseLength::Pause(5.0), &none, 80),
             ["pause [                              ] 0 s of 5 s"]
         );
+    }
+
+    #[test]
+    fn a_wide_character_takes_two_columns() {
+        assert_eq!(truncate("商品ページ", 8), "商品ペ…");
     }
 }

@@ -4,6 +4,7 @@ use std::fmt::Write as _;
 
 use anstyle::{AnsiColor, Style};
 use comfy_table::{CellAlignment, ContentArrangement, TableStyle};
+use unicode_width::UnicodeWidthStr as _;
 
 use super::mark::Mark;
 use super::model::{Block, Check, Document, Notice, Role, Section, Tone};
@@ -355,10 +356,7 @@ fn break_titles(rows: &mut [Vec<String>], columns: usize) {
 }
 
 fn length(cell: &str) -> usize {
-    cell.lines()
-        .map(|line| line.chars().count())
-        .max()
-        .unwrap_or(0)
+    cell.lines().map(|line| line.width()).max().unwrap_or(0)
 }
 
 /// Returns the header and the rows with the columns that are at least as important as `least`. Columns of notes stand before
@@ -502,7 +500,7 @@ pub fn wrap(text: &str, indent: &str, columns: usize) -> String {
     let room = columns.min(LINE_LENGTH_MAX).saturating_sub(indent.len());
     let (mut set, mut used) = (String::new(), 0);
     for word in strip_control(text).split_whitespace() {
-        let length = word.chars().count();
+        let length = word.width();
         if used > 0 && used + 1 + length > room {
             let _ = write!(set, "\n{indent}");
             used = 0;
