@@ -7,6 +7,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::exit_code::{self, Exit};
+use super::objective_args::ObjectiveArgs;
 use super::output_format::Format;
 use super::test_files::Selection;
 use super::test_runs::reason_to_skip;
@@ -33,6 +34,8 @@ pub(super) struct Arguments {
     files: Vec<PathBuf>,
     #[command(flatten)]
     changes: WorkloadArgs,
+    #[command(flatten)]
+    goals: ObjectiveArgs,
     #[command(flatten)]
     selection: Selection,
     #[command(flatten)]
@@ -85,7 +88,10 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     for (index, file) in files.iter().enumerate() {
         let plan = arguments.changes.load_any(file);
         let is_trace = matches!(plan, Ok((_, true)));
-        let loaded = plan.and_then(|(plan, _)| with_traces(plan, arguments.changes.traces()));
+        let loaded = plan.and_then(|(mut plan, _)| {
+            arguments.goals.add_to(&mut plan)?;
+            with_traces(plan, arguments.changes.traces())
+        });
         // Of a single file, the user wants to know whether it runs.
         let is_skipped = files.len() > 1
             && loaded

@@ -16,6 +16,7 @@ mod file_kind;
 mod fit;
 mod form_cluster;
 mod gate;
+mod guessed_options;
 mod health;
 mod help;
 mod init;
@@ -27,8 +28,10 @@ mod long_step;
 mod merge;
 mod metrics;
 mod node_rate;
+mod objective_args;
 mod one_line;
 mod open_files_limit;
+mod option_values;
 mod output_format;
 mod outside_files;
 mod parts;
@@ -181,7 +184,9 @@ pub fn main(args: impl IntoIterator<Item = OsString>) -> Exit {
             }
             end(result)
         }
-        Err(usage) => {
+        Err(mut usage) => {
+            let line = program_name::with_subcommand(args.clone());
+            guessed_options::advise(&mut usage, &line, Arguments::command);
             wrong_arguments::report(&usage, &args);
             if usage.use_stderr() {
                 gate::after_wrong_usage(&args);

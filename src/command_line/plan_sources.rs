@@ -8,7 +8,7 @@ use super::file_kind::describes_server;
 use super::server_name::version_named;
 use super::terminal;
 use super::trace_args::TraceArgs;
-use super::workload_args::read_plan;
+use super::workload_args::{SetArgs, read_plan};
 use super::workload_source::{is_server, is_workload};
 use cachebench_model::plan::Plan;
 use cachebench_model::plan::modes::Mode;
@@ -47,6 +47,8 @@ pub(super) struct SourceArgs {
     pub(super) pattern_names: bool,
     #[command(flatten)]
     pub(super) trace: TraceArgs,
+    #[command(flatten)]
+    edits: SetArgs,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, clap::Args)]
@@ -90,6 +92,7 @@ impl SourceArgs {
             server: server.map(str::to_owned),
             growth: Vec::new(),
             pattern_names: false,
+            edits: SetArgs::default(),
             trace: trace.with_more(trace.more()),
         })
     }
@@ -119,6 +122,18 @@ impl SourceArgs {
             ..given
         };
         rules.growth(&self.growth)?;
+        if !self.edits.set.is_empty()
+            && !self
+                .source
+                .iter()
+                .chain(self.trace.more())
+                .any(|path| is_workload(path))
+        {
+            return Err(BadInput(
+                "--set changes a workload, but none is among the sources; leave it out".to_owned(),
+            )
+            .into());
+        }
         let Some(source) = &self.source else {
             return Ok(Known::Figures(Box::new((given, Sampled::default()))));
         };
@@ -189,19 +204,21 @@ impl SourceArgs {
             None => Ok(trace.refuse_for(source).map(|()| None)?),
             Some(path) if is_workload(path) => {
                 trace.refuse_for(path)?;
-                Ok(Some(workload_plan(path, &trace)?))
+                Ok(Some(workload_plan(path, &trace, &self.edits)?))
             }
             Some(path) => Ok(Some(trace.plan(path)?)),
         }
     }
 }
 
-fn workload_plan(path: &Path, trace: &TraceArgs) -> anyhow::Result<Plan> {
+fn workload_plan(path: &Path, trace: &TraceArgs, edits: &SetArgs) -> anyhow::Result<Plan> {
     let overrides = Overrides {
+        set: edits.set.clone(),
         is_simulated: true,
         ..Overrides::default()
     };
     let plan = read_plan(path, &overrides)?;
+    workload::unused::warnings(&plan).for_each(terminal::warning);
     Mode::Plan.check(&plan).map_err(BadInput)?;
     let mut named = plan
         .variants
@@ -241,7 +258,9 @@ pub(super) fn rate(option: &str, text: Option<&str>) -> Result<Option<f64>, BadI
             "{option} {text}: write a number above 0, such as 3k/s, or leave the option out"
         )));
     }
-    let parsed = text.map(workload::rate).transpose();
+    let parsed = text
+        .map(|text| workload::rate(&super::option_values::with_unit(text, "/s")))
+        .transpose();
     parsed.map_err(|error| BadInput(format!("{option}: {error}")))
 }
 

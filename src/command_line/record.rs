@@ -57,7 +57,7 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "ADDRESS", value_parser = listen_address)]
     listen: Option<Listen>,
     /// How long to record [default: until the command ends, or until Ctrl-C]
-    #[arg(long = "for", value_name = "TIME", value_parser = objectives::length)]
+    #[arg(long = "for", visible_alias = "duration", value_name = "TIME", value_parser = objectives::length)]
     length: Option<Duration>,
     /// Hash key and channel names. This preserves their lengths, their hash tags, and the constant first word of a pattern such
     /// as session:*

@@ -4,6 +4,8 @@ use std::path::{Path, PathBuf};
 
 use super::exit_code::Exit;
 use super::key_patterns::NameArgs;
+use super::objective_args::ObjectiveArgs;
+use super::option_values::note_shards;
 use super::parts::PartArgs;
 use super::report_output::Output;
 use super::runs::{
@@ -36,6 +38,8 @@ pub(super) struct Arguments {
     #[command(flatten)]
     changes: WorkloadArgs,
     #[command(flatten)]
+    goals: ObjectiveArgs,
+    #[command(flatten)]
     selection: Selection,
     /// Folder for the results [default: reports/NAME-TIME]
     #[arg(long, value_name = "DIR")]
@@ -60,6 +64,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         return run_all(arguments, &paths);
     }
     let mut plan = arguments.changes.load(&arguments.workload)?;
+    arguments.goals.add_to(&mut plan)?;
     password::fill(&mut plan)?;
     open_files_limit::raise_open_files_limit(&plan)?;
     let is_verbose = arguments.output.is_verbose();
@@ -137,6 +142,7 @@ fn run_all(arguments: &Arguments, paths: &[PathBuf]) -> anyhow::Result<Exit> {
     let traces = arguments.changes.traces();
     results.tests = test_runs::each(&files, ("", arguments.quiet), &interrupt, |file| {
         let mut plan = arguments.changes.load(&file.path)?;
+        arguments.goals.add_to(&mut plan)?;
         password::fill(&mut plan)?;
         open_files_limit::raise_open_files_limit(&plan)?;
         let mut recording = drive(&plan, traces, &mut runner::NoObserver, &interrupt)?;
@@ -172,6 +178,9 @@ fn run_all(arguments: &Arguments, paths: &[PathBuf]) -> anyhow::Result<Exit> {
 fn announce(arguments: &Arguments, plan: &Plan) {
     if arguments.output.is_verbose() {
         terminal::note(&wrap(&outline(plan), "  ", terminal::columns()));
+    }
+    if arguments.changes.has_one_target() {
+        note_shards(plan, "repeat --target");
     }
     example_note(&arguments.workload).inspect(|note| terminal::note(note));
     let folder = arguments

@@ -23,6 +23,7 @@ use cachebench_traces::usage::table::KeyTable;
 use cachebench_workload as workload;
 
 #[derive(Debug, clap::Args)]
+#[command(arg_required_else_help = true)]
 pub(super) struct Arguments {
     /// The document that the schema describes
     of: Of,

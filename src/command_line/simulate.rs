@@ -13,7 +13,7 @@ use super::png_args::PngArgs;
 use super::server_name::{modelled, server_named};
 use super::size_objective::{Findings, Method};
 use super::trace_args::TraceArgs;
-use super::workload_args::{read_plan, warn_of_replaced};
+use super::workload_args::{SetArgs, read_plan, warn_of_replaced};
 use super::workload_source::is_workload;
 use super::zipf_line::ZipfArgs;
 use super::{Exit, runs, simulate_capture, size_objective, steadiness, terminal};
@@ -124,9 +124,8 @@ pub(super) struct Arguments {
     /// Random seed; overrides the workload's `seed`
     #[arg(long, value_name = "N", value_parser = workload::count)]
     seed: Option<u64>,
-    /// Change a setting of the workload file, for example keys.count=1M; may be repeated
-    #[arg(long, value_name = "PATH=VALUE")]
-    set: Vec<String>,
+    #[command(flatten)]
+    edits: SetArgs,
     /// Folder for the results [default: reports/NAME-TIME]
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
@@ -290,7 +289,7 @@ fn of_traces(arguments: &Arguments, first: &Path) -> anyhow::Result<Exit> {
     if arguments.steady
         || arguments.fates
         || !arguments.objective.is_empty()
-        || !arguments.set.is_empty()
+        || !arguments.edits.set.is_empty()
     {
         let why = "--steady, --fates, --objective and --set cannot be used with several traces; leave them out. A policy takes its parameters \
                    as in --policy allkeys-lru:maxmemory-samples=10";
@@ -470,7 +469,7 @@ impl Arguments {
         let options = [
             ("--sample", self.sample < 1.0),
             ("--seed", self.seed.is_some()),
-            ("--set", !self.set.is_empty()),
+            ("--set", !self.edits.set.is_empty()),
         ];
         for (option, _) in options.into_iter().filter(|(_, is_given)| *is_given) {
             terminal::ignored(
@@ -496,7 +495,7 @@ impl Arguments {
     }
 
     fn plan_of_trace(&self, source: &Path) -> anyhow::Result<Plan> {
-        if !self.set.is_empty() {
+        if !self.edits.set.is_empty() {
             let source = source.display();
             let why = format!(
                 "it changes a workload, but {source} is a trace; leave it out, or write a workload with a `replay` phase. A policy takes \
@@ -515,7 +514,7 @@ impl Arguments {
         let (policy, capacity) = (!self.policy.is_empty(), !self.capacity.is_empty());
         warn_of_replaced(
             &mut plan,
-            &self.set,
+            &self.edits.set,
             &[
                 (policy, "--policy", workload::POLICY),
                 (policy, "--policy", "policy"),
@@ -534,7 +533,7 @@ impl Arguments {
             .then(|| "compare.capacity=".to_owned());
         Overrides {
             seed: self.seed,
-            set: self.set.iter().cloned().chain(replaced).collect(),
+            set: self.edits.set.iter().cloned().chain(replaced).collect(),
             is_simulated: true,
             ..Overrides::default()
         }

@@ -3,9 +3,11 @@
 use std::path::Path;
 use std::sync::Once;
 
+use super::option_values::List;
 use super::trace_args::ReadingArgs;
 use cachebench_model::plan::{Capacity, MEMORY_LIKE, Plan, Target, TraceFormat};
 use cachebench_support::input::BadInput;
+use cachebench_support::words;
 use cachebench_support::yaml_text::Map;
 use cachebench_targets as targets;
 use cachebench_workload::{self as workload, Overrides, load_with_support};
@@ -26,15 +28,19 @@ pub(super) struct ReplayArgs {
     /// Make the embedded server count memory like this server, such as redis-8.8 or valkey-9.1
     #[arg(long, value_name = "SERVER")]
     memory_like: Option<String>,
-    /// Value size to use where a trace has none, such as 2kb [default: 100 bytes]
-    #[arg(long, value_name = "SIZE")]
-    values: Option<String>,
+    /// Size of values, such as 2kb; several are compared. A trace keeps the sizes that it has [default: as in the workload, or 100 bytes]
+    #[arg(long, value_name = "SIZE,...", value_parser = sizes)]
+    pub(super) values: Option<List<u64>>,
     /// Replay speed of a trace, such as 10x or as_fast_as_possible [default: as fast as possible on the embedded server, whose
     /// clock follows the trace; otherwise as recorded]
     #[arg(long, value_name = "SPEED")]
     speed: Option<String>,
     #[command(flatten)]
     pub(super) reading: ReadingArgs,
+}
+
+fn sizes(text: &str) -> Result<List<u64>, String> {
+    List::parse(text, workload::bytes)
 }
 
 /// Warns of a `--capacity` such as `64M`, which is a size in Docker and Java, but a number of keys here.
@@ -55,11 +61,17 @@ pub(super) fn warn_of_millions(capacities: &[String]) {
 }
 
 impl ReplayArgs {
-    /// Returns the plan that replays `trace`, with the `overrides` that a workload would get.
-    pub(super) fn plan(&self, trace: &Path, overrides: &Overrides) -> anyhow::Result<Plan> {
+    /// Returns the plan that replays `trace`, with the `overrides` that a workload would get. `has_targets` tells whether --target is repeated.
+    pub(super) fn plan(
+        &self,
+        trace: &Path,
+        overrides: &Overrides,
+        has_targets: bool,
+    ) -> anyhow::Result<Plan> {
         let source = self.reading.source(trace, &[])?;
-        let is_embedded =
-            (overrides.target.as_ref()).is_none_or(|target| target == Target::EMBEDDED);
+        let is_embedded = (overrides.target.as_ref())
+            .is_none_or(|target| target == Target::EMBEDDED)
+            && !has_targets;
         let is_paced = source.format.has_times() && source.format != TraceFormat::Kvcache;
         let speed = match is_paced && !is_embedded {
             true => "1x",
@@ -140,15 +152,26 @@ impl ReplayArgs {
         let policies: Vec<String> = self.policy.iter().map(in_full).collect();
         let policy = directive(workload::POLICY, &policies);
         let memory = directive("memory-like", self.memory_like.as_slice());
-        let values = (self.values.as_ref()).map(|size| format!("values.fixed={size}"));
+        let values = self.values.as_ref().map(|sizes| match sizes.only() {
+            Some(size) => format!("values.fixed={size}b"),
+            None => format!("compare.values=[{}]", self.value_sizes().join(", ")),
+        });
         Ok([capacity, policy, memory, values]
             .into_iter()
             .flatten()
             .collect())
     }
 
+    fn value_sizes(&self) -> Vec<String> {
+        self.values
+            .iter()
+            .flat_map(|sizes| sizes.values.iter().copied())
+            .map(words::bytes)
+            .collect()
+    }
+
     /// For each option that describes the cache: whether it is given, its name, and a key that it replaces.
-    pub(super) fn of_cache(&self) -> [(bool, &'static str, &'static str); 5] {
+    pub(super) fn of_cache(&self) -> [(bool, &'static str, &'static str); 6] {
         let (policy, capacity) = (!self.policy.is_empty(), !self.capacity.is_empty());
         [
             (policy, "--policy", workload::POLICY),
@@ -156,6 +179,7 @@ impl ReplayArgs {
             (capacity, "--capacity", "capacity"),
             (capacity, "--capacity", "maxmemory"),
             (self.memory_like.is_some(), "--memory-like", MEMORY_LIKE),
+            (self.values.is_some(), "--values", "fixed"),
         ]
     }
 
@@ -199,33 +223,28 @@ impl ReplayArgs {
             None,
             self.memory_like.as_slice(),
         );
-        [capacity, policy, memory].into_iter().flatten().collect()
+        // As a compared size, it keeps the other settings of `values`.
+        let values = change("--values", "values", None, &self.value_sizes());
+        [capacity, policy, memory, values]
+            .into_iter()
+            .flatten()
+            .collect()
     }
 
     /// Returns an error for arguments that would have no effect, because `source` is a workload.
     pub(super) fn refuse_for(&self, source: &Path) -> Result<(), BadInput> {
-        match self.given() {
-            Some((flag, setting)) => Err(BadInput(format!(
-                "{flag} is for a trace without a workload, but {} is a workload; leave it out, or write `{setting}` in the workload",
+        if self.speed.is_some() {
+            return Err(BadInput(format!(
+                "--speed is for a trace without a workload, but {} is a workload; leave it out, or write `speed` in the workload",
                 source.display()
-            ))),
-            None => self.reading.refuse_for(source),
+            )));
         }
+        self.reading.refuse_for(source)
     }
 
     pub(super) fn is_any(&self) -> bool {
-        self.given().is_some()
+        self.speed.is_some()
             || self.of_cache().iter().any(|(is_given, ..)| *is_given)
             || self.reading.is_any()
-    }
-
-    /// The first argument that is given, and the setting of a workload that it stands for.
-    fn given(&self) -> Option<(&'static str, &'static str)> {
-        let all = [
-            (self.values.is_some(), ("--values", "values")),
-            (self.speed.is_some(), ("--speed", "speed")),
-        ];
-        all.into_iter()
-            .find_map(|(is_given, names)| is_given.then_some(names))
     }
 }

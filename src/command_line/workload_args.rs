@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::Context as _;
 
 use super::one_line::memtier::redis_test;
+use super::option_values::{self, List};
 use super::outside_files::{self, OutsideFiles};
 use super::password::PasswordArgs;
 use super::terminal;
@@ -31,9 +32,9 @@ pub(super) struct WorkloadArgs {
     /// Server to use instead of the workload's `target`: embedded (cachebench's own server), embedded-cluster,
     /// spawn:PROGRAM (starts a program such as redis-server), "spawn:PROGRAM --port {port}", redis://[user:password@]host[:port][/database],
     /// rediss://…[?ca=FILE] (TLS), unix:///path, host:port, redis://A,B,C (sharded by the client),
-    /// redis+sentinel://A,B/NAME or memcached://host:port
+    /// redis+sentinel://A,B/NAME or memcached://host:port. Repeat the option to compare servers
     #[arg(long, value_name = "TARGET")]
-    target: Option<String>,
+    target: Vec<String>,
     #[command(flatten)]
     password: PasswordArgs,
     /// What cachebench may do with the external server given as --target, as in --allow
@@ -48,29 +49,28 @@ pub(super) struct WorkloadArgs {
     /// Prefix for all keys on an external server, such as team: for a user whose ACL allows only ~team:*
     #[arg(long, value_name = "TEXT")]
     key_prefix: Option<String>,
-    /// Number of clients in every phase that sends requests, at most 10000
-    #[arg(long, value_name = "N", value_parser = clients)]
-    clients: Option<u32>,
-    /// Requests in flight per connection in every phase that sends requests, at most 10000
-    #[arg(long, value_name = "N", value_parser = pipeline)]
-    pipeline: Option<u32>,
+    /// Number of clients in every phase that sends requests, at most 10000; several, as in 1,10,100, are compared
+    #[arg(long, value_name = "N,...", value_parser = option_values::clients)]
+    clients: Option<List<u32>>,
+    /// Requests in flight per connection in every phase that sends requests, at most 10000; several are compared
+    #[arg(long, value_name = "N,...", value_parser = pipeline)]
+    pipeline: Option<List<u32>>,
     /// Length of each measured phase, such as 30s, instead of its `for` and `count`. Warm-ups, and a `save` beside other phases, stay
     /// as they are
     #[arg(long, value_name = "TIME")]
     duration: Option<String>,
     /// Requests per second in each measured phase, over all clients: 10k/s, closed (as many as possible), or any other `rate` of a
-    /// workload, such as "{ poisson: 10k/s }"
-    #[arg(long, value_name = "RATE")]
+    /// workload, such as "{ poisson: 10k/s }"; several plain rates are compared
+    #[arg(long, alias = "rps", value_name = "RATE,...")]
     rate: Option<String>,
     /// Number of times that each variant runs; overrides the workload's `repeat`
-    #[arg(long, value_name = "N", value_parser = |text: &str| count_up_to(limits::REPEAT, text))]
+    #[arg(long, value_name = "N", value_parser = option_values::repeat)]
     repeat: Option<u32>,
     /// Random seed; overrides the workload's `seed`
     #[arg(long, value_name = "N", value_parser = workload::count)]
     seed: Option<u64>,
-    /// Change a setting of the workload file, for example keys.count=1M or phases.mix.rate=10k/s; may be repeated
-    #[arg(long, value_name = "PATH=VALUE")]
-    set: Vec<String>,
+    #[command(flatten)]
+    edits: SetArgs,
     /// For tests of Redis's benchmark suite, the topology to run, such as oss-cluster-3-primaries; tests without it are skipped
     /// [default: oss-standalone, or else the first that cachebench can start]
     #[arg(long, value_name = "NAME")]
@@ -79,19 +79,17 @@ pub(super) struct WorkloadArgs {
     replay: ReplayArgs,
 }
 
-fn clients(text: &str) -> Result<u32, String> {
-    count_up_to(limits::CLIENTS, text)
+#[derive(Debug, Default, clap::Args)]
+pub(super) struct SetArgs {
+    /// Change a setting of the workload file, for example keys.count=1M or phases.mix.rate=10k/s; may be repeated
+    #[arg(long, value_name = "PATH=VALUE")]
+    pub(super) set: Vec<String>,
 }
 
-fn pipeline(text: &str) -> Result<u32, String> {
-    count_up_to(limits::PIPELINE, text)
-}
-
-fn count_up_to(most: u64, text: &str) -> Result<u32, String> {
-    match workload::count(text)? {
-        count if (1..=most).contains(&count) => Ok(count as u32),
-        _ => Err(format!("write a number from 1 to {most}")),
-    }
+fn pipeline(text: &str) -> Result<List<u32>, String> {
+    List::parse(text, |item| {
+        option_values::count_up_to(limits::PIPELINE, item)
+    })
 }
 
 impl WorkloadArgs {
@@ -112,6 +110,19 @@ impl WorkloadArgs {
     /// Like [`Self::load`]. The result also says whether `file` is a trace.
     pub(super) fn load_any(&self, file: &Path) -> anyhow::Result<(Plan, bool)> {
         let (plan, is_trace) = self.read(file, &self.overrides())?;
+        self.clients
+            .iter()
+            .for_each(|list| list.warn_if_ambiguous("--clients"));
+        self.pipeline
+            .iter()
+            .for_each(|list| list.warn_if_ambiguous("--pipeline"));
+        self.replay
+            .values
+            .iter()
+            .for_each(|list| list.warn_if_ambiguous("--values"));
+        self.rates()
+            .iter()
+            .for_each(|list| list.warn_if_ambiguous("--rate"));
         if !plan.own_plans().iter().any(|own| own.target.is_external()) {
             let why = "applies only to a server that is already running; add --target redis://HOST:PORT, or remove it";
             // A password shows that the user means to measure another server than this one.
@@ -123,6 +134,38 @@ impl WorkloadArgs {
             }
         }
         Ok((plan, is_trace))
+    }
+
+    pub(super) fn has_one_target(&self) -> bool {
+        self.target.len() == 1
+    }
+
+    /// `None` also for a rate with a shape, which is left to the reader of workloads.
+    fn rates(&self) -> Option<List<Option<f64>>> {
+        List::parse(self.rate.as_deref()?, option_values::rate).ok()
+    }
+
+    /// The options with several values, each with the key of `compare` that it stands for.
+    fn compared(&self) -> Vec<(&'static str, Vec<String>)> {
+        let counts = |list: &Option<List<u32>>| list.as_ref()?.compared(u32::to_string);
+        // A string of JSON is one of YAML too.
+        let targets = self
+            .target
+            .iter()
+            .map(|target| serde_json::Value::from(target.as_str()).to_string());
+        let all = [
+            ("target", (self.target.len() > 1).then(|| targets.collect())),
+            ("clients", counts(&self.clients)),
+            ("pipeline", counts(&self.pipeline)),
+            (
+                "rate",
+                self.rates()
+                    .and_then(|rates| rates.compared(|rate| option_values::rate_setting(*rate))),
+            ),
+        ];
+        all.into_iter()
+            .filter_map(|(key, values)| Some((key, values?)))
+            .collect()
     }
 
     fn read(&self, file: &Path, overrides: &Overrides) -> anyhow::Result<(Plan, bool)> {
@@ -137,12 +180,20 @@ impl WorkloadArgs {
                 self.replay.refuse_for(file)?;
                 (self.with_warm_ups(plan, file, overrides)?, false)
             }
-            Err(_) if self.replay.reading.is_trace(file) => {
-                (self.replay.plan(file, overrides)?, true)
+            Err(_) if self.replay.reading.is_trace(file) => (
+                self.replay.plan(file, overrides, self.target.len() > 1)?,
+                true,
+            ),
+            Err(mut error) => {
+                if let Some(problems) = error.downcast_mut::<workload::Problems>() {
+                    for (key, _) in self.compared() {
+                        problems.rename_setting(&format!("compare.{key}"), &format!("--{key}"));
+                    }
+                }
+                return Err(error);
             }
-            Err(error) => return Err(error),
         };
-        warn_of_replaced(&mut plan, &self.set, &options);
+        warn_of_replaced(&mut plan, &self.edits.set, &options);
         Ok((self.with_password(plan, overrides)?, is_trace))
     }
 
@@ -272,7 +323,7 @@ impl WorkloadArgs {
 
     /// Whether the user has given any override on the command line.
     pub(super) fn is_any(&self) -> bool {
-        self.target.is_some()
+        !self.target.is_empty()
             || self.password.variable().is_some()
             || self.password.command().is_some()
             || self.key_prefix.is_some()
@@ -283,7 +334,7 @@ impl WorkloadArgs {
             || self.repeat.is_some()
             || self.seed.is_some()
             || self.topology.is_some()
-            || !self.set.is_empty()
+            || !self.edits.set.is_empty()
             || !self.allow.is_empty()
             || self.replay.is_any()
     }
@@ -291,11 +342,31 @@ impl WorkloadArgs {
     fn overrides(&self) -> Overrides {
         let pipeline = self
             .pipeline
+            .as_ref()
+            .and_then(List::only)
             .map(|count| format!("{}pipeline={count}", workload::EVERY_PHASE));
         // A string of JSON is one of YAML too.
         let prefix = self.key_prefix.as_deref().map(serde_json::Value::from);
         let prefix = prefix.map(|text| format!("key_prefix={text}"));
-        let measured = [("for", &self.duration), ("rate", &self.rate)]
+        let compared = self
+            .compared()
+            .into_iter()
+            .map(|(key, values)| format!("compare.{key}=[{}]", values.join(", ")));
+        let duration = self
+            .duration
+            .as_deref()
+            .map(|text| match workload::duration(text) {
+                Ok(_) => text.to_owned(),
+                Err(_) => option_values::with_unit(text, "s"),
+            });
+        let rate = match self.rates() {
+            Some(rates) if rates.only().is_none() => None,
+            _ => self
+                .rate
+                .as_deref()
+                .map(|text| option_values::with_unit(text, "/s")),
+        };
+        let measured = [("for", &duration), ("rate", &rate)]
             .into_iter()
             .filter_map(|(key, value)| {
                 Some(format!(
@@ -305,22 +376,24 @@ impl WorkloadArgs {
                 ))
             });
         Overrides {
-            target: self.target.clone(),
+            target: self.has_one_target().then(|| self.target[0].clone()),
             allow: self
                 .allow
                 .iter()
                 .filter(|name| *name != outside_files::PERMISSION)
                 .cloned()
                 .collect(),
-            clients: self.clients,
+            clients: self.clients.as_ref().and_then(List::only),
             seed: self.seed,
             set: self
+                .edits
                 .set
                 .iter()
                 .cloned()
                 .chain(pipeline)
                 .chain(prefix)
                 .chain(measured)
+                .chain(compared)
                 .chain(self.repeat.map(|count| format!("repeat={count}")))
                 .collect(),
             ..Overrides::default()

@@ -74,4 +74,5 @@ mod trace_as_workload;
 mod trace_gates;
 mod tutorial;
 mod unsaved;
+mod vocabulary;
 mod waiting;

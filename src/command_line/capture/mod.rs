@@ -48,7 +48,7 @@ pub(super) struct Arguments {
     watch: Option<watch::End>,
 
     /// How long to sample keys and to log commands [default: 60s; less before a watch of under 5m]
-    #[arg(long = "for", value_name = "TIME", value_parser = objectives::length)]
+    #[arg(long = "for", visible_alias = "duration", value_name = "TIME", value_parser = objectives::length)]
     length: Option<Duration>,
     /// Output file [default: capture-HOST-TIME.json]
     #[arg(long, value_name = "FILE")]

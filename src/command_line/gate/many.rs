@@ -78,7 +78,7 @@ pub(super) fn files(
         }
     }
     let chosen = arguments.selection.choose(paths)?;
-    if arguments.baseline.is_empty() && arguments.objective.is_empty() {
+    if arguments.baseline.is_empty() && arguments.goals.objective.is_empty() {
         let plans = chosen
             .files
             .iter()
@@ -118,6 +118,7 @@ fn criteria(arguments: &Arguments) -> Vec<String> {
     options.extend(arguments.candidate.iter().map(|_| "--candidate".to_owned()));
     options.extend(
         arguments
+            .goals
             .objective
             .iter()
             .map(|text| format!("--objective {text}")),
@@ -209,9 +210,9 @@ fn judge_new_file(arguments: &mut Arguments, file: &TestFile) -> anyhow::Result<
     arguments.baseline.clear();
     // A gate needs something to check, and tolerances need a baseline.
     let tolerances = std::mem::take(&mut arguments.tolerance);
-    arguments.objective.push("operations >= 0".to_owned());
+    arguments.goals.objective.push("operations >= 0".to_owned());
     let result = result_of(arguments, file);
-    arguments.objective.pop();
+    arguments.goals.objective.pop();
     arguments.tolerance = tolerances;
     let why = "Nothing was compared, because the baseline has no results for it; record the baseline again.";
     result.map(|result| match result.ending {

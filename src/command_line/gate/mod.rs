@@ -25,8 +25,9 @@ use super::test_files::Selection;
 use super::workload_args::WorkloadArgs;
 use super::workload_source::WorkloadSource;
 use super::{Exit, password, provenance, runs, signals, terminal, test_runs};
+use crate::command_line::objective_args::{self, ObjectiveArgs};
 use cachebench_files::write::RECORDING_FILE;
-use cachebench_model::plan::{Expectation, Plan};
+use cachebench_model::plan::Plan;
 use cachebench_model::recording::provenance::Provenance;
 use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_report::gate::{Basis, Explained, GateFigures, Parts, Passage, STOP_IF_CHECK};
@@ -77,10 +78,8 @@ pub(super) struct Arguments {
         conflicts_with = "target"
     )]
     candidate: Option<String>,
-    /// A condition such as "p99 < 2ms" (in every phase) or "mix.hit_ratio >= 92%" (in one phase); for a trace, "round_trips <= 500" or
-    /// "product:*.hit_ratio >= 80%"; may be repeated
-    #[arg(long, value_name = "EXPRESSION")]
-    objective: Vec<String>,
+    #[command(flatten)]
+    goals: ObjectiveArgs,
     /// How much worse a metric may be than in the baseline: hit_ratio=0.5% (percentage points), mix.sessions.hit_ratio=2%rel (of the
     /// baseline's value), evicted_keys=100, bytes_per_key=1%; in an A/B test also throughput=10%, p99=200us, stall=100ms; for two traces
     /// round_trips=20%, "product:*.bytes=1kb"; may be repeated
@@ -280,7 +279,10 @@ fn refuse_options_of_traces(arguments: &Arguments) -> Result<(), BadInput> {
 
 /// Returns nothing unless the gate is for traces as they were recorded.
 fn judge_traces(arguments: &Arguments) -> anyhow::Result<Option<Explained>> {
-    let (file, objectives) = (&arguments.subject, traces::objectives(&arguments.objective));
+    let (file, objectives) = (
+        &arguments.subject,
+        traces::objectives(&arguments.goals.objective),
+    );
     let Some(baseline) = arguments.baseline.first().map(Path::new) else {
         let has_only_objectives = !arguments.changes.is_any()
             && arguments.tolerance.is_empty()
@@ -326,14 +328,6 @@ fn tolerances(arguments: &Arguments, plan: &Plan) -> anyhow::Result<Vec<Allowanc
     Ok(texts.iter().map(read).collect::<Result<_, _>>()?)
 }
 
-fn objectives(texts: &[String], plan: &Plan) -> anyhow::Result<Vec<Expectation>> {
-    let mut all = Vec::new();
-    for text in texts {
-        all.extend(objectives::objective("--objective", text, plan)?);
-    }
-    Ok(all)
-}
-
 fn subject(arguments: &Arguments) -> anyhow::Result<Subject> {
     let file = &arguments.subject;
     let is_recording = file.is_dir() || file.extension().is_some_and(|ending| ending == "json");
@@ -346,19 +340,18 @@ fn subject(arguments: &Arguments) -> anyhow::Result<Subject> {
             );
             return Err(BadInput(message).into());
         }
-        return stored_subject(file, arguments.changes.traces(), &arguments.objective);
+        return stored_subject(file, arguments.changes.traces(), &arguments.goals.objective);
     }
     let (Some(baseline), Some(candidate)) = (arguments.baseline.first(), &arguments.candidate)
     else {
         let mut plan = arguments
             .changes
             .load(earlier_example(arguments).as_ref().unwrap_or(file))?;
-        if objectives(&arguments.objective, &plan).is_err() {
+        if objective_args::parse(&arguments.goals.objective, &plan).is_err() {
             plan = earlier_example_for_objectives(arguments).unwrap_or(plan);
         }
         password::fill(&mut plan)?;
-        let objectives = objectives(&arguments.objective, &plan)?;
-        objectives::add_objectives(&mut plan, &objectives).map_err(BadInput)?;
+        arguments.goals.add_to(&mut plan)?;
         return Ok(Subject::Run(Box::new(plan)));
     };
     let mut pair = arguments
@@ -372,14 +365,13 @@ fn subject(arguments: &Arguments) -> anyhow::Result<Subject> {
             .as_ref()
             .map_or(1, |company| company.suites),
     );
-    let objectives = objectives(&arguments.objective, &pair.candidate)?;
-    objectives::add_objectives(&mut pair.candidate, &objectives).map_err(BadInput)?;
+    arguments.goals.add_to(&mut pair.candidate)?;
     Ok(Subject::Pair(Box::new(pair)))
 }
 
 fn stored_subject(file: &Path, traces: &Traces, texts: &[String]) -> anyhow::Result<Subject> {
     let (mut recording, provenance) = stored(file)?;
-    let objectives = objectives(texts, &recording.plan)?;
+    let objectives = objective_args::parse(texts, &recording.plan)?;
     let mut notes = Vec::new();
     if unmeasured::lacks_speed(&recording, &objectives) {
         let lack =
@@ -422,7 +414,7 @@ fn earlier_example_for_objectives(arguments: &Arguments) -> Option<Plan> {
         return None;
     };
     let mut plan = arguments.changes.load(&example.earlier_name(0)?).ok()?;
-    objectives(&arguments.objective, &plan).ok()?;
+    objective_args::parse(&arguments.goals.objective, &plan).ok()?;
     unused::add_for_earlier_example(&mut plan);
     Some(plan)
 }

@@ -20,7 +20,9 @@ use super::key_patterns::{self, NameArgs};
 use super::password::PasswordArgs;
 use super::report_output::{Output, describe_files};
 use super::runs::{self, Observers};
-use super::{exit_code, open_files_limit, password, provenance, resources, terminal};
+use super::{
+    exit_code, open_files_limit, option_values, password, provenance, resources, terminal,
+};
 use anstream::adapter::strip_str;
 use cachebench_model::limits;
 use cachebench_model::plan::{Plan, Target};
@@ -52,7 +54,7 @@ const COMPARISON_REPEAT: u64 = 3;
 struct OwnArgs {
     /// Server to use instead of host and port: embedded (cachebench's own server), embedded-cluster, spawn:PROGRAM, or a URL
     #[arg(long, value_name = "TARGET")]
-    target: Option<String>,
+    target: Vec<String>,
     /// Find the highest rate at which a condition such as "p99 < 2ms" holds; may be repeated
     #[arg(long, value_name = "CONDITION")]
     highest_rate: Vec<String>,
@@ -98,6 +100,9 @@ struct Translation {
     server: Server,
     /// The target of a second server, which has the other options of the first.
     versus: Option<String>,
+    /// The loads to compare.
+    compared: Map,
+    repeat: Option<u64>,
     seed: Option<u64>,
     keys: Map,
     /// Further settings of the workload, such as `values`.
@@ -121,6 +126,11 @@ impl Translation {
 type Table<'a> = &'a dyn Fn(&Recording) -> anyhow::Result<Option<String>>;
 
 impl OwnArgs {
+    /// As with all options of the other tools, the last one counts.
+    fn target(&self) -> Option<String> {
+        self.target.last().cloned()
+    }
+
     fn is_search(&self) -> bool {
         !self.highest_rate.is_empty()
     }
@@ -183,10 +193,18 @@ impl OwnArgs {
             )
             .and(translation.settings.clone())
             .with("phases", translation.phases.clone())
-            .maybe("compare", is_comparison.then(|| Map::of("target", targets)))
+            .maybe(
+                "compare",
+                Map::default()
+                    .maybe("target", is_comparison.then_some(targets))
+                    .and(translation.compared.clone())
+                    .if_any(),
+            )
             .maybe(
                 "repeat",
-                (is_comparison && !self.is_search()).then_some(COMPARISON_REPEAT),
+                translation
+                    .repeat
+                    .or((is_comparison && !self.is_search()).then_some(COMPARISON_REPEAT)),
             );
         Ok(workload.text())
     }
@@ -274,6 +292,11 @@ impl OwnArgs {
 
     /// Returns the plan of `translation`, or prints its workload if the user has asked for that.
     fn prepare(&self, translation: &Translation, is_quiet: bool) -> anyhow::Result<Option<Plan>> {
+        if self.target.len() > 1 {
+            warn(
+                "only the last --target counts; to compare two servers, write `cachebench bench A B`",
+            );
+        }
         let text = self.workload(translation)?;
         let mut plan = self.plan(&text, translation)?;
         if self.print_workload {
@@ -297,6 +320,7 @@ impl OwnArgs {
         password::fill(&mut plan)?;
         open_files_limit::raise_open_files_limit(&plan)?;
         if !is_quiet {
+            option_values::note_shards(&plan, "write `cachebench bench A B`");
             if self.output.is_verbose() {
                 terminal::note(&wrap(&workload::outline(&plan), "  ", terminal::columns()));
             }

@@ -6,6 +6,7 @@ mod suite;
 
 use std::ffi::OsString;
 use std::net::IpAddr;
+use std::time::Duration;
 
 use clap::ArgAction;
 
@@ -13,8 +14,12 @@ use super::server::{PORT, Server, TlsArgs, is_target};
 use super::unsupported::{Table, Unsupported};
 use super::{OwnArgs, positive, totals};
 use crate::command_line::exit_code::Exit;
+use crate::command_line::objective_args::ObjectiveArgs;
+use crate::command_line::option_values::{self, List};
 use crate::command_line::{signals, terminal};
+use cachebench_model::limits;
 use cachebench_model::recording::records::Recording;
+use cachebench_support::input::BadInput;
 use cachebench_workload as workload;
 
 const EXAMPLES: &str = "\
@@ -22,6 +27,7 @@ Examples:
   cachebench bench embedded                                     a test of a few seconds, on cachebench's own server
   cachebench bench redis://HOST --highest-rate \"p99 < 2ms\"      the highest rate within an objective
   cachebench bench redis://A redis://B                          compare two servers
+  cachebench bench redis://HOST -c 1,10,100                     latency over throughput
   cachebench bench redis://HOST -c 1 --rps 100 -n 10M ping      watch a server for stalls until Ctrl-C; writes nothing
   cachebench bench -h HOST -c 50 -P 16 -t get,set               as redis-benchmark
   cachebench bench -h HOST -r 1000 lpush mylist __rand_int__    a command of your own
@@ -74,34 +80,34 @@ pub(in crate::command_line) struct Arguments {
     /// Tests to run, such as get,set [default: those of redis-benchmark]
     #[arg(short = 't')]
     tests: Option<String>,
-    /// Number of connections
-    #[arg(short = 'c', default_value_t = 50, value_parser = positive)]
-    clients: u64,
+    /// Number of connections; several, as in 1,10,100, are compared
+    #[arg(short = 'c', long, value_name = "N,...", default_value = "50", value_parser = option_values::clients)]
+    clients: List<u32>,
     /// Number of requests per test [default: 100000]
-    #[arg(short = 'n', value_parser = positive, conflicts_with_all = ["duration", "highest_rate"])]
+    #[arg(short = 'n', long, value_parser = positive, conflicts_with_all = ["duration", "highest_rate"])]
     requests: Option<u64>,
-    /// Duration of each test, instead of -n
-    #[arg(long, value_name = "SECONDS", value_parser = positive)]
-    duration: Option<u64>,
+    /// Duration of each test, such as 30s, instead of -n; a number means seconds
+    #[arg(long, value_name = "TIME", value_parser = option_values::positive_duration)]
+    duration: Option<Duration>,
     /// Warm-up time before each test is measured
-    #[arg(
-        long,
-        value_name = "SECONDS",
-        default_value_t = 0,
-        hide_default_value = true
-    )]
-    warmup: u64,
-    /// Requests in flight on each connection [default: 1; with --highest-rate, 16]
-    #[arg(short = 'P', value_parser = workload::count)]
-    pipeline: Option<u64>,
-    /// Total requests per second over all connections [default: as many as possible]
-    #[arg(long, value_name = "N", value_parser = workload::count, conflicts_with = "highest_rate")]
-    rps: Option<u64>,
-    /// Size of values in bytes [default: 3]
-    #[arg(short = 'd', value_name = "BYTES", value_parser = workload::count)]
-    size: Option<u64>,
+    #[arg(long, alias = "warm-up", value_name = "TIME", value_parser = option_values::duration)]
+    warmup: Option<Duration>,
+    /// Requests in flight on each connection; several are compared [default: 1; with --highest-rate, 16]
+    #[arg(short = 'P', long, value_name = "N,...", value_parser = pipelines)]
+    pipeline: Option<List<u64>>,
+    /// Total requests per second over all connections, such as 10k/s; several are compared [default: as many as possible]
+    #[arg(long, visible_alias = "rate", value_name = "RATE,...", value_parser = rates, conflicts_with = "highest_rate")]
+    rps: Option<List<Option<f64>>>,
+    /// Size of values, such as 512 or 2kb; several are compared [default: 3; in the short mix, 100]
+    #[arg(short = 'd', long = "values", value_name = "SIZE,...", value_parser = sizes)]
+    size: Option<List<u64>>,
+    /// Number of times that each variant runs [default: 1; for two servers, 3]
+    #[arg(long, value_name = "N", value_parser = option_values::repeat)]
+    repeat: Option<u32>,
+    #[command(flatten)]
+    goals: ObjectiveArgs,
     /// Replace __rand_int__ by a random number below this one [default: all requests use the same key]
-    #[arg(short = 'r', value_parser = workload::count)]
+    #[arg(short = 'r', long, value_parser = workload::count)]
     keys: Option<u64>,
     /// With -r, use sequential numbers instead of random ones
     #[arg(long)]
@@ -156,6 +162,22 @@ pub(in crate::command_line) struct Arguments {
     _unsupported: Unsupported<Others>,
 }
 
+/// As in redis-benchmark, 0 means 1.
+fn pipelines(text: &str) -> Result<List<u64>, String> {
+    List::parse(text, |item| match workload::count(item)? {
+        0 => Ok(1),
+        _ => option_values::count_up_to(limits::PIPELINE, item).map(u64::from),
+    })
+}
+
+fn rates(text: &str) -> Result<List<Option<f64>>, String> {
+    List::parse(text, option_values::rate)
+}
+
+fn sizes(text: &str) -> Result<List<u64>, String> {
+    List::parse(text, |item| Ok(option_values::bytes(item)?.max(1)))
+}
+
 #[derive(Debug)]
 struct Others;
 
@@ -179,7 +201,7 @@ impl Arguments {
         &self,
         args: &[OsString],
     ) -> Option<(usize, &'static str)> {
-        let option = match (&self.own.target, &self.versus) {
+        let option = match (self.own.target(), &self.versus) {
             (None, _) => "--target",
             (Some(_), None) => "--versus",
             (Some(_), Some(_)) => return None,
@@ -206,7 +228,8 @@ impl Arguments {
         }
         let own = <OwnArgs as clap::Args>::augment_args(clap::Command::new("bench"));
         let is_own = |name: &str| {
-            name == "versus" || own.get_arguments().any(|one| one.get_long() == Some(name))
+            ["versus", "objective"].contains(&name)
+                || own.get_arguments().any(|one| one.get_long() == Some(name))
         };
         let option = self.command.iter().enumerate().find_map(|(at, word)| {
             let name = word.to_str()?.split('=').next()?;
@@ -221,9 +244,39 @@ impl Arguments {
         ))
     }
 
+    /// Warns of numbers that look like lists, and refuses outputs that would leave out variants or objectives.
+    fn check_lists(&self, has_lists: bool) -> Result<(), BadInput> {
+        self.clients.warn_if_ambiguous("-c");
+        self.pipeline
+            .iter()
+            .for_each(|list| list.warn_if_ambiguous("-P"));
+        self.size
+            .iter()
+            .for_each(|list| list.warn_if_ambiguous("-d"));
+        self.rps
+            .iter()
+            .for_each(|list| list.warn_if_ambiguous("--rps"));
+        let has_objectives = !self.goals.objective.is_empty();
+        let why = if (self.quiet || self.csv) && (has_lists || has_objectives) {
+            "-q and --csv have no place for compared values or objectives; use --output-format json"
+        } else if self.own.print_workload && has_objectives {
+            "--objective is no part of the printed workload; give it to `cachebench run`"
+        } else if self.keep_alive == 0
+            && self
+                .pipeline
+                .as_ref()
+                .is_some_and(|list| list.only().is_none())
+        {
+            "-k 0 reconnects after each pipeline, so it needs a single value for -P"
+        } else {
+            return Ok(());
+        };
+        Err(BadInput(why.to_owned()))
+    }
+
     fn server(&self) -> Server {
         Server {
-            target: self.own.target.clone().or(self.uri.clone()),
+            target: self.own.target().or(self.uri.clone()),
             host: self.host.clone(),
             port: self.port,
             socket: self.socket.clone(),
@@ -247,11 +300,14 @@ pub(in crate::command_line) fn run(arguments: &Arguments) -> anyhow::Result<Exit
     }
     let is_quiet = arguments.quiet || arguments.csv;
     let (translation, titles) = phases::translate(arguments)?;
+    arguments.check_lists(translation.compared.clone().if_any().is_some())?;
     let Some(mut plan) = arguments.own.prepare(&translation, is_quiet)? else {
         return Ok(Exit::Done);
     };
+    arguments.goals.add_to(&mut plan)?;
     let is_as_original = arguments.own.output.is_text()
-        && arguments.versus.is_none()
+        && plan.variants.len() == 1
+        && plan.expect.is_empty()
         && !arguments.is_mix()
         && !arguments.own.is_search();
     if is_as_original && !is_quiet && arguments.cluster {

@@ -60,7 +60,7 @@ pub(super) fn summaries(recording: &Recording, titles: &Titles, arguments: &Argu
                 totals.count,
                 totals.seconds()
             ),
-            format!("  {} parallel clients", arguments.clients),
+            format!("  {} parallel clients", arguments.clients.first()),
             format!("  {} bytes payload", arguments.payload()),
             format!("  keep alive: {}", arguments.keep_alive),
         ]);

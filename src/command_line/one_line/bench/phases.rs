@@ -1,12 +1,16 @@
 //! Translates the options of redis-benchmark and valkey-benchmark into the phases of a workload.
 
+use std::time::Duration;
+
 use super::Arguments;
 use super::suite::{self, Test};
 use crate::command_line::one_line::template::{Command, Piece, Templates};
 use crate::command_line::one_line::{Translation, at_most, seed_of_time, send};
+use crate::command_line::option_values::{List, rate_setting};
 use cachebench_model::limits;
 use cachebench_model::plan::SLOTS;
 use cachebench_support::input::BadInput;
+use cachebench_support::words;
 use cachebench_support::yaml_text::Map;
 
 const REQUESTS: u64 = 100_000;
@@ -17,7 +21,7 @@ const PADDING: &str = ":012";
 /// The keys, the size of values, and the duration of the mix that a target gets if no test is named.
 const MIX_KEYS: u64 = 100_000;
 const MIX_VALUE_BYTES: u64 = 100;
-const MIX_SECONDS: u64 = 3;
+const MIX_DURATION: Duration = Duration::from_secs(3);
 
 #[rustfmt::skip]
 const OPTIONS: &[(&str, &str)] = &[
@@ -30,17 +34,39 @@ impl Arguments {
     pub(super) fn is_mix(&self) -> bool {
         self.tests.is_none()
             && self.command.is_empty()
-            && (self.own.target.is_some() || self.versus.is_some() || self.own.is_search())
+            && (self.own.target().is_some() || self.versus.is_some() || self.own.is_search())
     }
 
     pub(super) fn payload(&self) -> u64 {
-        self.size
-            .unwrap_or(if self.is_mix() {
-                MIX_VALUE_BYTES
-            } else {
-                VALUE_BYTES
-            })
-            .max(1)
+        let default = if self.is_mix() {
+            MIX_VALUE_BYTES
+        } else {
+            VALUE_BYTES
+        };
+        self.size.as_ref().map_or(default, List::first)
+    }
+
+    /// The options with several values, as the setting `compare`. A request has `length` commands.
+    fn compared(&self, length: u64) -> Map {
+        let rate = |rate: &Option<f64>| rate_setting(rate.map(|rate| rate / length as f64));
+        Map::default()
+            .maybe("clients", self.clients.compared(u32::to_string))
+            .maybe(
+                "pipeline",
+                self.pipeline
+                    .as_ref()
+                    .and_then(|list| list.compared(u64::to_string)),
+            )
+            .maybe(
+                "values",
+                self.size
+                    .as_ref()
+                    .and_then(|list| list.compared(|size| words::bytes(*size))),
+            )
+            .maybe(
+                "rate",
+                self.rps.as_ref().and_then(|list| list.compared(rate)),
+            )
     }
 }
 
@@ -48,13 +74,19 @@ impl Arguments {
 pub(super) type Titles = Vec<(String, String)>;
 
 pub(super) fn translate(arguments: &Arguments) -> Result<(Translation, Titles), BadInput> {
-    at_most(arguments.clients, limits::CLIENTS, "connections", "-c")?;
     at_most(arguments.keys.unwrap_or(0), limits::KEYS, "keys", "-r")?;
     let own = &arguments.own;
     let is_mix = arguments.is_mix();
-    let (keys, phases, titles) = match is_mix {
-        true => mix(arguments),
-        false => tests(arguments)?,
+    // Only a command of the user's can be several.
+    let mut length = 1;
+    let (keys, phases, titles) = if is_mix {
+        mix(arguments)
+    } else if arguments.command.is_empty() {
+        tests(suite::selected(arguments)?, arguments)?
+    } else {
+        let given = suite::given(arguments)?;
+        length = given.commands.len() as u64;
+        tests(vec![given], arguments)?
     };
     let one_thread = (!is_mix && !arguments.cluster && !own.is_search()).then_some(1);
     let threads = arguments.threads.filter(|count| *count > 0).or(one_thread);
@@ -67,6 +99,8 @@ pub(super) fn translate(arguments: &Arguments) -> Result<(Translation, Titles), 
         server: arguments.server(),
         versus: arguments.versus.clone(),
         seed: arguments.seed.or_else(|| leaves_keys.then(seed_of_time)),
+        compared: arguments.compared(length),
+        repeat: arguments.repeat.map(u64::from),
         keys,
         settings: Map::of("values", Map::of("fixed", format!("{size}b"))).maybe("threads", threads),
         phases,
@@ -79,14 +113,16 @@ pub(super) fn translate(arguments: &Arguments) -> Result<(Translation, Titles), 
 fn mix(arguments: &Arguments) -> (Map, Vec<Map>, Titles) {
     let count = arguments.keys.unwrap_or(MIX_KEYS).max(1);
     let fill = Map::of("name", "fill").with("warm_up", "true");
-    let fill = fill.with("clients", arguments.clients).with("pipeline", 16);
+    let fill = fill
+        .with("clients", u64::from(arguments.clients.first()))
+        .with("pipeline", 16);
     let operations = Map::of("get", "90%").with("set", "10%");
     let mut phases = vec![Map::of("save", fill)];
     phases.extend(measured(
         "mix",
         &operations,
         1,
-        Some(MIX_SECONDS),
+        Some(MIX_DURATION),
         arguments,
     ));
     let keys = Map::of("name", format!("key:{{i{PADDING}}}")).with("count", count);
@@ -97,11 +133,7 @@ fn mix(arguments: &Arguments) -> (Map, Vec<Map>, Titles) {
     )
 }
 
-fn tests(arguments: &Arguments) -> Result<(Map, Vec<Map>, Titles), BadInput> {
-    let mut tests = match arguments.command.is_empty() {
-        true => suite::selected(arguments)?,
-        false => vec![suite::given(arguments)?],
-    };
+fn tests(mut tests: Vec<Test>, arguments: &Arguments) -> Result<(Map, Vec<Map>, Titles), BadInput> {
     if arguments.sequential {
         tests.iter_mut().for_each(count_together);
     }
@@ -156,15 +188,17 @@ fn count_together(test: &mut Test) {
     }
 }
 
-/// The phase of a test, after its warm-up. A request has `length` commands, and the phase takes `seconds` unless an option ends it.
+/// The phase of a test, after its warm-up. A request has `length` commands, and the phase takes `duration` unless an option ends it.
 fn measured(
     name: &str,
     operations: &Map,
     length: u64,
-    seconds: Option<u64>,
+    duration: Option<Duration>,
     arguments: &Arguments,
 ) -> Vec<Map> {
-    let pipeline = arguments.own.pipeline(arguments.pipeline).max(1);
+    let pipeline = arguments
+        .own
+        .pipeline(arguments.pipeline.as_ref().map(List::first));
     let read_from = match arguments.rfr.as_deref().map(str::to_lowercase).as_deref() {
         Some("yes") => Some("replicas"),
         Some("all") => Some("any"),
@@ -179,7 +213,7 @@ fn measured(
                 "uniform"
             },
         )
-        .with("clients", arguments.clients)
+        .with("clients", u64::from(arguments.clients.first()))
         .maybe("pipeline", (pipeline > 1).then_some(pipeline))
         .maybe(
             "reconnect_every",
@@ -190,17 +224,24 @@ fn measured(
             arguments.cluster.then_some("one_master"),
         )
         .maybe("read_from", read_from);
-    let rate = arguments.rps.filter(|rate| *rate > 0);
+    let rate = arguments
+        .rps
+        .iter()
+        .flat_map(|list| &list.values)
+        .find_map(|rate| *rate);
     let load = load.maybe(
         "rate",
-        rate.map(|rate| format!("{}/s", rate as f64 / length as f64)),
+        rate.map(|rate| format!("{}/s", rate / length as f64)),
     );
-    let seconds = arguments
-        .duration
-        .or(seconds.filter(|_| arguments.requests.is_none()));
-    let end = match seconds {
+    let seconds = |time: Duration| format!("{}s", time.as_secs_f64());
+    let default = if arguments.requests.is_none() {
+        duration
+    } else {
+        None
+    };
+    let end = match arguments.duration.or(default) {
         _ if arguments.own.is_search() && arguments.duration.is_none() => Map::default(),
-        Some(seconds) => Map::of("for", format!("{seconds}s")),
+        Some(time) => Map::of("for", seconds(time)),
         None => {
             // The other tools count commands, and send only whole pipelines.
             let requests = arguments.requests.unwrap_or(REQUESTS).div_ceil(length);
@@ -210,11 +251,9 @@ fn measured(
             )
         }
     };
-    let warm_up = (arguments.warmup > 0).then(|| {
+    let warm_up = arguments.warmup.filter(|time| !time.is_zero()).map(|time| {
         let phase = Map::of("name", format!("{name}_warm_up")).with("warm_up", "true");
-        phase
-            .and(load.clone())
-            .with("for", format!("{}s", arguments.warmup))
+        phase.and(load.clone()).with("for", seconds(time))
     });
     let phase = Map::of("name", name)
         .and(load)

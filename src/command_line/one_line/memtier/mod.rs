@@ -126,7 +126,7 @@ struct LoadArgs {
     #[arg(short = 'n', long, value_name = "N", value_parser = numbers::requests, conflicts_with_all = ["test_time", "highest_rate"])]
     requests: Option<Requests>,
     /// Duration of the test, instead of -n
-    #[arg(long, value_name = "SECONDS", value_parser = positive)]
+    #[arg(long, visible_alias = "duration", value_name = "SECONDS", value_parser = numbers::seconds)]
     test_time: Option<u64>,
     /// Requests in flight on each connection [default: 1; with --highest-rate, 16]
     #[arg(long, value_name = "N", value_parser = positive)]
@@ -224,7 +224,7 @@ struct KeyArgs {
 #[command(next_help_heading = "Values")]
 struct ValueArgs {
     /// Size of values in bytes
-    #[arg(short = 'd', long, value_name = "BYTES", default_value_t = 32, value_parser = positive)]
+    #[arg(short = 'd', long, visible_alias = "values", value_name = "BYTES", default_value_t = 32, value_parser = numbers::bytes)]
     data_size: u64,
     /// Use random value sizes in this range
     #[arg(long, value_name = "MIN-MAX", value_parser = numbers::range, conflicts_with_all = ["data_size", "data_size_list"])]
@@ -315,7 +315,7 @@ impl Arguments {
             Some((user, password)) => (Some(user).filter(|user| !user.is_empty()), Some(password)),
             None => (None, login),
         };
-        let targets = [&self.own.target, &self.named, &self.uri];
+        let targets = [&self.own.target(), &self.named, &self.uri];
         Server {
             target: targets.into_iter().find_map(Clone::clone),
             host: self.server.clone(),

@@ -1,6 +1,7 @@
 //! Parses the values of memtier_benchmark's options: ratios, ranges, lists and key patterns.
 
 use crate::command_line::one_line::positive;
+use crate::command_line::option_values;
 
 /// The order in which keys are requested.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -123,4 +124,20 @@ pub(super) fn above_zero(text: &str) -> Result<f64, String> {
         .ok()
         .filter(|number: &f64| number.is_finite() && *number > 0.0);
     number.ok_or_else(|| "write a number above 0".to_owned())
+}
+
+/// The outputs of memtier_benchmark have whole seconds.
+pub(super) fn seconds(text: &str) -> Result<u64, String> {
+    let time = option_values::positive_duration(text)?;
+    if time.subsec_nanos() > 0 {
+        return Err("write whole seconds, such as 30s".to_owned());
+    }
+    Ok(time.as_secs())
+}
+
+pub(super) fn bytes(text: &str) -> Result<u64, String> {
+    match option_values::bytes(text)? {
+        0 => Err("write a size above 0".to_owned()),
+        bytes => Ok(bytes),
+    }
 }

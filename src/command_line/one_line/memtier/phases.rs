@@ -64,6 +64,8 @@ pub(super) fn translate(arguments: &Arguments) -> Result<(Translation, Runs), Ba
     let translation = Translation {
         name: "memtier",
         versus: None,
+        compared: Map::default(),
+        repeat: None,
         only_pings: false,
         options: OPTIONS,
         server: arguments.server(),

@@ -1,0 +1,173 @@
+//! Advice for an unknown option: the one that was probably meant, the setting for `--set`, or the subcommands that have it.
+
+use std::ffi::OsString;
+
+use clap::error::{ContextKind, ContextValue, ErrorKind};
+use clap::{Arg, Command};
+
+use cachebench_support::words;
+
+/// Options with similar meanings in cachebench and in other tools, and a setting of workloads if that is the only way. The first that a
+/// subcommand has is suggested.
+#[rustfmt::skip]
+const ALIKE: [(&str, Option<&str>); 24] = [
+    ("--target --url --uri --host --hostname --port --server --address --addr --endpoint --redis -u -p", None),
+    ("--objective --assert --threshold --thresholds --expect --slo --sla --check --fail-if --goal --max-p99 --max-latency --p99 \
+      --min-hit-ratio --target-hit-ratio", None),
+    ("--tolerance --max-regression --regression --fail-threshold --alert-threshold", None),
+    ("--duration --test-time --lasts --for --time --seconds --runtime --run-time", None),
+    ("--rate --rate-limiting --rps --qps --tps --throughput --ops", None),
+    ("--clients --connections --concurrency --conns --vus --users --workers -c", None),
+    ("--pipeline --batch --depth -P", None),
+    ("--values --data-size --value-size --value --payload --object-size -d", None),
+    ("--capacity --maxmemory --memory --max-memory --mem --size --cache-size", None),
+    ("--policy --maxmemory-policy --policies --eviction --eviction-policy --algorithm --algo", None),
+    ("--out --output --output-dir --out-dir --dir --report --html --save -o", None),
+    ("--output-format --format --json --csv --markdown", None),
+    ("--repeat --run-count --runs --rounds --repetitions", None),
+    ("--password-env --password --pass --auth -a", None),
+    ("--traffic --scale --factor --multiplier --peak --load", None),
+    ("--database-limit --db-limit --max-db-rate --db-capacity", None),
+    ("--baseline --base --old --before --against", None),
+    ("--candidate --new --after --head", None),
+    ("--quiet --silent -q", None),
+    ("--verbose --debug -v", None),
+    ("--keys --key-maximum --key-count --num-keys --keyspace -r", Some("keys.count=1M")),
+    ("--requests --count --iterations -n", Some("phases.NAME.count=100k")),
+    ("--zipf --key-zipf-exp --zipfian --alpha --skew --theta --distribution", Some("'phases.NAME.order={ zipfian: { exponent: 0.8 } }'")),
+    ("--ttl --expiry-range --expire --expiry", Some("'compare.ttl=[30s, 5m]'")),
+];
+
+fn names(option: &Arg) -> impl Iterator<Item = String> {
+    let long = option
+        .get_long()
+        .into_iter()
+        .chain(option.get_visible_aliases().unwrap_or_default());
+    long.map(|name| format!("--{name}"))
+}
+
+fn find<'a>(command: &'a Command, name: &str) -> Option<&'a Arg> {
+    command
+        .get_arguments()
+        .find(|option| !option.is_hide_set() && names(option).any(|known| known == name))
+}
+
+fn advice(program: &Command, command: &Command, guess: &str) -> Vec<String> {
+    let row = ALIKE
+        .iter()
+        .find(|(names, _)| names.split(' ').any(|name| name == guess));
+    let alike: Vec<&str> = row.map_or(vec![guess], |(names, _)| names.split(' ').collect());
+    let owners = |name: &str| -> Vec<String> {
+        let having = program
+            .get_subcommands()
+            .filter(|other| find(other, name).is_some());
+        having
+            .map(|other| format!("`{}`", other.get_name()))
+            .collect()
+    };
+    let own: Vec<String> = command.get_arguments().flat_map(names).collect();
+    let stems: Vec<&str> = own.iter().map(|name| &name[2..]).collect();
+    let is_known = row.is_some() || !owners(guess).is_empty();
+    let typo =
+        words::nearest(guess.trim_start_matches('-'), &stems).map(|stem| format!("--{stem}"));
+    let meant = if is_known {
+        alike.clone()
+    } else {
+        typo.as_deref().into_iter().collect()
+    };
+    if let Some((name, option)) = meant
+        .iter()
+        .find_map(|name| Some((name, find(command, name)?)))
+    {
+        let help = option
+            .get_help()
+            .map(ToString::to_string)
+            .unwrap_or_default();
+        let ends = [" [default", ": ", "; ", ". "].map(|end| help.find(end).unwrap_or(help.len()));
+        let gist = &help[..ends.into_iter().min().unwrap_or(0)];
+        return vec![format!("did you mean `{name}`? {gist}")];
+    }
+    let mut advice = Vec::new();
+    if let Some((_, Some(setting))) = row
+        && find(command, "--set").is_some()
+    {
+        advice.push(format!("change the workload, as in --set {setting}"));
+    }
+    if let Some(name) = [guess, alike[0]]
+        .into_iter()
+        .find(|name| !owners(name).is_empty())
+    {
+        advice.push(format!(
+            "`{name}` is an option of {}",
+            words::or_list(&owners(name))
+        ));
+    }
+    advice.push(format!(
+        "`cachebench {} -h` lists the options",
+        command.get_name()
+    ));
+    advice
+}
+
+/// Replaces clap's tips in `usage`, which go by spelling alone, if the command line `args` has an unknown option.
+pub(super) fn advise(usage: &mut clap::Error, args: &[OsString], program: fn() -> Command) {
+    let guess = match (usage.kind(), usage.get(ContextKind::InvalidArg)) {
+        (ErrorKind::UnknownArgument, Some(ContextValue::String(word)))
+            if word
+                .trim_start_matches('-')
+                .starts_with(char::is_alphabetic)
+                && word.starts_with('-') =>
+        {
+            word.replace('_', "-")
+        }
+        _ => return,
+    };
+    let program = program();
+    if let Some(command) = args.get(1).and_then(|name| program.find_subcommand(name)) {
+        let tips = advice(&program, command, &guess)
+            .into_iter()
+            .map(Into::into);
+        usage.remove(ContextKind::SuggestedArg);
+        // It would show clap's own suggestion.
+        usage.remove(ContextKind::Usage);
+        usage.insert(
+            ContextKind::Suggested,
+            ContextValue::StyledStrs(tips.collect()),
+        );
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::CommandFactory as _;
+
+    use super::*;
+
+    #[test]
+    fn a_guess_leads_to_an_option_a_setting_or_a_subcommand() {
+        let program = crate::command_line::Arguments::command();
+        for (subcommand, guess, expected) in [
+            ("run", "--url", "did you mean `--target`?"),
+            ("run", "--assert", "did you mean `--objective`?"),
+            ("gate", "--threshold", "did you mean `--objective`?"),
+            ("memtier", "--rate", "did you mean `--rate-limiting`?"),
+            ("plan", "--capacity", "did you mean `--maxmemory`?"),
+            ("run", "--pipline", "did you mean `--pipeline`?"),
+            (
+                "run",
+                "--keys",
+                "change the workload, as in --set keys.count=1M",
+            ),
+            ("run", "--baseline", "`--baseline` is an option of `gate`"),
+            ("simulate", "--url", "`--target` is an option of `run`"),
+            ("run", "--xyzzy", "`cachebench run -h`"),
+        ] {
+            let found = advice(
+                &program,
+                program.find_subcommand(subcommand).unwrap(),
+                guess,
+            );
+            assert!(found[0].starts_with(expected), "{guess}: {found:?}");
+        }
+    }
+}

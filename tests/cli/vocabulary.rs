@@ -1,0 +1,107 @@
+//! The options that several subcommands share, and the answers to servers that cannot do what a workload asks.
+
+use crate::tool::Place;
+
+const READS: &str = "keys: 200\nphases: [ read: { on_miss: set, count: 400 } ]";
+
+fn labels(place: &Place, line: &str) -> Vec<String> {
+    place.must_end(0, &format!("{line} --out out"));
+    let recording = cachebench::recording::read::read(&place.folder().join("out")).unwrap();
+    recording
+        .variants
+        .into_iter()
+        .map(|variant| variant.label)
+        .collect()
+}
+
+#[test]
+fn lists_and_repeated_targets_are_compared() {
+    let place = Place::with(READS);
+    assert_eq!(
+        labels(&place, "bench embedded -t set -n 200 -c 1,4"),
+        ["clients 1", "clients 4"]
+    );
+    assert!(
+        place
+            .text("out/plots/latency_by_throughput.svg")
+            .contains("clients 4")
+    );
+    assert_eq!(
+        labels(&place, "run workload.yaml --pipeline 1,4"),
+        ["pipeline 1", "pipeline 4"]
+    );
+    assert_eq!(
+        labels(
+            &place,
+            "run workload.yaml --target embedded --target embedded-cluster"
+        ),
+        ["embedded", "embedded-cluster"]
+    );
+}
+
+#[test]
+fn bench_takes_the_units_of_a_workload() {
+    let printed = Place::with("")
+        .must_end(
+            0,
+            "bench embedded --duration 2m --rate 2k/s --values 1kb --print-workload",
+        )
+        .stdout;
+    for setting in ["for: 120s", "rate: 2000/s", "fixed: 1024b"] {
+        assert!(printed.contains(setting), "{printed}");
+    }
+}
+
+#[test]
+fn an_objective_decides_the_exit_code() {
+    let place = Place::with(READS);
+    place.must_end(0, "run workload.yaml --objective hit_ratio==50%");
+    place.must_end(3, "run workload.yaml --objective hit_ratio>50%");
+    place.must_end(3, "bench embedded -t get -n 50 --objective hits>0");
+    let said = place
+        .must_end(2, "run workload.yaml --assert hits>0")
+        .stderr;
+    assert!(
+        said.contains("`--objective`") && !said.contains("--part"),
+        "{said}"
+    );
+}
+
+#[test]
+fn plan_changes_its_workload() {
+    let place = Place::with(
+        "keys: 200\nphases: [ read: { keys: uniform, on_miss: set, rate: 10/s, for: 1m } ]",
+    );
+    let said = place
+        .must_end(
+            0,
+            "plan workload.yaml --traffic 2x --set phases.read.rate=35/s --output-format json",
+        )
+        .stdout;
+    let plan: serde_json::Value = serde_json::from_str(&said).unwrap();
+    assert_eq!(plan["requests_per_s"].as_f64().unwrap().round(), 70.0);
+}
+
+#[test]
+fn a_real_server_without_room_or_without_a_policy_says_so_first() {
+    if crate::common::program_or_skip("redis-server", "a small or old server").is_none() {
+        return;
+    }
+    let place = Place::with(READS);
+    let line = "run workload.yaml --target spawn:redis-server --capacity 700kb";
+    let said = place.must_end(0, line).stdout;
+    assert!(
+        said.contains("Hardly any keys fit") && !said.contains("almost random"),
+        "{said}"
+    );
+    let said = place
+        .must_end(
+            1,
+            &format!("{line} --policy allkeys-lru,allkeys-sieve --out none"),
+        )
+        .stderr;
+    assert!(
+        said.contains("no variant was run") && !place.folder().join("none").exists(),
+        "{said}"
+    );
+}
