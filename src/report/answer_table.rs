@@ -49,7 +49,11 @@ pub(super) fn section(recording: &Recording, headline: &Headline) -> Section {
         });
     }
     if headline.topic == Topic::Survival && !is_turned {
-        table = with_survival(table, recording);
+        table = with_survival(
+            table,
+            recording,
+            distinct(figures.iter().map(|one| &one.row)).len() == 1,
+        );
     }
     let subjects = headline
         .series
@@ -72,7 +76,11 @@ fn noise_note(names: &[String]) -> Option<String> {
 }
 
 /// Adds which keys survived in each variant, and the latency of the last measured phase.
-fn with_survival<'a>(table: TableOf<&'a str>, recording: &Recording) -> TableOf<&'a str> {
+fn with_survival<'a>(
+    table: TableOf<&'a str>,
+    recording: &Recording,
+    has_one_row: bool,
+) -> TableOf<&'a str> {
     let variants = &recording.variants;
     if variants
         .iter()
@@ -81,9 +89,9 @@ fn with_survival<'a>(table: TableOf<&'a str>, recording: &Recording) -> TableOf<
         return table;
     }
     let variant = |row: &str| {
-        variants
-            .iter()
-            .find(|variant| variant.label == row || row == WHOLE_RUN)
+        variants.iter().find(|variant| {
+            variant.label == row || row == WHOLE_RUN || has_one_row && variants.len() == 1
+        })
     };
     let mut table = table.column(Column::figures("survival by key").extra(), |row| {
         // Code has a fixed-width font, in which the bars of all rows line up.
@@ -144,10 +152,25 @@ fn in_order_of_phases<'a>(recording: &Recording, series: &'a [Series]) -> Vec<&'
 
 fn by_phase<'a>(recording: &Recording, series: &'a [Series]) -> Vec<Figure<'a>> {
     let series = in_order_of_phases(recording, series);
+    // Beside a single phase, a row for the whole run would be mostly dashes.
+    let (of_run, of_phases): (Vec<&Series>, Vec<&Series>) =
+        series.iter().partition(|one| one.phase.is_empty());
+    let is_one_row = |first: &&&Series| {
+        phases::measured(&recording.plan).len() == 1
+            && of_phases.iter().all(|own| {
+                own.phase == first.phase
+                    && own.part.is_empty()
+                    && of_run.iter().all(|other| other.name != own.name)
+            })
+    };
+    let whole_run = of_phases
+        .first()
+        .filter(is_one_row)
+        .map_or(WHOLE_RUN, |only| &only.phase);
     let figures = series.into_iter().filter_map(|one| {
         Some(Figure {
             row: if one.phase.is_empty() {
-                WHOLE_RUN.to_owned()
+                whole_run.to_owned()
             } else {
                 words([&one.phase, &one.part])
             },

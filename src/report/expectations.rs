@@ -87,7 +87,7 @@ pub(super) fn rows(recording: &Recording) -> Vec<ExpectationFigures> {
     recording.expectations.iter().map(row).collect()
 }
 
-/// Returns the observed values as text, such as `67% > 12%` if the expectation was met, and `12%, not > 67%` if it was
+/// Returns the observed values as text, such as `67% > 12%` if the expectation was met, and `12%, but must be > 67%` if it was
 /// not.
 fn observed(recording: &Recording, verdict: &Verdict, expectation: Option<&Expectation>) -> String {
     let variant = recording
@@ -132,7 +132,7 @@ fn observed(recording: &Recording, verdict: &Verdict, expectation: Option<&Expec
     {
         ""
     } else {
-        ", not"
+        ", but must be"
     };
     let phase = expectation
         .and_then(phase_of_recovery)

@@ -125,7 +125,7 @@ fn sentence(name: &str, drawn: &DrawnFigures, largest: Option<&DrawnFigures>) ->
         return format!("{name}: {why}");
     };
     let mut text = format!(
-        "{name}: {} distinct keys; the hottest key got {} of the requests, the hottest 1% of the keys got {}",
+        "{name}: {} distinct keys; the hottest key got {} of the requests, the hottest 1% of these keys got {}",
         count(distinct.mean),
         format::percent(key.mean),
         format::percent(keys.mean),

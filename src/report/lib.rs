@@ -130,7 +130,7 @@ fn sections(recording: &Recording, figures: &Figures, plots: Option<&[Plot]>) ->
             recording,
             &figures.warnings,
             is_about(&[Topic::Survival, Topic::HitRatio, Topic::Memory]),
-            headline.shows_stalls,
+            &headline,
         ),
         expectations::section(figures),
         highest_rate::section(recording),

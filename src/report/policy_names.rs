@@ -7,7 +7,7 @@ use cachebench_verdicts::gate::exact::is_simulated;
 const MEANINGS: [(&str, &str); 3] = [
     (
         "lru",
-        "`lru` is `allkeys-lru-exact`, not the sampled `allkeys-lru` of Redis.",
+        "Exact LRU was simulated (`allkeys-lru-exact`), not Redis's sampled `allkeys-lru`.",
     ),
     ("s3-fifo", "`s3-fifo` is `allkeys-s3fifo`."),
     ("sieve", "`sieve` is `allkeys-sieve`."),

@@ -122,7 +122,7 @@ fn observed_values_have_their_units() {
         .into_iter()
         .map(|one| one.observed)
         .collect();
-    assert_eq!(observed, ["68% > 6%", "3,997, not == 0"]);
+    assert_eq!(observed, ["68% > 6%", "3,997, but must be == 0"]);
     let mut unseen = fixture::zipf_read();
     assert_eq!(
         Figures::new(&unseen).expectations[0].observed,

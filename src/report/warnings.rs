@@ -1,7 +1,9 @@
 //! The warnings of a run, with those first that matter most to its answer.
 
 use super::document::{Notice, Section, prose};
+use super::headline::Headline;
 use cachebench_model::recording::records::{FigureKind, Recording};
+use cachebench_model::recording::starved::Competitor;
 use cachebench_model::recording::warning::{Kind, Warning};
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -30,16 +32,48 @@ fn weight(warning: &Warning, is_about_keys: bool) -> Weight {
     }
 }
 
+fn follows_from_busy_machine(warning: &Warning, recording: &Recording) -> bool {
+    matches!(warning.kind, Kind::LateRequests | Kind::Queued)
+        && recording.has_warning(Kind::BusyMachine)
+}
+
+/// The warnings of a gate's run, without the consequences of another one. The speed of a baseline's run is never compared.
+pub(super) fn for_gate(recording: &Recording, is_baseline: bool) -> Vec<String> {
+    let matters = |warning: &&Warning| {
+        !follows_from_busy_machine(warning, recording)
+            && weight(warning, is_baseline) != Weight::AboutOtherFigures
+    };
+    recording
+        .warnings
+        .iter()
+        .filter(matters)
+        .map(Warning::told)
+        .collect()
+}
+
 /// `sentences` are those of the figures, to which a program may have added its own. An answer that `is_about_keys` does not depend
-/// on speed, and beside one that `has_stalls`, the lateness of requests is a detail.
+/// on speed, and beside one with stalls, the lateness of requests is a detail.
 pub(super) fn section(
     recording: &Recording,
     sentences: &[String],
     is_about_keys: bool,
-    has_stalls: bool,
+    headline: &Headline,
 ) -> Section {
+    // The warning has a cure only for other causes, such as a CPU quota.
+    let repetitions = recording
+        .variants
+        .iter()
+        .flat_map(|variant| &variant.repetitions);
+    let mut phases = repetitions.flat_map(|repetition| &repetition.phases);
+    let is_local = recording.plan.target.is_local();
+    let is_told = headline.tells_busy_machine
+        && phases.all(|phase| {
+            Competitor::of(phase, recording.machine.cores, is_local) == Competitor::OtherPrograms
+        });
     let weight = |warning: &Warning| match warning.kind {
-        Kind::LateRequests if has_stalls => Weight::AboutOtherFigures,
+        Kind::LateRequests if headline.shows_stalls => Weight::AboutOtherFigures,
+        Kind::BusyMachine if is_told => Weight::AboutOtherFigures,
+        _ if follows_from_busy_machine(warning, recording) => Weight::AboutOtherFigures,
         _ => weight(warning, is_about_keys),
     };
     let warnings = sentences.iter().map(|sentence| {
@@ -68,6 +102,20 @@ pub(super) fn of_gate(recording: &Recording) -> Section {
         recording,
         &sentences,
         !recording.plan.expects_speed(),
-        false,
+        &Headline::default(),
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_gate_names_a_busy_machine_once_and_not_for_its_baseline() {
+        let mut recording = cachebench_model::recording::fixture::lru_flood();
+        let warning = |kind| Warning::new(kind, format!("{kind:?}")).spoiling(&[FigureKind::Speed]);
+        recording.warnings = [Kind::BusyMachine, Kind::LateRequests].map(warning).into();
+        assert_eq!(for_gate(&recording, false), ["BusyMachine"]);
+        assert_eq!(for_gate(&recording, true), [""; 0]);
+    }
 }

@@ -398,6 +398,7 @@ impl<'a> Run<'a> {
             );
             Ok::<_, RunEnd>(())
         })?;
+        self.try_policies()?;
         self.look_at_distances();
         self.set_memory_limits()?;
         self.start_origin()?;

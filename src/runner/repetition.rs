@@ -193,11 +193,6 @@ impl Run<'_> {
             server.find_quotas();
         }
         self.announce(variant, number);
-        let repetition = Repetition {
-            started_s: self.began.elapsed().as_secs_f64(),
-            maxmemory_bytes: maxmemory_bytes.unwrap_or_default(),
-            ..Repetition::default()
-        };
         let application = self.start_application(variant, server.access());
         let application = guarded::unless_out_of_memory(
             &mut server,
@@ -205,6 +200,11 @@ impl Run<'_> {
             application,
         )?;
         let origin = self.meet(0)?.unwrap_or_else(Instant::now);
+        let repetition = Repetition {
+            started_s: origin.saturating_duration_since(self.began).as_secs_f64(),
+            maxmemory_bytes: maxmemory_bytes.unwrap_or_default(),
+            ..Repetition::default()
+        };
         Ok(RepetitionState {
             application,
             // A server that does not report its memory limit may have one, so it may evict keys.
@@ -406,9 +406,9 @@ impl Run<'_> {
                 Some(warnings::counters_reset()),
             ));
         }
+        self.look_at_memory(state);
         self.look_at_clock(state, began_s);
         self.look_at_rate(state);
-        self.look_at_memory(state);
         self.look_at_policy(state);
         self.look_at_background(state, &before);
         let result = result

@@ -331,7 +331,7 @@ fn unanswered(record: &PhaseRecord) -> Option<String> {
         )),
         // A closed loop waits up to a second for the last replies. If some are still missing, the server hangs.
         None if open > 0 => Some(format!(
-            "{open} requests had no reply one second after the end of the phase. Look for slow commands with SLOWLOG GET, \
+            "{open} requests had no reply more than one second after the end of the phase. Look for slow commands with SLOWLOG GET, \
              and for blocking commands such as BLPOP in the workload; if there are none, check whether the server still replies",
         )),
         _ => None,
@@ -421,7 +421,8 @@ impl LruClockCheck<'_> {
             "Lower the rate of the virtual clock, as in `target: { embedded: { nominal_rate: 100/s } }`, so that more time passes \
              per request"
         } else {
-            "Write `settle: 1200ms` to wait between the phases, make the phases longer, or give the server more memory"
+            "Lower the `rate` or give the server more memory, so that an unused key stays for several seconds. If only the order \
+             of the phases matters, write `settle: 1200ms`"
         };
         Some(format!("{finding}. {cure}"))
     }
@@ -594,6 +595,18 @@ fn besides(besides: MemoryOverhead) -> String {
         .map(|(bytes, what)| format!("{} for {what}", format::bytes(*bytes as f64)))
         .collect();
     parts.join(", ")
+}
+
+/// Warns if a server with `empty_bytes` at its start has so little room that a few buffers evict all keys.
+pub(super) fn no_room_for_keys(maxmemory_bytes: u64, empty_bytes: u64) -> Option<String> {
+    const NEARLY_ALL: f64 = 0.8;
+    (maxmemory_bytes > 0 && empty_bytes as f64 > NEARLY_ALL * maxmemory_bytes as f64).then(|| {
+        format!(
+            "raise `maxmemory`, or give the capacity in keys: without any key, this server needs {} of its {}",
+            format::bytes(empty_bytes as f64),
+            format::bytes(maxmemory_bytes as f64)
+        )
+    })
 }
 
 /// Warns if a large part of the memory limit is not available for keys.

@@ -114,7 +114,7 @@ pub use lease::Reservation;
 pub use lease::reserve;
 pub use local_socket::LocalSocket;
 pub use meeting_server::LocalMeetingServer;
-pub use missing_policies::missing_policies;
+pub use missing_policies::{is_common_policy, missing_policies};
 pub use removals::Removals;
 pub use replica_lag::ReplicaLag;
 pub use restore_config::restore_all;

@@ -22,7 +22,11 @@ const COMMON: [&str; 8] = [
     "volatile-ttl",
 ];
 
-/// One warning for each such policy. It is no error, because the workload may be simulated, or run on another machine.
+pub fn is_common_policy(name: &str) -> bool {
+    COMMON.contains(&name)
+}
+
+/// One warning for each missing policy. It is no error, because the workload may be simulated, or run on another machine.
 pub fn missing_policies(plan: &Plan) -> Vec<String> {
     let mut unusual = BTreeSet::new();
     for own in plan.own_plans() {
@@ -33,7 +37,7 @@ pub fn missing_policies(plan: &Plan) -> Vec<String> {
                 .flat_map(|variant| &variant.directives)
                 .chain(&own.directives);
             let policies = directives.filter(|directive| {
-                directive.name == POLICY && !COMMON.contains(&directive.value.as_str())
+                directive.name == POLICY && !is_common_policy(&directive.value)
             });
             unusual.extend(policies.map(|policy| (program, &policy.value)));
         }

@@ -223,15 +223,19 @@ fn target(plan: &Plan) -> String {
     let mut text = match &plan.target {
         _ if !plan.has_hash_slots() => plan.target_name(),
         Target::EmbeddedCluster { masters, replicas } => {
-            format!("embedded-cluster of {masters} masters with {replicas} replicas each")
+            format!(
+                "embedded-cluster of {masters} masters with {} each",
+                counted((*replicas).into(), "replica")
+            )
         }
         Target::SpawnCluster {
             program,
             masters,
             replicas,
         } => format!(
-            "spawn:{}, a cluster of {masters} masters with {replicas} replicas each",
-            program.display()
+            "spawn:{}, a cluster of {masters} masters with {} each",
+            program.display(),
+            counted((*replicas).into(), "replica")
         ),
         Target::Embedded { .. } | Target::Spawn { .. } | Target::Endpoint(_) => plan.target.name(),
     };

@@ -19,9 +19,9 @@ mod tests {
 
     /// The cells under [`HEADINGS`].
     type Row = [String; 4];
-    const HEADINGS: [&str; 4] = ["key or word", "value", "default", "meaning"];
+    const HEADINGS: [&str; 4] = ["name", "value", "default", "meaning"];
     /// A longer meaning is given once, and linked from other sections.
-    const REPEATED_MAX: usize = 80;
+    const REPEATED_MAX: usize = 50;
 
     fn one_line(text: &Value) -> String {
         text.as_str()
@@ -52,6 +52,16 @@ mod tests {
             .flat_map(Map::iter)
     }
 
+    /// Whether a definition only offers others, and is described by the words of an error message. Its section would be a detour.
+    fn is_only_a_choice(definition: &Value) -> bool {
+        one_line(&definition["description"]).starts_with(char::is_lowercase)
+            && forms(definition).count() > 1
+            && forms(definition).all(|form| {
+                form["$ref"].is_string()
+                    || form["const"].is_string() && form["description"].is_null()
+            })
+    }
+
     impl<'a> Page<'a> {
         /// Says what a value can be, apart from the keys and words that have rows.
         fn kind(&mut self, schema: &'a Value) -> String {
@@ -59,6 +69,10 @@ mod tests {
                 .as_str()
                 .and_then(|path| path.rsplit('/').next())
             {
+                let definition = &self.schema["definitions"][name];
+                if is_only_a_choice(definition) {
+                    return self.kind(definition);
+                }
                 if !self.linked.contains(&name) {
                     self.linked.push(name);
                 }

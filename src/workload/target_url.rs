@@ -181,7 +181,8 @@ fn endpoint(text: &str) -> Result<Endpoint, String> {
     };
     if url.path.starts_with("//") && text.split(',').skip(1).any(is_url) {
         return Err(
-            "the address is a list of URLs; write the scheme and the login only once, as in redis://user:password@a:6379,b:6379"
+            "the address is a list of URLs; to compare servers, repeat --target or write `bench A B`. To shard the keys over them, write \
+             the scheme and the login only once, as in redis://user:password@a:6379,b:6379"
                 .to_owned(),
         );
     }

@@ -105,10 +105,21 @@ fn unknown(name: &str, known: &[(&str, Unit)]) -> String {
     }
     listed.sort_unstable();
     listed.dedup();
+    let is_ab_test = names().any(|known| known == "throughput");
+    let last = name.rsplit('.').next().unwrap_or(name);
+    let is_percentile = name.split('.').any(|part| {
+        part.strip_prefix('p')
+            .is_some_and(|rest| rest.parse::<u32>().is_ok())
+    });
+    if !is_ab_test && (is_percentile || ["throughput", "latency", "mean"].contains(&last)) {
+        return format!(
+            "speed is compared only in an A/B test; add --candidate TARGET, or limit `{name}` with --objective"
+        );
+    }
     let message = words::unknown("tolerance", name, &listed);
     match words::nearest(name, &listed) {
         Some(_) => message,
-        None if known.iter().any(|(known, _)| *known == "throughput") => message,
+        None if is_ab_test => message,
         None => format!("{message}; speed is compared only in an A/B test"),
     }
 }

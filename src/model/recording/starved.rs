@@ -22,7 +22,8 @@ pub const BUSY: f64 = 0.85;
 impl PhaseRecord {
     /// The share of the time for which a thread of the load generator has worked, without its busy-wait.
     pub fn client_busy_share(&self) -> f64 {
-        (self.client_cpu_s - self.client_spin_s)
+        // The busy-wait is wall time, so it can exceed the CPU time of a thread that was preempted.
+        (self.client_cpu_s - self.client_spin_s).max(0.0)
             / (self.elapsed_s * self.client_threads.max(1) as f64)
     }
 }
@@ -313,9 +314,15 @@ impl Recording {
                 let is_in_reach = delays
                     .iter()
                     .any(|one| self.is_in_reach(*one, measure, limit));
+                let is_explained = value - seconds <= limit;
+                let reason = if is_explained && !is_in_reach {
+                    ", but no request met the limit, or too many failed"
+                } else {
+                    ""
+                };
                 (
-                    value - seconds <= limit && is_in_reach,
-                    format::seconds(seconds.min(value)),
+                    is_explained && is_in_reach,
+                    format::seconds(seconds.min(value)) + reason,
                 )
             }
             _ => {

@@ -71,6 +71,7 @@ pub enum Kind {
     LostKeys,
     MissedEvent,
     NeverSent,
+    NoRoomForKeys,
     Outage,
     Queued,
     Reconnected,

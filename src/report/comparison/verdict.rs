@@ -44,6 +44,8 @@ struct Findings {
     has_compared: bool,
     /// Whether a difference was put down to the calibration.
     is_tolerated: bool,
+    /// A change of speed that is no finding, but too large to say that the runs agree.
+    doubled: Option<Finding>,
 }
 
 /// Names what was different in the run with this `index`, with the values that are short enough for a sentence.
@@ -202,10 +204,20 @@ fn sentence(name: &str, first: &str, found: &Findings, most: usize) -> String {
             format!("{name} keeps different keys than {first}: {different}.")
         }
         _ if !found.has_compared => format!("{name} has no result in common with {first}."),
-        _ if found.is_tolerated => {
-            format!("{name} agrees with {first} within the tolerance of the calibrated capacity.")
-        }
-        _ => format!("{name} agrees with {first}: no clear difference."),
+        _ => match &found.doubled {
+            Some(Finding { text, is_worse, .. }) => {
+                let speed = if *is_worse == Some(true) {
+                    "slower"
+                } else {
+                    "faster"
+                };
+                format!("{name} was {speed} than {first}: {text}. Nothing else differs clearly.")
+            }
+            None if found.is_tolerated => format!(
+                "{name} agrees with {first} within the tolerance of the calibrated capacity."
+            ),
+            None => format!("{name} agrees with {first}: no clear difference."),
+        },
     }
 }
 
@@ -214,25 +226,45 @@ fn findings(first: &Recording, other: &Recording) -> Findings {
     let pairs = pairs.filter_map(|(a, b)| Some((first.variants.get(a)?, other.variants.get(b)?)));
     let pairs: Vec<(&VariantRecord, &VariantRecord)> = pairs.collect();
     let mut found = Findings::default();
+    let finding = |subject: &Subject<'_>, variant: &VariantRecord, before: f64, now: f64| {
+        let variant = match pairs.len() {
+            1 => String::new(),
+            _ => format!(" with {}", variant.label),
+        };
+        Finding {
+            text: format!(
+                "{}{variant} is {}",
+                subject.title(),
+                instead(subject, before, now)
+            ),
+            is_speed: subject.is_speed(),
+            is_worse: match subject.better() {
+                Better::Neither => None,
+                better => Some(better.worse_by(before, now) > 0.0),
+            },
+        }
+    };
     for subject in subjects(first) {
         for (a, b) in &pairs {
-            let variant = match pairs.len() {
-                1 => String::new(),
-                _ => format!(" with {}", a.label),
-            };
             if let Some((before, now)) = found.change(&subject, [(first, *a), (other, *b)]) {
-                found.all.push(Finding {
-                    text: format!(
-                        "{}{variant} is {}",
-                        subject.title(),
-                        instead(&subject, before, now)
-                    ),
-                    is_speed: subject.is_speed(),
-                    is_worse: match subject.better() {
-                        Better::Neither => None,
-                        better => Some(better.worse_by(before, now) > 0.0),
-                    },
-                });
+                found.all.push(finding(&subject, a, before, now));
+            }
+        }
+    }
+    if first.is_batched() || other.is_batched() {
+        return found;
+    }
+    for phase in measured(&first.plan) {
+        let median = Subject::of_phase(
+            &first.plan,
+            &phase.name,
+            PhaseMeasure::LatencyPercentile(50.0),
+        );
+        for (a, b) in &pairs {
+            if let (Some(before), Some(now)) = (median.selector.value(a), median.selector.value(b))
+                && before.max(now) > 2.0 * before.min(now)
+            {
+                found.doubled = Some(finding(&median, a, before, now));
             }
         }
     }
@@ -388,4 +420,32 @@ fn subjects(recording: &Recording) -> Vec<Subject<'_>> {
     subjects.extend(of_keys.into_iter().chain(of_speed));
     subjects.retain(|one| titles.insert(one.title()));
     subjects
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn runs_do_not_agree_if_the_median_has_risen_tenfold_beside_a_busy_one() {
+        let run = |latency_ns: u64, delayed_s: f64| {
+            let mut histogram = hdrhistogram::Histogram::<u64>::new(3).unwrap();
+            histogram.record(latency_ns).unwrap();
+            let mut recording = cachebench_model::recording::fixture::lru_flood();
+            let repetitions = recording
+                .variants
+                .iter_mut()
+                .flat_map(|variant| &mut variant.repetitions);
+            for phase in repetitions.flat_map(|repetition| &mut repetition.phases) {
+                phase.latency = cachebench_model::recording::records::Latency::of(&histogram);
+                phase.client_delayed_s = delayed_s;
+            }
+            (latency_ns.to_string(), recording)
+        };
+        let said = verdict(&[run(3_000_000, 9.0), run(30_000_000, 0.0)]);
+        assert!(
+            said.contains("was slower than A") && said.contains("30 ms instead of 3 ms"),
+            "{said}"
+        );
+    }
 }

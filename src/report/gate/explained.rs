@@ -443,7 +443,7 @@ fn other_notes(parts: &Parts<'_>, basis: &Basis<'_>) -> Vec<String> {
     }
     let warnings = parts
         .recording
-        .map(Recording::told_warnings)
+        .map(|run| crate::warnings::for_gate(run, false))
         .unwrap_or_default();
     let tests = basis.ab_test.into_iter().flat_map(|suite| &suite.tests);
     let mut findings = tests.flat_map(|test| &test.result.judgement.candidate);
@@ -458,7 +458,7 @@ fn other_notes(parts: &Parts<'_>, basis: &Basis<'_>) -> Vec<String> {
         .baseline
         .or(basis.compared_runs().map(|[baseline, _]| baseline))
         .into_iter()
-        .flat_map(Recording::told_warnings);
+        .flat_map(|run| crate::warnings::for_gate(run, true));
     let of_baseline = of_baseline.filter(|warning| !warnings.contains(warning));
     notes.extend(of_baseline.map(|warning| format!("Warning in the baseline: {warning}")));
     notes

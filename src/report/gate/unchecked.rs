@@ -110,6 +110,7 @@ fn voided(warning: &Warning, recording: &Recording) -> Option<String> {
         | Of::LeftBehind
         | Of::LfuDecay
         | Of::LittleMemoryForKeys
+        | Of::NoRoomForKeys
         | Of::SavedMeanwhile
         | Of::UnclearReads
         | Of::UncountedEvictions

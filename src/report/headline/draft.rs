@@ -35,6 +35,7 @@ pub(super) struct Draft {
     /// Whether the sentences already name the stalls of a search.
     pub(super) has_told_stalls: bool,
     pub(super) shows_stalls: bool,
+    pub(super) tells_busy_machine: bool,
 }
 
 impl Draft {
@@ -173,6 +174,7 @@ impl Draft {
             topic: self.topic,
             has_due_requests: self.has_due_requests,
             shows_stalls: self.shows_stalls,
+            tells_busy_machine: self.tells_busy_machine,
             goals: self.goals,
             chosen: self.chosen,
             phases: self.phases,

@@ -76,6 +76,7 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
             "The trace lacks requests, so this covers only a part of the traffic.".to_owned(),
         );
     }
+    no_room(run, draft);
     if !run.is_complete() {
         draft.begin_with(ended_early(run, has_result));
     } else if draft.is_empty() {
@@ -94,6 +95,7 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
     if run.recording.has_warning(warning::Kind::UnequalStarts) {
         draft.say("The variants had different amounts of free memory, so none is ranked; see the warning.".to_owned());
     } else if let Some(share) = draft.starved {
+        draft.tells_busy_machine = true;
         draft.say(format!(
             "The machine was too busy to measure speed reliably: cachebench waited for a CPU for up to {:.0}% of the time.",
             100.0 * share
@@ -104,6 +106,27 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
     let sample = run.recording.server.configuration.get(SAMPLE);
     let sample = sample.filter(|_| run.is_simulated());
     draft.say(sample.map(|share| format!("These are estimates from {share} of the keys.")));
+}
+
+fn no_room(run: &Run<'_>, draft: &mut Draft) {
+    let mut warnings = run.recording.warnings.iter();
+    if let Some(warning) = warnings.find(|warning| warning.kind == warning::Kind::NoRoomForKeys) {
+        let mut labels: Vec<&str> = warning
+            .places
+            .iter()
+            .map(|place| place.variant.as_str())
+            .collect();
+        labels.dedup();
+        let sentence = format!(
+            "Hardly any keys fit{}, because the empty server takes nearly all of `maxmemory`.",
+            run.with(&labels)
+        );
+        if labels.len() < run.variants.len() {
+            draft.say(sentence);
+        } else {
+            draft.begin_with(sentence);
+        }
+    }
 }
 
 /// With `lost_replies`, cachebench causes errors and delays itself. The answer begins with that, so that nobody blames the server.
@@ -292,10 +315,17 @@ fn failures(run: &Run<'_>, draft: &mut Draft) {
     } else {
         ""
     };
-    let sentence = format!(
-        "{label}{scope}{}{kinds}: {counts}{consequence}.",
-        run.each()
-    );
+    let sentence = if are_refusals && unranked.len() == failed.len() {
+        format!(
+            "Not ranked, because of refused writes{kinds}: {}.",
+            list(&unranked)
+        )
+    } else {
+        format!(
+            "{label}{scope}{}{kinds}: {counts}{consequence}.",
+            run.each()
+        )
+    };
     let share = |one: &Variant<'_>| one.total(PhaseMeasure::ErrorRate);
     let least = run.variants.iter().map(share).fold(1.0, f64::min);
     match least > MOSTLY_FAILED && draft.topic != Topic::Outage && draft.topic != Topic::Application

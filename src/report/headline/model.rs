@@ -11,6 +11,8 @@ pub struct Headline {
     pub has_due_requests: bool,
     /// Whether the stalls belong to the answer.
     pub shows_stalls: bool,
+    /// Whether the sentences say that the machine was too busy.
+    pub tells_busy_machine: bool,
     /// The names of the phases that the answer is about. Empty if it is about the state after the last phase.
     pub phases: Vec<String>,
     /// At most four, the most important first.

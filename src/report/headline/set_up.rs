@@ -12,6 +12,7 @@ use cachebench_model::plan::{
     Effect, FollowUp, FollowUpCondition, KeyDistribution, Load, Operation, PhaseEnd,
 };
 use cachebench_model::recording::metric::Scope;
+use cachebench_model::recording::warning::Kind;
 
 /// A cause that explains the misses of a smaller share of the reads is not worth a sentence.
 const SHARE_MIN: f64 = 0.01;
@@ -91,6 +92,7 @@ fn cause_of_misses(run: &Run<'_>, index: usize, had_room: bool) -> Option<String
         })
     };
     (matters(|_| f64::INFINITY)
+        && !run.recording.has_warning(Kind::NoRoomForKeys)
         && run.plan.application.is_none()
         && run.plan.existing_keys.is_none())
     .then_some(())?;

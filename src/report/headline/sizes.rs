@@ -60,7 +60,18 @@ pub(super) fn compare(
     let at =
         |one: &Entry<'_>| format!("{} with {}", subject.format(one.value), room(one.variant).1);
     let curve: Vec<String> = best.iter().map(at).collect();
+    let too_small = best
+        .iter()
+        .take_while(|entry| entry.value.is_infinite())
+        .count();
     let curve = match curve.as_slice() {
+        _ if (1..best.len()).contains(&too_small) => {
+            format!(
+                "{}, and never with {} or less",
+                curve[too_small],
+                room(best[too_small - 1].variant).1
+            )
+        }
         [first, .., last] if curve.len() > SIZES_MAX => format!("from {first} to {last}"),
         _ => join(&curve),
     };

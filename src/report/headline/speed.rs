@@ -5,8 +5,9 @@ use super::model::Topic;
 use super::ranking::{self, note, values};
 use super::run::Run;
 use super::subject::Subject;
-use super::words::join;
+use super::words::{join, list};
 use super::{balance, hit_ratio, loads, objective, phases};
+use cachebench_model::plan::compared::Dimension;
 use cachebench_model::plan::metric::{PhaseMeasure, RunMeasure};
 use cachebench_model::plan::{Load, Phase};
 use cachebench_model::stats::format;
@@ -54,7 +55,13 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
             _ => (usual, other),
         };
         let ranked = ranking::rank(run, &deciding, draft);
-        draft.say(ranked);
+        let peak = if earlier.is_empty() {
+            peak_of_loads(run, last, &deciding)
+        } else {
+            None
+        };
+        let is_complete = peak.is_some();
+        draft.say(peak.or(ranked));
         draft.say(loads::overloaded(run, last, KEEPS_UP));
         for measure in USUAL {
             draft.cite(run, &run.subject(last, measure));
@@ -64,8 +71,10 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
             Some([deciding, _]) => ranking::rank(run, &deciding, draft),
             None => ranking::list(run, &other, draft),
         };
-
-        return draft.add(second);
+        if !is_complete {
+            draft.add(second);
+        }
+        return;
     }
     cite_phases(run, draft);
     let told = phases
@@ -87,6 +96,36 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
     let hits = hits.and_then(|one| ranking::list(run, &one, draft));
     draft.add(hits);
     balance::add_imbalance(run, draft);
+}
+
+/// If only closed loops on one server are compared, their highest throughput is the answer, and the table has the curve.
+fn peak_of_loads(run: &Run<'_>, phase: &Phase, deciding: &Subject<'_>) -> Option<String> {
+    let throughput = run.subject(phase, PhaseMeasure::Throughput);
+    let is_concurrency = |dimension: &Dimension| {
+        dimension.labels.len() == 1 || ["clients", "pipeline"].contains(&dimension.name.as_str())
+    };
+    if deciding.metric != throughput.metric
+        || !loads::vary(run)
+        || !run.matrix.dimensions.iter().all(is_concurrency)
+    {
+        return None;
+    }
+    let entries = ranking::contenders(run, &throughput);
+    let best = entries.first()?;
+    let p99_s = best.variant.value(run.subject(phase, P99).selector)?;
+    let rivals = match &ranking::leaders(&throughput, &entries)[1..] {
+        [] => String::new(),
+        close => format!(
+            "; noise can explain its lead over {}",
+            list(&ranking::labels(close))
+        ),
+    };
+    Some(format!(
+        "The highest throughput was {} with {}, at a p99 latency of {}{rivals}.",
+        throughput.format(best.value),
+        best.variant.label,
+        format::seconds(p99_s)
+    ))
 }
 
 /// A sentence has room for few phases, but the table of a single variant for all.

@@ -6,6 +6,7 @@ use super::ranking::{self, contenders, tells_apart};
 use super::run::{Run, Variant};
 use super::subject::Subject;
 use super::words::{list, quoted};
+use super::{loads, sizes};
 use crate::sampled_lru::{SAMPLES, differs_from_lru, directive};
 use cachebench_model::plan::compared::Dimension;
 use cachebench_model::plan::metric::RunMeasure;
@@ -36,7 +37,7 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
         return;
     };
     let ranked = ranking::rank(run, group, draft);
-    draft.say(ranked);
+    draft.say(keeps_most(run, group).or(ranked));
     groups.iter().for_each(|one| draft.cite(run, one));
     draft.say(
         run.variants
@@ -50,6 +51,37 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
     let most = contenders(run, group).first().map(|one| one.variant);
     let most = most.filter(|_| groups.len() > 1);
     draft.add(most.and_then(|one| Some(format!("With {}, {} remained.", one.label, shares(one)?))));
+}
+
+/// Names the only variant that clearly keeps most of a group. The table has the shares of the others.
+fn keeps_most(run: &Run<'_>, group: &Subject<'_>) -> Option<String> {
+    let Selector::Run(RunMeasure::GroupSurvival(index)) = group.selector else {
+        return None;
+    };
+    let entries = contenders(run, group);
+    let [best] = ranking::leaders(group, &entries) else {
+        return None;
+    };
+    let has_equal_room = entries
+        .iter()
+        .all(|entry| sizes::room(entry.variant) == sizes::room(best.variant))
+        || !(run.matrix.varies("capacity") || run.matrix.varies("maxmemory") || run.is_simulated());
+    let is_fair = run.is_fair()
+        && has_equal_room
+        && !loads::vary(run)
+        && !group.is_flattered(best.variant.record)
+        && !ranking::is_optimal(best.variant);
+    let keys = match best.variant.figures.survival.get(index)?.name.as_str() {
+        "all" => "keys".to_owned(),
+        name => format!("{} keys", quoted(name)),
+    };
+    (is_fair && entries.len() > 1).then(|| {
+        format!(
+            "{} kept the most {keys}: {}.",
+            best.variant.label,
+            group.format(best.value)
+        )
+    })
 }
 
 /// Explains why sampled LRU keeps a group about as well as random eviction, if its deviations from exact LRU can account for that.
@@ -72,15 +104,9 @@ fn like_chance(run: &Run<'_>, group: &Subject<'_>) -> Option<String> {
     // It saves less than a quarter of what chance loses.
     let is_close = lru.value - random.value < (1.0 - random.value) / 4.0 && lru.value < 1.0;
     let samples = setting(lru.variant, "maxmemory-samples");
-    let of_random = random.variant.value(Selector::Run(RunMeasure::Fidelity))?;
-    let overall = if 1.0 - keys.fidelity < (1.0 - of_random) / 2.0 {
-        " Over all keys, it is much closer to exact LRU."
-    } else {
-        ""
-    };
     (is_explained && is_close).then(|| {
         format!(
-            "For these keys, {} does {} better than random eviction, because it evicts the oldest of only {} sampled keys (`maxmemory-samples`).{overall}",
+            "For these keys, {} did {} better than random eviction, because it samples only {} keys (`maxmemory-samples`).",
             lru.variant.label,
             if lru.value > random.value { "little" } else { "no" },
             samples.as_deref().unwrap_or(SAMPLES)

@@ -145,6 +145,13 @@ fn tiles(answer: &Answer, details: &Details) -> Vec<Tile> {
         format!("{} today", rate(answer.basis.requests_per_s)),
     );
     let memory = answer.needed_cache_bytes.map(|bytes| {
+        if bytes == 0.0 {
+            return tile(
+                "keys need",
+                "nothing".to_owned(),
+                "the goal is met even without a cache".to_owned(),
+            );
+        }
         tile(
             "keys need",
             format::redis_memory(bytes),

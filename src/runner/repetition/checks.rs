@@ -1,12 +1,15 @@
 //! Warns if the server, its clock or the events kept a repetition from measuring what the workload asks.
 
+use std::collections::BTreeSet;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use crate::RunError;
 use crate::{Run, RunEnd, evictions, warnings};
 use cachebench_model::plan::{Capacity, Directive, Phase};
 use cachebench_model::recording::warning::{Kind, Warning};
 use cachebench_targets::Info;
 use cachebench_targets::calibrate_maxmemory::directives;
+use cachebench_targets::is_common_policy;
 use cachebench_targets::memory_overhead::MemoryOverhead;
 use cachebench_verdicts::assumed_rate;
 use cachebench_workload::POLICY;
@@ -15,6 +18,40 @@ use cachebench_workload::nominal_rate;
 use super::RepetitionState;
 
 impl Run<'_> {
+    /// Tries each unusual eviction policy, so that a server without it ends the run before any variant has taken its time.
+    pub(crate) fn try_policies(&mut self) -> Result<(), RunEnd> {
+        let mut tried = BTreeSet::new();
+        for variant in 1..self.variants.len() {
+            self.use_plan_of(variant);
+            let own = directives(self.plan, self.plan.variants.get(variant));
+            let target = self.plan.target_of(self.plan.variants.get(variant));
+            let Some(policy) = own
+                .iter()
+                .rfind(|directive| directive.name == POLICY)
+                .map(|directive| directive.value.clone())
+            else {
+                continue;
+            };
+            if target.is_embedded()
+                || is_common_policy(&policy)
+                || !tried.insert((target.name(), policy.clone()))
+            {
+                continue;
+            }
+            match self.launch(&target, own, 0) {
+                Err(RunEnd::Failed(RunError::Target(why))) if why.contains(POLICY) => {
+                    let why = format!(
+                        "the server does not take the policy `{policy}`, so no variant was run; leave it out, or try --target embedded. {why}"
+                    );
+                    return Err(RunEnd::Failed(RunError::Target(why)));
+                }
+                launched => drop(launched?),
+            }
+        }
+        self.use_plan_of(0);
+        Ok(())
+    }
+
     /// Warns if the number of keys differs from the wanted capacity, or if much of the memory limit is not available
     /// for keys.
     pub(super) fn look_at_memory(&mut self, state: &mut RepetitionState) {
@@ -37,6 +74,10 @@ impl Run<'_> {
         // A server that does not answer is reported elsewhere.
         if let Ok(info) = state.server.control().info() {
             let label = self.label(state.variant);
+            let empty_bytes = info.count("used_memory_startup");
+            if let Some(text) = warnings::no_room_for_keys(info.count("maxmemory"), empty_bytes) {
+                return self.warn([Warning::new(Kind::NoRoomForKeys, text).at(&label, None)]);
+            }
             let told = warnings::little_memory_for_keys(limit, MemoryOverhead::of(&info));
             self.warn(
                 told.map(|text| Warning::new(Kind::LittleMemoryForKeys, text).at(&label, None)),
@@ -121,7 +162,12 @@ impl Run<'_> {
 
     /// Warns if the resolution of the server's clock was too coarse for its eviction policy.
     pub(super) fn look_at_clock(&mut self, state: &RepetitionState, began_s: u64) {
-        if state.repetition.maxmemory_bytes == 0 {
+        let label = self.label(state.variant);
+        let lacks_room = |warning: &Warning| {
+            warning.kind == Kind::NoRoomForKeys
+                && warning.places.iter().any(|place| place.variant == label)
+        };
+        if state.repetition.maxmemory_bytes == 0 || self.warnings.iter().any(lacks_room) {
             return;
         }
         let phases = &state.repetition.phases;
@@ -138,7 +184,7 @@ impl Run<'_> {
         });
         let own = directives(self.plan, self.plan.variants.get(state.variant));
         let warnings = warnings::LruClockCheck {
-            variant: &self.label(state.variant),
+            variant: &label,
             directives: &configured.chain(own).collect::<Vec<_>>(),
             span: virtual_age.unwrap_or(Duration::from_secs_f64(end_s)),
             is_virtual: virtual_age.is_some(),

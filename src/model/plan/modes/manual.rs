@@ -59,17 +59,11 @@ mod tests {
 
     /// The rows of a table in which the settings with the same reason stand together.
     fn reasons(mode: Mode) -> String {
-        let mut groups: Vec<(String, Vec<&str>)> = Vec::new();
+        let mut groups: Vec<(&str, Vec<&str>)> = Vec::new();
         for setting in settings() {
-            let text = match setting.decisions[mode as usize] {
-                // A refusal gives its reason and a next step itself.
-                Decision::Yes | Decision::Above | Decision::No(_) => continue,
-                Decision::As(how) => format!("yes: {how}"),
-                Decision::Same(why) => format!("no effect: {why}"),
-                Decision::Warns(text) => text
-                    .split_once("; ")
-                    .map_or(text, |(effect, _advice)| effect)
-                    .to_owned(),
+            // Refusals and warnings give their reasons themselves.
+            let Decision::As(text) = setting.decisions[mode as usize] else {
+                continue;
             };
             match groups.iter_mut().find(|(known, _)| *known == text) {
                 Some((_, names)) => names.push(setting.name),
@@ -77,7 +71,7 @@ mod tests {
             }
         }
         let row =
-            |(text, names): &(String, Vec<&str>)| format!("| {} | {text} |\n", names.join("; "));
+            |(text, names): &(&str, Vec<&str>)| format!("| {} | {text} |\n", names.join("; "));
         groups.iter().map(row).collect()
     }
 
@@ -90,7 +84,7 @@ mod tests {
             writeln!(text, "| {} | {cells} |", setting.name).unwrap();
         }
         for (mode, heading) in MODES {
-            let head = "| setting | decision |\n| --- | --- |";
+            let head = "| setting | note |\n| --- | --- |";
             write!(text, "\n## {heading}\n\n{head}\n{}", reasons(mode)).unwrap();
         }
         text

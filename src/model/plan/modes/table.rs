@@ -16,7 +16,7 @@ const BY_FIRST: Decision = As("part 1 does it for all parts");
 const POOLED: Decision = As("all servers are one cache with the sum of their memory");
 const RANDOM_SIZES: Decision =
     No("because only a run orders the sizes; remove it, or use `cachebench run`");
-const ONE_VARIANT: Decision = As("speed is measured in the variant of --variant");
+const TIMED_VARIANTS: Decision = As("speed is measured in all variants, or in those of --variant");
 const MERGED: Decision = As("the requests are merged by time");
 const SLICES: Decision = As(
     "they apply when each server runs the whole workload; speed is then compared in a closed loop",
@@ -463,13 +463,13 @@ pub(super) const KEY_STATISTICS: Setting = row(
 pub(super) const COMPARE: Setting = row(
     "`compare`",
     At::Target,
-    [ONE_VARIANT, Yes, ONLY_TRAFFIC, Yes, Yes, Yes, Yes],
+    [TIMED_VARIANTS, Yes, ONLY_TRAFFIC, Yes, Yes, Yes, Yes],
 );
 pub(super) const COMPARED_TRAFFIC: Setting = row(
     "`compare` with `rate`, `values` or `ttl`",
     At::Target,
     [
-        ONE_VARIANT,
+        TIMED_VARIANTS,
         Yes,
         Warns(
             "counts only with its first variant; write today's values, and remove them from `compare`",

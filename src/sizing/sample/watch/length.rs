@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::advice::{FullMemcached, rounded_up};
-use cachebench_support::words;
+use cachebench_model::stats::format;
 
 /// On production traces, twice the memory is observed after 2 to 4 turnovers, and four times after 5 to 10.
 const TURNOVERS_PER_MULTIPLE: f64 = 3.0;
@@ -40,7 +40,7 @@ impl Turnover {
         let length = length_for(multiple, self.seconds).max(rounded_up(2.0 * self.watched_s));
         format!(
             "`cachebench capture redis://HOST --watch {multiple}x --out keys.json`, which takes about {}",
-            words::time(length)
+            format::seconds(length.as_secs_f64())
         )
     }
 }
