@@ -60,6 +60,10 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     let mut recordings: Vec<(String, Recording)> = Vec::new();
     let mut commits = Vec::new();
     for path in &arguments.recordings {
+        if !path.exists() && super::one_line::server::is_target(&path.to_string_lossy()) {
+            let why = "`compare` takes the results of runs; to compare two servers, write `cachebench bench A B`, or repeat --target of `run`";
+            return Err(BadInput(why.to_owned()).into());
+        }
         let (mut recording, provenance) =
             read::with_provenance(path).map_err(|error| BadInput(error.to_string()))?;
         commits.push(provenance);

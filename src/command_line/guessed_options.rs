@@ -10,7 +10,7 @@ use cachebench_support::words;
 /// Options with similar meanings in cachebench and in other tools, and a setting of workloads if that is the only way. The first that a
 /// subcommand has is suggested.
 #[rustfmt::skip]
-const ALIKE: [(&str, Option<&str>); 24] = [
+const ALIKE: [(&str, Option<&str>); 25] = [
     ("--target --url --uri --host --hostname --port --server --address --addr --endpoint --redis -u -p", None),
     ("--objective --assert --threshold --thresholds --expect --slo --sla --check --fail-if --goal --max-p99 --max-latency --p99 \
       --min-hit-ratio --target-hit-ratio", None),
@@ -19,7 +19,7 @@ const ALIKE: [(&str, Option<&str>); 24] = [
     ("--rate --rate-limiting --rps --qps --tps --throughput --ops", None),
     ("--clients --connections --concurrency --conns --vus --users --workers -c", None),
     ("--pipeline --batch --depth -P", None),
-    ("--values --data-size --value-size --value --payload --object-size -d", None),
+    ("--values --data-size --value-size --value --payload --object-size -d", Some("values=2kb")),
     ("--capacity --maxmemory --memory --max-memory --mem --size --cache-size", None),
     ("--policy --maxmemory-policy --policies --eviction --eviction-policy --algorithm --algo", None),
     ("--out --output --output-dir --out-dir --dir --report --html --save -o", None),
@@ -35,6 +35,7 @@ const ALIKE: [(&str, Option<&str>); 24] = [
     ("--keys --key-maximum --key-count --num-keys --keyspace -r", Some("keys.count=1M")),
     ("--requests --count --iterations -n", Some("phases.NAME.count=100k")),
     ("--zipf --key-zipf-exp --zipfian --alpha --skew --theta --distribution", Some("'phases.NAME.order={ zipfian: { exponent: 0.8 } }'")),
+    ("--ratio --read-ratio --write-ratio --reads --writes --mix", Some("'phases.NAME.operations={ get: 90%, set: 10% }'")),
     ("--ttl --expiry-range --expire --expiry", Some("'compare.ttl=[30s, 5m]'")),
 ];
 
@@ -91,7 +92,9 @@ fn advice(program: &Command, command: &Command, guess: &str) -> Vec<String> {
     if let Some((_, Some(setting))) = row
         && find(command, "--set").is_some()
     {
-        advice.push(format!("change the workload, as in --set {setting}"));
+        advice.push(format!(
+            "with a workload file, write for example --set {setting}"
+        ));
     }
     if let Some(name) = [guess, alike[0]]
         .into_iter()
@@ -156,7 +159,7 @@ mod tests {
             (
                 "run",
                 "--keys",
-                "change the workload, as in --set keys.count=1M",
+                "with a workload file, write for example --set keys.count=1M",
             ),
             ("run", "--baseline", "`--baseline` is an option of `gate`"),
             ("simulate", "--url", "`--target` is an option of `run`"),

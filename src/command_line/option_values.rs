@@ -37,14 +37,26 @@ impl<T: Clone> List<T> {
                 ambiguous: (items.len() > 1 && listed.is_ok() && !has_thousands)
                     .then(|| text.to_owned()),
             }),
-            Err(why) if has_thousands => Err(format!(
-                "{why}; in a list, write 1000 or 1k instead of 1,000"
-            )),
+            Err(_) if has_thousands && items.len() > 2 => {
+                Err("in a list, write 1000 or 1k instead of 1,000".to_owned())
+            }
+            Err(why) if has_thousands => Err(why),
             _ => Ok(Self {
                 values: listed?,
                 ambiguous: None,
             }),
         }
+    }
+
+    /// The other reading of a number that looks like a list.
+    pub(super) fn parts(&self) -> Option<Vec<String>> {
+        Some(
+            self.ambiguous
+                .as_ref()?
+                .split(',')
+                .map(str::to_owned)
+                .collect(),
+        )
     }
 
     pub(super) fn first(&self) -> T {
@@ -62,8 +74,10 @@ impl<T: Clone> List<T> {
 
     pub(super) fn warn_if_ambiguous(&self, option: &str) {
         if let Some(text) = &self.ambiguous {
+            let number =
+                workload::number(text).map_or(String::new(), |number| format!(" ({number})"));
             terminal::warning(&format!(
-                "{option} {text} is read as one number; to compare its parts, end the list with a comma: `{text},`"
+                "{option} {text} is read as one number{number}; to compare its parts, end the list with a comma: `{text},`"
             ));
         }
     }

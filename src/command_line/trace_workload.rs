@@ -30,7 +30,7 @@ pub(super) struct ReplayArgs {
     memory_like: Option<String>,
     /// Size of values, such as 2kb; several are compared. A trace keeps the sizes that it has [default: as in the workload, or 100 bytes]
     #[arg(long, value_name = "SIZE,...", value_parser = sizes)]
-    pub(super) values: Option<List<u64>>,
+    values: Option<List<u64>>,
     /// Replay speed of a trace, such as 10x or as_fast_as_possible [default: as fast as possible on the embedded server, whose
     /// clock follows the trace; otherwise as recorded]
     #[arg(long, value_name = "SPEED")]
@@ -68,6 +68,9 @@ impl ReplayArgs {
         overrides: &Overrides,
         has_targets: bool,
     ) -> anyhow::Result<Plan> {
+        self.values
+            .iter()
+            .for_each(|list| list.warn_if_ambiguous("--values"));
         let source = self.reading.source(trace, &[])?;
         let is_embedded = (overrides.target.as_ref())
             .is_none_or(|target| target == Target::EMBEDDED)
@@ -223,8 +226,13 @@ impl ReplayArgs {
             None,
             self.memory_like.as_slice(),
         );
-        // As a compared size, it keeps the other settings of `values`.
-        let values = change("--values", "values", None, &self.value_sizes());
+        // Only for a trace has `100,10kb` ever been one size. A compared size keeps the other settings of `values`.
+        let sizes = self
+            .values
+            .as_ref()
+            .and_then(List::parts)
+            .unwrap_or_else(|| self.value_sizes());
+        let values = change("--values", "values", None, &sizes);
         [capacity, policy, memory, values]
             .into_iter()
             .flatten()

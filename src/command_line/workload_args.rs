@@ -116,10 +116,6 @@ impl WorkloadArgs {
         self.pipeline
             .iter()
             .for_each(|list| list.warn_if_ambiguous("--pipeline"));
-        self.replay
-            .values
-            .iter()
-            .for_each(|list| list.warn_if_ambiguous("--values"));
         self.rates()
             .iter()
             .for_each(|list| list.warn_if_ambiguous("--rate"));

@@ -22,18 +22,18 @@ const POLICY: &str = "allkeys-lru";
 
 #[derive(Debug, clap::Args)]
 pub(super) struct ZipfArgs {
-    /// Instead of a file: the number of keys that can be read, such as 100M. A miss stores its key, --rate gives the reads per second
+    /// Instead of a file, the number of keys that can be read, such as 100M. A miss stores its key, --rate gives the reads per second
     /// (10k/s without it), and the answer is that of the warm cache
     #[arg(long, value_name = "COUNT", conflicts_with = "source", value_parser = keys)]
     keys: Option<u64>,
-    /// With --keys: the exponent of their popularity, or several to compare; 0 makes all keys equally popular [default: 0.9, or the
+    /// The exponent of the popularity of --keys (0 is uniform), or several to compare [default: 0.9, or the
     /// one that gives today's --hit-ratio with today's --maxmemory]
     #[arg(long, value_name = "EXPONENT,...", value_delimiter = ',', conflicts_with_all = ["source", "hit_ratio"], value_parser = exponent)]
     zipf: Vec<f64>,
-    /// With --keys: the size of each value [default: 1kb]
+    /// The size of each value of --keys [default: 1kb]
     #[arg(long, value_name = "SIZE", conflicts_with = "source", value_parser = size)]
     values: Option<String>,
-    /// With --keys: the time to live, such as 1h, or several to compare [default: none]
+    /// The time to live of --keys, such as 1h, or several to compare [default: none]
     #[arg(long, value_name = "TTL,...", value_delimiter = ',', conflicts_with = "source", value_parser = ttl)]
     ttl: Vec<String>,
     /// With --keys: print the workload file for these options, and simulate nothing
@@ -106,7 +106,10 @@ impl ZipfArgs {
             keys: self.keys.unwrap_or(1),
             exponents: self.zipf.clone(),
             values: or_default(self.values.as_deref(), "--values", VALUES),
-            rate: or_default(today.rate.as_deref(), "--rate", RATE),
+            rate: super::option_values::with_unit(
+                &or_default(today.rate.as_deref(), "--rate", RATE),
+                "/s",
+            ),
             ttls: if self.ttl.is_empty() {
                 vec![or_default(None, "--ttl", "none")]
             } else {

@@ -150,23 +150,34 @@ fn in_order_of_phases<'a>(recording: &Recording, series: &'a [Series]) -> Vec<&'
     series
 }
 
+/// The phase that the figures of the whole run belong to, if they do. A row of their own would then be mostly dashes.
+fn only_phase<'a>(recording: &Recording, series: &[&'a Series]) -> Option<&'a str> {
+    let (of_run, of_phases): (Vec<&Series>, Vec<&Series>) =
+        series.iter().partition(|figure| figure.phase.is_empty());
+    let name = &of_phases.first()?.phase;
+    let fit_one_row = of_phases.iter().all(|own| {
+        own.phase == *name
+            && own.part.is_empty()
+            && of_run.iter().all(|other| other.name != own.name)
+    });
+    let repetitions = &recording.variants.first()?.repetitions;
+    let mut others = repetitions
+        .iter()
+        .flat_map(|repetition| &repetition.phases)
+        .filter(|phase| phase.name != *name);
+    let plan = &recording.plan;
+    let has_all_events = !plan.events.is_empty()
+        && plan.events.iter().all(|event| {
+            plan.phases
+                .get(event.phase)
+                .is_some_and(|phase| phase.name == *name)
+        });
+    (fit_one_row && others.all(|phase| has_all_events && phase.failed() == 0)).then_some(name)
+}
+
 fn by_phase<'a>(recording: &Recording, series: &'a [Series]) -> Vec<Figure<'a>> {
     let series = in_order_of_phases(recording, series);
-    // Beside a single phase, a row for the whole run would be mostly dashes.
-    let (of_run, of_phases): (Vec<&Series>, Vec<&Series>) =
-        series.iter().partition(|one| one.phase.is_empty());
-    let is_one_row = |first: &&&Series| {
-        phases::measured(&recording.plan).len() == 1
-            && of_phases.iter().all(|own| {
-                own.phase == first.phase
-                    && own.part.is_empty()
-                    && of_run.iter().all(|other| other.name != own.name)
-            })
-    };
-    let whole_run = of_phases
-        .first()
-        .filter(is_one_row)
-        .map_or(WHOLE_RUN, |only| &only.phase);
+    let whole_run = only_phase(recording, &series).unwrap_or(WHOLE_RUN);
     let figures = series.into_iter().filter_map(|one| {
         Some(Figure {
             row: if one.phase.is_empty() {

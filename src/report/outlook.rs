@@ -13,7 +13,7 @@ use cachebench_sizing::predict::outlook::{Outlook, PolicyCurve};
 use cachebench_sizing::words;
 
 const TITLE: &str = "Which policy and how much memory?";
-const METHOD: &str = "A model of the keys and their popularity is fitted to the sources, and calibrated to the hit ratio that the server measured. \
+const METHOD: &str = "A model of the keys and their popularity is fitted to the sources, and calibrated to the hit ratio that a server has measured, if they have one. \
     Results are for the steady state with today's traffic, and with the default maxmemory-samples, lfu-log-factor and lfu-decay-time. \
     A range is meant to contain the true value nine times in ten.";
 
@@ -642,7 +642,7 @@ mod tests {
         assert!(answer.starts_with("This is rough. Today's"), "{answer}");
         assert!(
             answer.ends_with(
-                "--watch 2x --out keys.json`, which takes about 20m. These sources cannot tell which policy is better."
+                "--watch 2x --out keys.json`, which takes about 20 min. These sources cannot tell which policy is better."
             ),
             "{answer}"
         );

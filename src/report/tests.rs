@@ -55,7 +55,7 @@ fn with_phases(mut recording: Recording) -> Recording {
 fn the_headline_contains_the_main_result() {
     let answer = Figures::new(&fixture::lru_flood()).answer;
     let ranking = "Share of \u{201c}read\u{201d} keys still present: 100% with allkeys-lru-exact and allkeys-lfu; 67% with allkeys-lru;";
-    let refusal = "(OOM): 3,997 with noeviction, which is therefore not ranked.";
+    let refusal = "Not ranked, because of refused writes (OOM): noeviction.";
     assert!(
         answer.starts_with(ranking) && answer.ends_with(refusal),
         "{answer}"

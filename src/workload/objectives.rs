@@ -69,7 +69,7 @@ pub fn objective(option: &str, text: &str, plan: &Plan) -> Result<Vec<Expectatio
         Ok(expression) => return Ok(vec![expression.in_variants(text.to_owned(), variants)]),
         Err(problem) => problem,
     };
-    let (mut found, mut first_problem) = (Vec::new(), None);
+    let (mut found, mut furthest_problem) = (Vec::new(), None);
     let is_load = |(_, phase): &(usize, &Phase)| phase.load().is_some();
     for (index, phase) in plan.phases.iter().enumerate().filter(is_load) {
         match expression::parse(text, plan, Some(index)) {
@@ -77,11 +77,19 @@ pub fn objective(option: &str, text: &str, plan: &Plan) -> Result<Vec<Expectatio
                 let text = format!("{}: {text}", phase.name);
                 found.push(expression.in_variants(text, variants.clone()));
             }
-            Err(problem) => first_problem = first_problem.or(Some(problem)),
+            // A phase that has the metric gets further in the text, and knows the real mistake.
+            Err(problem)
+                if furthest_problem
+                    .as_ref()
+                    .is_none_or(|known: &TextProblem| problem.start > known.start) =>
+            {
+                furthest_problem = Some(problem)
+            }
+            Err(_) => {}
         }
     }
     if found.is_empty() {
-        return Err(in_option(option, text, first_problem.unwrap_or(problem)));
+        return Err(in_option(option, text, furthest_problem.unwrap_or(problem)));
     }
     let counts = |metric: AnyMetric| {
         metric.is_failure()

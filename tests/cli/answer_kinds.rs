@@ -83,7 +83,7 @@ fn chance_errors_and_an_early_end_make_no_winner() {
         .insert("OOM".to_owned(), 7);
     assert_eq!(
         answer(&refusing),
-        "Hit ratio in phase \u{201c}night\u{201d}: 48% with allkeys-lfu. Refused writes (OOM): 7 with allkeys-lru, which is therefore not ranked."
+        "Hit ratio in phase \u{201c}night\u{201d}: 48% with allkeys-lfu. Not ranked, because of refused writes (OOM): allkeys-lru."
     );
     recording.outcome = cachebench::recording::model::Outcome::Interrupted;
     assert!(

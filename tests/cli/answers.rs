@@ -163,9 +163,9 @@ impl Answered {
                 .map(|(label, _)| label)
                 .filter(|_| figures.len() > 1),
         );
-        for (label, one) in refusing {
+        for (label, _) in refusing {
             assert!(!first.answer.contains(label), "{}", self.answer);
-            self.has(["Refused writes", &count(failed(one)), label, "not ranked"]);
+            self.has(["Not ranked", "refused writes", label]);
         }
     }
 
@@ -343,11 +343,10 @@ fn memcached_keeps_only_the_keys_that_were_read_twice() {
 #[test]
 fn a_flood_ranks_only_policies_that_accept_it() {
     let flood = run("lru_flood", 20, &[]);
-    flood.ranks(|one| {
-        let read = &one.survival.as_ref().unwrap().groups[0];
-        read.present as f64 / read.written as f64
-    });
-    flood.has(["\u{201c}read\u{201d} keys", "noeviction"]);
+    flood.has([
+        "allkeys-lfu kept the most \u{201c}read\u{201d} keys: 100%.",
+        "Not ranked, because of refused writes (OOM): volatile-ttl and noeviction.",
+    ]);
 }
 
 #[test]

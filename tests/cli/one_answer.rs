@@ -193,7 +193,7 @@ fn the_flood_says_why_lru_is_close_to_chance() {
     let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("reports/example");
     let told = answer(&cachebench::recording::read::read(&folder).unwrap());
     assert!(
-        told.contains("little better than random eviction, because it evicts the oldest of only 5"),
+        told.contains("little better than random eviction, because it compares only a sample"),
         "{told}"
     );
 }

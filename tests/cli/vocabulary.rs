@@ -68,6 +68,27 @@ fn an_objective_decides_the_exit_code() {
 }
 
 #[test]
+fn a_bare_rate_and_a_list_of_sizes_mean_what_they_do_in_bench() {
+    let place = Place::with(READS);
+    let printed = place
+        .must_end(0, "simulate --keys 1k --rate 500 --print-workload")
+        .stdout;
+    assert!(printed.contains("rate: 500/s"), "{printed}");
+    assert_eq!(
+        labels(&place, "run workload.yaml --values 100,10kb").len(),
+        2
+    );
+}
+
+#[test]
+fn an_error_in_an_objective_comes_from_the_phase_that_has_its_metric() {
+    let said = Place::with("keys: 9\nphases: [save, read]")
+        .must_end(2, "check workload.yaml --objective hit_ratio>95")
+        .stderr;
+    assert!(said.contains("write a ratio such as"), "{said}");
+}
+
+#[test]
 fn plan_changes_its_workload() {
     let place = Place::with(
         "keys: 200\nphases: [ read: { keys: uniform, on_miss: set, rate: 10/s, for: 1m } ]",

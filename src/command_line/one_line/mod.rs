@@ -3,7 +3,7 @@
 
 pub(super) mod bench;
 pub(super) mod memtier;
-mod server;
+pub(super) mod server;
 mod shown_address;
 mod template;
 mod totals;
@@ -410,16 +410,23 @@ impl OwnArgs {
     /// Explains the key prefix and the cleanup, which redis-benchmark and memtier_benchmark do not have.
     fn explain_keys(&self, recording: &Recording, is_quiet: bool) {
         let plan = &recording.plan;
-        if !plan.target.is_external() || self.no_prefix {
-            return;
-        }
         let prefix = prefix_of(plan);
         let hits = recording.variants.iter().map(|one| one.reads().hits);
         let (reads, writes) = (
             plan.loads().any(|one| one.reads()),
             plan.loads().any(|one| one.writes()),
         );
-        let note = if reads && !writes && hits.sum::<u64>() == 0 {
+        let has_only_misses = reads && !writes && hits.sum::<u64>() == 0;
+        let note = if !plan.target.is_external() {
+            if has_only_misses {
+                warn(
+                    "every read missed, because the server starts empty; write the keys first, as in `bench -t set,get`",
+                );
+            }
+            return;
+        } else if self.no_prefix {
+            return;
+        } else if has_only_misses {
             return warn(&format!(
                 "no read found its key, because cachebench uses only keys that begin with `{prefix}`, and deletes them after a run. To \
                  read what an earlier run has written, add --keep-keys to that run; to read keys of other programs, add --no-prefix"

@@ -62,7 +62,7 @@ pub(super) struct Server {
 }
 
 /// Whether `word` names a target, and is neither a host nor a command.
-pub(super) fn is_target(word: &str) -> bool {
+pub(in crate::command_line) fn is_target(word: &str) -> bool {
     word.contains("://") || is_started(word) || cachebench_support::url::is_bare(word)
 }
 

@@ -307,23 +307,7 @@ impl Recording {
             Of::OutOfOrder | Of::Aborts | Of::AbortRatio => return None,
             _ if !suffers(definition) => return None,
             _ if definition.unit == Unit::Seconds => {
-                let seconds = delays
-                    .iter()
-                    .map(|one| one.explained_s(measure))
-                    .fold(0.0, f64::max);
-                let is_in_reach = delays
-                    .iter()
-                    .any(|one| self.is_in_reach(*one, measure, limit));
-                let is_explained = value - seconds <= limit;
-                let reason = if is_explained && !is_in_reach {
-                    ", but no request met the limit, or too many failed"
-                } else {
-                    ""
-                };
-                (
-                    is_explained && is_in_reach,
-                    format::seconds(seconds.min(value)) + reason,
-                )
+                self.explained_time(&delays, measure, value, limit)
             }
             _ => {
                 let is_rate = matches!(
@@ -338,6 +322,32 @@ impl Recording {
         let text = format!("{}, which explains up to {amount}", measured(&delays));
         (suffices || self.starved(variant, Some(&phase.name)).is_some())
             .then_some(Excuse { suffices, text })
+    }
+
+    /// Whether the `delays` excuse a time above its limit, and how much of it they explain.
+    fn explained_time(
+        &self,
+        delays: &[Delay<'_>],
+        measure: PhaseMeasure,
+        value: f64,
+        limit: f64,
+    ) -> (bool, String) {
+        let seconds = delays
+            .iter()
+            .map(|delay| delay.explained_s(measure))
+            .fold(0.0, f64::max);
+        let amount = format::seconds(seconds.min(value));
+        if value - seconds <= limit
+            && !delays
+                .iter()
+                .any(|delay| self.is_in_reach(*delay, measure, limit))
+        {
+            return (
+                false,
+                format!("{amount}, but no request met the limit, or too many failed"),
+            );
+        }
+        (value - seconds <= limit, amount)
     }
 
     /// A limit is out of reach on any machine if not even the fastest request has met it, or if the server has failed too many. The

@@ -254,12 +254,14 @@ fn findings(first: &Recording, other: &Recording) -> Findings {
     if first.is_batched() || other.is_batched() {
         return found;
     }
-    for phase in measured(&first.plan) {
-        let median = Subject::of_phase(
-            &first.plan,
-            &phase.name,
-            PhaseMeasure::LatencyPercentile(50.0),
-        );
+    let phases = phase_names(
+        first
+            .variants
+            .iter()
+            .flat_map(|variant| &variant.repetitions),
+    );
+    for phase in phases.iter().filter(|name| !first.plan.is_warm_up(name)) {
+        let median = Subject::of_phase(&first.plan, phase, PhaseMeasure::LatencyPercentile(50.0));
         for (a, b) in &pairs {
             if let (Some(before), Some(now)) = (median.selector.value(a), median.selector.value(b))
                 && before.max(now) > 2.0 * before.min(now)

@@ -161,7 +161,7 @@ addEventListener("DOMContentLoaded", () => {
       if (moments) changeTime(() => axes.ranges.set(start.zone.time.clock, moments));
     });
     view.svg.addEventListener("lostpointercapture", () => (start = undefined));
-    view.svg.addEventListener("dblclick", (event) => measure(view, event).zone?.time && showAll());
+    view.svg.addEventListener("dblclick", (event) => axes.ranges.has(measure(view, event).zone?.time?.clock) && showAll());
     view.svg.addEventListener("pointercancel", clear);
     view.svg.addEventListener("pointerleave", (event) => event.pointerType === "touch" || clear());
   };

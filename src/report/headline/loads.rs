@@ -2,7 +2,7 @@
 //! directives are ranked, each among the variants with the same load.
 
 use super::draft::Draft;
-use super::ranking::{Entry, leaders, show};
+use super::ranking::{Entry, leaders, measured_once, show};
 use super::run::{Run, Variant};
 use super::subject::Subject;
 use super::words::{capitalized, join, list};
@@ -114,16 +114,11 @@ pub(super) fn compare<'a>(
     let title = subject.title();
     match groups(run, &wins, false).as_slice() {
         [] => {
-            let is_single = subject.is_speed() && run.each().is_empty();
-            let hint = if is_single {
-                " (measured once; set `repeat` to be sure)"
-            } else {
-                ""
-            };
+            let hint = measured_once(run, subject);
             let names: Vec<&String> = rivals.iter().map(|(name, _)| name).collect();
             let range = curve(subject, entries, 2, |variant| variant.label.to_owned());
             format!(
-                "With the same load, none of {} clearly had the {extreme} {title}{hint}: {range}.",
+                "With the same load, {} showed no clear difference in the {title}{hint}: {range}.",
                 list(&names)
             )
         }
@@ -142,8 +137,9 @@ pub(super) fn compare<'a>(
             } else {
                 ""
             };
+            let hint = measured_once(run, subject);
             format!(
-                "The {extreme} {title} depends on the load: {}{rest}.",
+                "The {extreme} {title} depends on the load{hint}: {}{rest}.",
                 told.collect::<Vec<_>>().join("; ")
             )
         }

@@ -178,6 +178,14 @@ pub(super) fn show(
     }
 }
 
+pub(super) fn measured_once(run: &Run<'_>, subject: &Subject<'_>) -> &'static str {
+    if subject.is_speed() && run.each().is_empty() {
+        " (measured once; set `repeat` to be sure)"
+    } else {
+        ""
+    }
+}
+
 /// Says which variant is the best, or that none clearly is.
 pub(super) fn rank(run: &Run<'_>, subject: &Subject<'_>, draft: &mut Draft) -> Option<String> {
     let mut entries = contenders(run, subject);
@@ -229,12 +237,7 @@ pub(super) fn rank(run: &Run<'_>, subject: &Subject<'_>, draft: &mut Draft) -> O
             values(&entries[1..]).trim_start_matches("from ")
         ),
         _ if leaders.len() == entries.len() => {
-            let is_single = subject.is_speed() && run.each().is_empty();
-            let hint = if is_single {
-                " (measured once; set `repeat` to be sure)"
-            } else {
-                ""
-            };
+            let hint = measured_once(run, subject);
             format!(
                 "No clear difference in the {title}{hint}: {}",
                 values(&entries)

@@ -7,7 +7,7 @@ use super::run::{Run, Variant};
 use super::subject::Subject;
 use super::words::{list, quoted};
 use super::{loads, sizes};
-use crate::sampled_lru::{SAMPLES, differs_from_lru, directive};
+use crate::sampled_lru::{differs_from_lru, directive};
 use cachebench_model::plan::compared::Dimension;
 use cachebench_model::plan::metric::RunMeasure;
 use cachebench_model::recording::metric::Selector;
@@ -103,13 +103,11 @@ fn like_chance(run: &Run<'_>, group: &Subject<'_>) -> Option<String> {
     let is_explained = own.written.saturating_sub(own.present) as f64 <= wrongly_evicted.ceil();
     // It saves less than a quarter of what chance loses.
     let is_close = lru.value - random.value < (1.0 - random.value) / 4.0 && lru.value < 1.0;
-    let samples = setting(lru.variant, "maxmemory-samples");
     (is_explained && is_close).then(|| {
         format!(
-            "For these keys, {} did {} better than random eviction, because it samples only {} keys (`maxmemory-samples`).",
+            "For these keys, {} did {} better than random eviction, because it compares only a sample of keys (`maxmemory-samples`).",
             lru.variant.label,
             if lru.value > random.value { "little" } else { "no" },
-            samples.as_deref().unwrap_or(SAMPLES)
         )
     })
 }

@@ -108,7 +108,10 @@ fn bench_prints_the_summary_of_the_original() {
 #[test]
 fn errors_name_the_option() {
     for (line, option) in [
-        ("bench embedded -t get,set -P 20000", "-P is 20000"),
+        (
+            "bench embedded -t get,set -P 20000",
+            "'20000' for '--pipeline",
+        ),
         ("bench embedded -t set -d 900000000", "-d: "),
         ("memtier embedded -d 999999999", "--data-size: "),
     ] {

@@ -188,6 +188,14 @@ fn count_together(test: &mut Test) {
     }
 }
 
+fn read_from(arguments: &Arguments) -> Option<&'static str> {
+    match arguments.rfr.as_deref().map(str::to_lowercase).as_deref() {
+        Some("yes") => Some("replicas"),
+        Some("all") => Some("any"),
+        _ => None,
+    }
+}
+
 /// The phase of a test, after its warm-up. A request has `length` commands, and the phase takes `duration` unless an option ends it.
 fn measured(
     name: &str,
@@ -199,11 +207,6 @@ fn measured(
     let pipeline = arguments
         .own
         .pipeline(arguments.pipeline.as_ref().map(List::first));
-    let read_from = match arguments.rfr.as_deref().map(str::to_lowercase).as_deref() {
-        Some("yes") => Some("replicas"),
-        Some("all") => Some("any"),
-        _ => None,
-    };
     let load = Map::of("operations", operations.clone())
         .with(
             "keys",
@@ -223,7 +226,7 @@ fn measured(
             "cluster_pipeline",
             arguments.cluster.then_some("one_master"),
         )
-        .maybe("read_from", read_from);
+        .maybe("read_from", read_from(arguments));
     let rate = arguments
         .rps
         .iter()

@@ -59,8 +59,8 @@ mod tests {
             }
             .command(2.0)
         };
-        assert!(advice(280.0, 0.0).ends_with("about 20m"));
-        assert!(advice(5.0, 0.0).ends_with("about 1m"));
-        assert!(advice(280.0, 1800.0).ends_with("about 1h"));
+        assert!(advice(280.0, 0.0).ends_with("about 20 min"));
+        assert!(advice(5.0, 0.0).ends_with("about 1 min"));
+        assert!(advice(280.0, 1800.0).ends_with("about 60 min"));
     }
 }
