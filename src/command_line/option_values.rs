@@ -48,7 +48,7 @@ impl<T: Clone> List<T> {
         }
     }
 
-    /// The other reading of a number that looks like a list.
+    /// For a text such as `1,100` that was read as one number, its items as a list.
     pub(super) fn parts(&self) -> Option<Vec<String>> {
         Some(
             self.ambiguous

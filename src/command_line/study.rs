@@ -39,7 +39,7 @@ pub(super) struct Simulated {
 /// Changes the plan of a trace as the options say, and returns the server whose memory per key counts.
 pub(super) type Adjust<'a> = &'a (dyn Fn(&mut Plan) -> anyhow::Result<Option<ServerMemory>> + Sync);
 
-/// A row without its capacity.
+/// The caller fills in the capacity of the cache.
 fn row_of(file: &Path, policy: Policy, size: Size, outcome: Outcome) -> StudyRow {
     let miss_ratio = |reads: Reads| reads.misses as f64 / (reads.hits + reads.misses) as f64;
     StudyRow {

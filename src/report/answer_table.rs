@@ -52,7 +52,7 @@ pub(super) fn section(recording: &Recording, headline: &Headline) -> Section {
         table = with_survival(
             table,
             recording,
-            distinct(figures.iter().map(|one| &one.row)).len() == 1,
+            distinct(figures.iter().map(|figure| &figure.row)).len() == 1,
         );
     }
     let subjects = headline

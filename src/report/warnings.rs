@@ -59,7 +59,7 @@ pub(super) fn section(
     is_about_keys: bool,
     headline: &Headline,
 ) -> Section {
-    // The warning has a cure only for other causes, such as a CPU quota.
+    // The warning repeats the answer, unless it names a cause such as a CPU quota.
     let repetitions = recording
         .variants
         .iter()

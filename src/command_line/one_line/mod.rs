@@ -126,7 +126,7 @@ impl Translation {
 type Table<'a> = &'a dyn Fn(&Recording) -> anyhow::Result<Option<String>>;
 
 impl OwnArgs {
-    /// As with all options of the other tools, the last one counts.
+    /// If --target is repeated, the last one counts, as with the options of redis-benchmark.
     fn target(&self) -> Option<String> {
         self.target.last().cloned()
     }

@@ -229,7 +229,7 @@ impl Arguments {
         let own = <OwnArgs as clap::Args>::augment_args(clap::Command::new("bench"));
         let is_own = |name: &str| {
             ["versus", "objective"].contains(&name)
-                || own.get_arguments().any(|one| one.get_long() == Some(name))
+                || own.get_arguments().any(|arg| arg.get_long() == Some(name))
         };
         let option = self.command.iter().enumerate().find_map(|(at, word)| {
             let name = word.to_str()?.split('=').next()?;
