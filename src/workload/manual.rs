@@ -18,8 +18,8 @@ mod tests {
     }
 
     /// The cells under [`HEADINGS`].
-    type Row = [String; 4];
-    const HEADINGS: [&str; 4] = ["name", "value", "default", "meaning"];
+    type Row = [String; 3];
+    const HEADINGS: [&str; 3] = ["name", "value", "meaning"];
     /// A longer meaning is given once, and linked from other sections.
     const REPEATED_MAX: usize = 50;
 
@@ -102,40 +102,52 @@ mod tests {
                 let meaning = one_line(value.get("description").unwrap_or(&schema["description"]));
                 let key_name = format!("`{prefix}{key}`");
                 let is_same = |row: &Row| {
-                    row[0] == key_name && row[3] == meaning && meaning.len() > REPEATED_MAX
+                    row[0] == key_name && row[2] == meaning && meaning.len() > REPEATED_MAX
                 };
                 let earlier = self
                     .sections
                     .iter()
                     .find(|(_, rows)| rows.iter().any(is_same));
                 let link = earlier.map(|(name, _)| format!("As in [{name}](#{name})."));
-                rows.push([
-                    key_name,
-                    self.kind(value),
-                    code(&value["default"]),
-                    link.unwrap_or(meaning),
-                ]);
+                let mut kind = self.kind(value);
+                if !value["default"].is_null() {
+                    write!(kind, " (default {})", code(&value["default"])).unwrap();
+                }
+                rows.push([key_name, kind, link.unwrap_or(meaning)]);
                 rows.extend(self.rows(value, &format!("{prefix}{key}.")));
             }
             for form in forms(schema) {
                 if let (Some(word), Some(meaning)) = (form.get("const"), form.get("description")) {
-                    rows.push([code(word), String::new(), String::new(), one_line(meaning)]);
+                    rows.push([code(word), String::new(), one_line(meaning)]);
                 }
                 rows.extend(self.rows(form, prefix));
             }
             rows
         }
 
+        /// Whether the introduction of a section only says again what the reader has seen in the row that links to it.
+        fn repeats_its_key(&self, name: &str, introduction: &str, rows: &[Row]) -> bool {
+            let link = format!("(#{name})");
+            let mut earlier_rows = self.sections.iter().flat_map(|(_, rows)| rows);
+            let is_quoted = earlier_rows.any(|[_, kind, meaning]| {
+                kind.contains(&link) && meaning.starts_with(introduction.trim_end_matches('.'))
+            });
+            let lists_words = !rows.is_empty() && rows.iter().all(|[_, kind, _]| kind.is_empty());
+            let is_error_text = introduction.starts_with(char::is_lowercase);
+            is_error_text
+                || is_quoted && !rows.is_empty()
+                || lists_words && !introduction.contains(". ")
+        }
+
         fn section(&mut self, name: &str, schema: &'a Value) {
             let (kind, rows) = (self.kind(schema), self.rows(schema, ""));
-            write!(
-                self.text,
-                "\n## {name}\n\n{}\n",
-                one_line(&schema["description"])
-            )
-            .unwrap();
-            let has_row = |word: &str| rows.iter().any(|row| row[0] == word);
-            if !kind.is_empty() && !kind.split(" or ").all(has_row) {
+            write!(self.text, "\n## {name}\n").unwrap();
+            let introduction = one_line(&schema["description"]);
+            if !self.repeats_its_key(name, &introduction, &rows) {
+                write!(self.text, "\n{introduction}\n").unwrap();
+            }
+            // Single words are explained by the introduction or by their rows.
+            if kind.contains("](#") {
                 write!(self.text, "\nTakes {kind}.\n").unwrap();
             }
             if !rows.is_empty() {
@@ -150,7 +162,7 @@ mod tests {
         let columns: Vec<usize> = (0..HEADINGS.len())
             .filter(|column| rows.iter().any(|row| !row[*column].is_empty()))
             .collect();
-        let head = [HEADINGS, ["---"; 4]].map(|cells| cells.map(str::to_owned));
+        let head = [HEADINGS, ["---"; 3]].map(|cells| cells.map(str::to_owned));
         let line = |row: &Row| {
             let cells: Vec<&str> = columns.iter().map(|column| row[*column].as_str()).collect();
             format!("| {} |\n", cells.join(" | "))
