@@ -10,7 +10,7 @@ use cachebench_support::words;
 /// Options with similar meanings in cachebench and in other tools, and a setting of workloads if that is the only way. The first that a
 /// subcommand has is suggested.
 #[rustfmt::skip]
-const ALIKE: [(&str, Option<&str>); 25] = [
+const ALIKE: [(&str, Option<&str>); 29] = [
     ("--target --url --uri --host --hostname --port --server --address --addr --endpoint --redis -u -p", None),
     ("--objective --assert --threshold --thresholds --expect --slo --sla --check --fail-if --goal --max-p99 --max-latency --p99 \
       --min-hit-ratio --target-hit-ratio", None),
@@ -27,7 +27,7 @@ const ALIKE: [(&str, Option<&str>); 25] = [
     ("--repeat --run-count --runs --rounds --repetitions", None),
     ("--password-env --password --pass --auth -a", None),
     ("--traffic --scale --factor --multiplier --peak --load", None),
-    ("--database-limit --db-limit --max-db-rate --db-capacity", None),
+    ("--database-limit --db-limit --max-db-rate --max-db-qps --db-qps --db-capacity", None),
     ("--baseline --base --old --before --against", None),
     ("--candidate --new --after --head", None),
     ("--quiet --silent -q", None),
@@ -36,6 +36,10 @@ const ALIKE: [(&str, Option<&str>); 25] = [
     ("--requests --count --iterations -n", Some("phases.NAME.count=100k")),
     ("--zipf --key-zipf-exp --zipfian --alpha --skew --theta --distribution", Some("'phases.NAME.order={ zipfian: { exponent: 0.8 } }'")),
     ("--ratio --read-ratio --write-ratio --reads --writes --mix", Some("'phases.NAME.operations={ get: 90%, set: 10% }'")),
+    ("--memory-like --engine --flavor", None),
+    ("--nodes --node-size --node-memory --instance-memory", None),
+    ("--masters --shards", Some("'target={ embedded-cluster: { masters: 6 } }'")),
+    ("--type --data-type --fields --elements", Some("'keys={ count: 1M, type: hash, elements: 10 }'")),
     ("--ttl --expiry-range --expire --expiry", Some("'compare.ttl=[30s, 5m]'")),
 ];
 
@@ -89,6 +93,11 @@ fn advice(program: &Command, command: &Command, guess: &str) -> Vec<String> {
         return vec![format!("did you mean `{name}`? {gist}")];
     }
     let mut advice = Vec::new();
+    match (command.get_name(), alike[0]) {
+        ("plan", "--keys" | "--zipf") => advice.push("without a file, `cachebench simulate --keys 10M --print-workload > cache.yaml` writes one".to_owned()),
+        ("bench", "--ratio") => advice.push("without -t or a command, `bench` sends 90% GET and 10% SET".to_owned()),
+        _ => {}
+    }
     if let Some((_, Some(setting))) = row
         && find(command, "--set").is_some()
     {
@@ -160,6 +169,11 @@ mod tests {
                 "run",
                 "--keys",
                 "with a workload file, write for example --set keys.count=1M",
+            ),
+            (
+                "plan",
+                "--keys",
+                "without a file, `cachebench simulate --keys",
             ),
             ("run", "--baseline", "`--baseline` is an option of `gate`"),
             ("simulate", "--url", "`--target` is an option of `run`"),

@@ -179,6 +179,14 @@ impl SourceArgs {
             terminal::ignored("--sizes", why);
             return Ok(None);
         }
+        if !path.exists()
+            && path
+                .to_string_lossy()
+                .split(',')
+                .all(|size| cachebench_workload::capacity(size).is_ok())
+        {
+            return Err(BadInput("--sizes takes a file with the sizes of keys; for the sizes of the cache, use `simulate --capacity`".to_owned()).into());
+        }
         if !describes_server(path) {
             super::file_kind::check(path)?;
         }

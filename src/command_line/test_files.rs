@@ -118,6 +118,14 @@ fn files_of(paths: &[PathBuf]) -> Result<Vec<TestFile>, BadInput> {
                 name: stem(path),
                 path: path.clone(),
             });
+        } else if ["://", "spawn:"]
+            .iter()
+            .any(|mark| path.to_string_lossy().contains(mark))
+        {
+            return Err(BadInput(format!(
+                "workload {number} of the command line is a server; put --target before it. To compare two servers, write `cachebench bench A B`, or \
+                 `cachebench gate zipf_read.yaml --baseline A --candidate B`"
+            )));
         } else {
             // A stray word can be a password, so it is not repeated.
             return Err(BadInput(format!(

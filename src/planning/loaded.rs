@@ -32,6 +32,9 @@ const ASSUMED_RATE: &str = "The source does not say how many requests there are 
 const BESIDE_SAMPLE: &str = "The keys and the traffic are those of the workload. The sample gives only the sizes of keys, and today's limit, \
                              policy and hit ratio.";
 
+const IDLE: &str = "no client has read from the server during the capture";
+const IDLE_CAVEAT: &str = "The capture shows no traffic, so the predicted hits and sizes are guesses; capture again at a busy time.";
+
 /// What the user says about the sources.
 pub struct Stated {
     pub server: Option<ServerVersion>,
@@ -270,11 +273,21 @@ impl Loaded {
             Some(workload) => Predictor::of_workload(&sources, workload, traffic_factor),
             None => Predictor::new(&sources, traffic_factor),
         };
+        let is_idle = sources.capture.is_some_and(|capture| {
+            capture.sample.reads_per_s.is_some() && capture.sample.hit_ratio.is_none()
+        });
         let mut predictor = predictor.map_err(|error| {
-            let is_idle = sources.capture.is_some_and(|capture| capture.sample.reads_per_s.is_some() && capture.sample.hit_ratio.is_none());
-            let cause = if is_idle { "no client has read from the server during the capture; capture it again under its usual traffic. As it is, " } else { "" };
-            BadInput(format!("{cause}{}", error.text(sources.server_kind())))
+            let text = error.text(sources.server_kind());
+            BadInput(if is_idle && !text.contains(IDLE) {
+                format!("{IDLE}; capture it again under its usual traffic. As it is, {text}")
+            } else {
+                text
+            })
         })?;
+        if is_idle && sources.log.is_none() {
+            predictor.notes.caveats.push(IDLE_CAVEAT.to_owned());
+            predictor.notes.doubts.push(IDLE.to_owned());
+        }
         // The screen has room for few notes, and how the sources were read matters most for a workload.
         let place = if self.has_sample() {
             predictor.notes.sources.len()
@@ -288,7 +301,7 @@ impl Loaded {
         predictor.notes.caveats.extend(self.caveats.iter().cloned());
         predictor.notes.doubts.extend(self.doubts.iter().cloned());
         if let Some(bytes) = self.impossible_bytes {
-            predictor.notes.caveats.push(format!("Today's memory is given as {bytes} bytes, less than an empty server needs. Add the unit, as in `12gb`."));
+            predictor.notes.caveats.push(format!("Today's memory is given as {bytes} bytes, less than an empty server needs. Check the unit, as in `12gb`."));
             predictor
                 .notes
                 .doubts

@@ -14,9 +14,11 @@ const PERIOD_MIN: f64 = 1e-9;
 /// Draws the plot. Returns `None` if no phase took any time.
 pub fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
     let mut rows = vec![
-        row("requests/s", Range::Number, |one, time| {
-            intervals(one, time, &|interval| (interval.operations, None))
-        }),
+        row(
+            recording.plan.throughput_unit(),
+            Range::Number,
+            |one, time| intervals(one, time, &|interval| (interval.operations, None)),
+        ),
         row("errors/s", Range::Failures, |one, time| {
             intervals(one, time, &|interval| (interval.errors, None))
         }),

@@ -200,4 +200,26 @@ mod tests {
         assert!(svg.contains("goal: 200%"));
         crate::svg_checks::check_layouts("bars", &svg);
     }
+
+    #[test]
+    fn never_gets_no_bar() {
+        let recording = fixture::lru_flood();
+        let metric = Cited::new("read", Selector::Run(RunMeasure::GroupSurvival(0)));
+        let count_bars = |mean| {
+            let mut bars = Bars::of(&recording, &metric);
+            bars.values[0].as_mut().unwrap().mean = mean;
+            let svg = canvas::draw("", "", |canvas| {
+                let sheet = VariantRows::new(canvas, &recording, 1);
+                let area = sheet.begin_panel(canvas, 0, "");
+                bars.draw(canvas, &sheet, area, 1.0);
+                sheet.bottom()
+            });
+            let shapes = &svg.picture.as_ref().unwrap().shapes;
+            shapes
+                .iter()
+                .filter(|shape| matches!(shape, Shape::Box(_, Ink::Series(0), _)))
+                .count()
+        };
+        assert_eq!([0.5, f64::INFINITY].map(count_bars), [1, 0]);
+    }
 }

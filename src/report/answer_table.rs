@@ -6,6 +6,7 @@ use super::headline::{Headline, Series, Topic, phases};
 use super::survival_strip;
 use cachebench_model::plan::metric::PhaseMeasure;
 use cachebench_model::recording::records::Recording;
+use cachebench_model::recording::steady_state::Relation;
 use cachebench_model::stats::format;
 
 /// A terminal leaves out columns of a wider table.
@@ -172,7 +173,11 @@ fn only_phase<'a>(recording: &Recording, series: &[&'a Series]) -> Option<&'a st
                 .get(event.phase)
                 .is_some_and(|phase| phase.name == *name)
         });
-    (fit_one_row && others.all(|phase| has_all_events && phase.failed() == 0)).then_some(name)
+    let is_computed = recording.variants[0]
+        .steady_state()
+        .is_some_and(|(_, state)| state.relation == Relation::Computed);
+    (fit_one_row && others.all(|phase| is_computed || has_all_events && phase.failed() == 0))
+        .then_some(name)
 }
 
 fn by_phase<'a>(recording: &Recording, series: &'a [Series]) -> Vec<Figure<'a>> {

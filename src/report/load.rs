@@ -49,19 +49,20 @@ pub(super) fn section(
             .unwrap_or_default(),
         range_note(variants)
     ));
+    let unit = recording.plan.throughput_unit();
     let phases = variants.iter().flat_map(|variant| {
         let phases = variant.phases.iter();
         phases.flat_map(|phase| rows(&variant.label, &phase.name, phase, &phase.kinds))
     });
-    let phases = table("phase", phases).by_variant(|row| row.variant);
+    let phases = table("phase", unit, phases).by_variant(|row| row.variant);
     if variants.len() == 1 || variants.iter().all(|one| one.total.operations.is_none()) {
         return section.with(phases);
     }
     let totals = variants.iter();
     let totals = totals.flat_map(|one| rows(&one.label, &one.label, &one.total, &[]));
     let section = match measured {
-        [only] if has_loads => section.brief(of_loads(variants, only)),
-        _ => section.brief(table("all phases", totals)),
+        [only] if has_loads => section.brief(of_loads(variants, only, unit)),
+        _ => section.brief(table("all phases", unit, totals)),
     };
     if measured.is_empty() {
         return section.detail(phases);
@@ -73,16 +74,21 @@ pub(super) fn section(
             .filter(|phase| measured.contains(&phase.name));
         phases.flat_map(|phase| rows(&variant.label, &phase.name, phase, &[]))
     });
-    let main = table("phase", main).by_variant(|row| row.variant);
+    let main = table("phase", unit, main).by_variant(|row| row.variant);
     section
         .detail(main)
         .folded("All phases and operations", phases)
+}
+
+fn abbreviated(unit: &str) -> String {
+    unit.replace("requests", "req").replace("commands", "cmd")
 }
 
 /// The labels of variants with different loads are long, so this table has few columns.
 fn of_loads<'a>(
     variants: &'a [VariantFigures],
     phase: &str,
+    unit: &str,
 ) -> TableOf<(&'a str, &'a LoadFigures)> {
     let rows = variants.iter().filter_map(|variant| {
         let load = variant.phases.iter().find(|one| one.name == phase)?;
@@ -91,7 +97,9 @@ fn of_loads<'a>(
     let seconds = |value: Option<f64>| Cell::or_missing(value.map(format::seconds));
     TableOf::new(rows)
         .column(Column::words(phase), |(label, _)| *label)
-        .column("req/s", |(_, load)| mean(load.throughput, format::short))
+        .column(abbreviated(unit).as_str(), |(_, load)| {
+            mean(load.throughput, format::short)
+        })
         .column("hit ratio", |(_, load)| {
             mean(load.hit_ratio, format::percent)
         })
@@ -119,19 +127,19 @@ fn rows<'a>(
         .map(move |(name, of)| Row { variant, name, of })
 }
 
-fn table<'a>(title: &str, rows: impl Iterator<Item = Row<'a>>) -> TableOf<Row<'a>> {
+fn table<'a>(title: &str, unit: &str, rows: impl Iterator<Item = Row<'a>>) -> TableOf<Row<'a>> {
     let table = TableOf::new(rows)
         .styles(|row| match row.of {
             Requests::All(_) => RowStyle::Plain,
             _ => RowStyle::Part,
         })
         .column(Column::words(title), |row| row.name)
-        .column("requests", |row| match row.of {
+        .column(unit.trim_end_matches("/s"), |row| match row.of {
             Requests::All(load) => with_range(load.operations, count),
             Requests::Kind(kind) => with_range(kind.operations, count),
             Requests::Space(space) => with_range(space.reads, count),
         })
-        .column(either("requests/s", "req/s"), |row| match row.of {
+        .column(either(unit, abbreviated(unit)), |row| match row.of {
             Requests::All(load) => {
                 let offered = load.offered_rate.map(format::short);
                 mean(load.throughput, format::short).note(offered.map(|rate| rate + " scheduled"))

@@ -303,6 +303,19 @@ impl<'a> Prediction<'a> {
             &curve.policy
         };
         let second = (caches.len() > 1).then(|| format!(", and {large} would {}", most.outcome()));
+        // Without a measured hit ratio, no other sentence tells about today's size.
+        if let [_, stated, _] = &caches[..]
+            && !self.are_given
+            && self.outlook.hit_ratio.is_none()
+        {
+            return Some(format!(
+                "With {policy}, {} would {}. Half the memory would {}{}.",
+                stated.size_name(),
+                stated.outcome(),
+                least.outcome(),
+                second.unwrap_or_default()
+            ));
+        }
         Some(format!(
             "With {policy}, {small} would {}{}.",
             least.outcome(),
@@ -719,5 +732,18 @@ mod tests {
         );
         outlook.curves[0].least_bytes = 60.0 * MIB;
         assert!(outlook.contradiction().unwrap().contains("refuse writes"));
+    }
+
+    #[test]
+    fn without_a_measured_hit_ratio_the_answer_begins_with_the_stated_size() {
+        let outlook = Outlook {
+            hit_ratio: None,
+            ..outlook(0.0)
+        };
+        let answer = Prediction::new(&outlook, Vec::new(), None).answer();
+        assert!(
+            answer.starts_with("With allkeys-lru, 100 MiB would give 90.0% "),
+            "{answer}"
+        );
     }
 }

@@ -33,8 +33,17 @@ fn weight(warning: &Warning, is_about_keys: bool) -> Weight {
 }
 
 fn follows_from_busy_machine(warning: &Warning, recording: &Recording) -> bool {
+    let is_in_same_places = |busy: &Warning| {
+        warning
+            .places
+            .iter()
+            .all(|place| busy.is_about(&place.variant, place.phase.as_deref(), FigureKind::Speed))
+    };
     matches!(warning.kind, Kind::LateRequests | Kind::Queued)
-        && recording.has_warning(Kind::BusyMachine)
+        && recording
+            .warnings
+            .iter()
+            .any(|other| other.kind == Kind::BusyMachine && is_in_same_places(other))
 }
 
 /// The warnings of a gate's run, without the consequences of another one. The speed of a baseline's run is never compared.
@@ -117,5 +126,19 @@ mod tests {
         recording.warnings = [Kind::BusyMachine, Kind::LateRequests].map(warning).into();
         assert_eq!(for_gate(&recording, false), ["BusyMachine"]);
         assert_eq!(for_gate(&recording, true), [""; 0]);
+    }
+
+    #[test]
+    fn a_busy_machine_does_not_hide_the_queue_of_another_phase() {
+        let mut recording = cachebench_model::recording::fixture::lru_flood();
+        let warning = |kind, phase| {
+            Warning::new(kind, String::new())
+                .at("allkeys-lru", Some(phase))
+                .spoiling(&[FigureKind::Speed])
+        };
+        recording.warnings = vec![warning(Kind::BusyMachine, "read")];
+        let is_hidden =
+            |phase| follows_from_busy_machine(&warning(Kind::Queued, phase), &recording);
+        assert_eq!(["read", "flood"].map(is_hidden), [true, false]);
     }
 }

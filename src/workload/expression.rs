@@ -314,7 +314,7 @@ fn metric(part: TextPart<'_>, names: &Names<'_>) -> Result<(AnyMetric, Unit), Te
     let metric = match subject.text {
         _ if subject.text == part.text => {
             return Err(part.problem(format!(
-                "`{}` is not a metric; write a phase, a dot and a metric, as in mix.errors",
+                "`{}` is not a metric; write a phase, a dot and a metric, as in mix.errors, or one of the server, as in server.used_memory",
                 part.text
             )));
         }

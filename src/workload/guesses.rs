@@ -5,7 +5,7 @@ const PHASE: &str = "in a phase";
 
 /// The guesses, the key with an example, and its place. Of the rows with a guess, the first whose key the map has applies.
 #[rustfmt::skip]
-const ROWS: [(&str, &str, &str); 21] = [
+const ROWS: [(&str, &str, &str); 23] = [
     ("duration time seconds runtime test_time", "for: 30s", PHASE),
     ("requests request_count num_requests operationcount ops total number num n", "count: 100k", PHASE),
     ("requests", "limit: 100k", PHASE),
@@ -14,8 +14,10 @@ const ROWS: [(&str, &str, &str); 21] = [
     ("value_size size bytes", "fixed: 2kb", "in `values`"),
     ("maxmemory memory size", "bytes: 20mb", "in `capacity`"),
     ("maxmemory_policy eviction eviction_policy", "policy: allkeys-lru", TOP),
-    ("key_count num_keys keyspace key_space recordcount", "keys: 50000", TOP),
+    ("key_count num_keys keyspace keyspaces key_space key_spaces recordcount", "keys: 50000", TOP),
     ("distribution key_distribution requestdistribution popularity zipfian zipf", "order: zipfian", PHASE),
+    ("fields members items", "elements: 10", "in `keys`"),
+    ("data_type datatype", "type: hash", "in `keys`"),
     ("alpha skew theta s", "exponent: 0.8", "in `zipfian`"),
     ("connections concurrency users workers", "clients: 10", PHASE),
     ("qps rps throughput", "rate: 10k/s", PHASE),

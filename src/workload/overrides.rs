@@ -67,6 +67,11 @@ pub(super) fn set(node: &mut Node, path: &str, value: Node, span: Span) -> Resul
     if let Some(key) = path.strip_prefix(MEASURED_PHASES) {
         return set_in_measured_phases(node, key, &value);
     }
+    if matches!(path, "rate" | "for" | "clients" | "pipeline") {
+        return Err(format!(
+            "`{path}` is a setting of phases; its path is `phases.NAME.{path}`, or `{EVERY_PHASE}{path}` for all phases"
+        ));
+    }
     let mut here = node;
     let mut walked: Vec<&str> = Vec::new();
     for step in path.split('.') {
@@ -395,6 +400,11 @@ mod tests {
                 "a: 1",
                 "a.b",
                 "`a` is the text `1`, which has no key `b`; set `a` as a whole, as in --set a=VALUE",
+            ),
+            (
+                "a: 1",
+                "rate",
+                "`rate` is a setting of phases; its path is `phases.NAME.rate`, or `phases.*.rate` for all phases",
             ),
             ("a: [x: 1]", "a.7.x", "unknown item of `a`: `7`; known: x"),
             (

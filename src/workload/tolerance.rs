@@ -68,7 +68,8 @@ pub fn parse(option: &str, text: &str, known: &[(&str, Unit)]) -> Result<Allowan
         in_option(option, text, problem)
     };
     let Some((written, value)) = text.split_once('=') else {
-        let message = format!("`{text}` has no value; write NAME=VALUE, as in hit_ratio=0.5%");
+        let message =
+            format!("`{text}` needs a metric and a value; write NAME=VALUE, as in hit_ratio=0.5%");
         return Err(problem(0, text.len(), message));
     };
     let name = written.trim();

@@ -237,7 +237,7 @@ fn latency_of_a_closed_loop(plan: &Plan) -> Option<String> {
     closed.next().map(|phase| {
         format!(
             "an expectation checks the latency of `{}`, which is a closed loop: when the server is slow, fewer requests are sent, \
-            and the latency looks too good; add rate: 10k/s to this phase or, if it replays a trace, speed: as_recorded",
+            and the latency looks too good; set a rate, as in `--rate 10k/s`, or for a replay `speed: as_recorded`",
             phase.name
         )
     })

@@ -43,3 +43,20 @@ fn a_cold_start_lasts_as_long_as_the_formula_says() {
         assert!((end_s - 80.0).abs() < 1.0, "{command}: {end_s}");
     }
 }
+
+#[test]
+fn a_cache_that_is_too_small_never_reaches_the_goal() {
+    let place = Place::with(COLD_START.split("expect:").next().unwrap());
+    let ending = place.must_end(
+        0,
+        "simulate workload.yaml --policy lru --capacity 1000,20000 --out out",
+    );
+    let words: Vec<&str> = ending.stdout.split_whitespace().collect();
+    assert!(
+        words
+            .join(" ")
+            .contains(" s with 20,000 keys, and never with 1,000 keys or less."),
+        "{}",
+        ending.stdout
+    );
+}

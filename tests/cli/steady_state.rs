@@ -41,6 +41,16 @@ fn a_line_and_its_printed_workload_give_the_hit_ratio_of_500_million_keys() {
 }
 
 #[test]
+fn a_cache_with_a_ttl_gets_one_row_and_a_remark_on_waves_of_expiry() {
+    let line = "simulate --keys 10k --rate 100/s --ttl 1m --capacity 8mb";
+    let screen = Place::with("").must_end(0, line).stdout.replace('\n', " ");
+    assert!(
+        screen.contains("waves of expiry") && !screen.contains("whole run"),
+        "{screen}"
+    );
+}
+
+#[test]
 fn a_short_warm_up_is_named_first_and_an_automatic_one_is_long_enough() {
     let answer = |command: &str, warm_up: &str| {
         let reads = "keys: uniform, on_miss: set, pipeline: 16";

@@ -126,3 +126,20 @@ fn a_real_server_without_room_or_without_a_policy_says_so_first() {
         "{said}"
     );
 }
+
+#[test]
+fn servers_in_place_of_workloads_lead_to_their_options() {
+    Place::with("")
+        .must_end(2, "gate spawn:old spawn:new")
+        .must_be(2, &["--baseline A --candidate B"]);
+}
+
+#[test]
+fn a_benchmark_of_misses_says_so() {
+    let ending = Place::with("").must_end(0, "memtier embedded -t 1 -c 1 -n 100 --key-pattern S:R");
+    assert!(
+        ending.stderr.contains("100% of the reads missed"),
+        "{}",
+        ending.stderr
+    );
+}

@@ -411,12 +411,20 @@ impl OwnArgs {
     fn explain_keys(&self, recording: &Recording, is_quiet: bool) {
         let plan = &recording.plan;
         let prefix = prefix_of(plan);
-        let hits = recording.variants.iter().map(|one| one.reads().hits);
+        let counts = recording.variants.iter().map(|variant| variant.reads());
+        let hits: u64 = counts.clone().map(|reads| reads.hits).sum();
+        let misses: u64 = counts.map(|reads| reads.misses).sum();
         let (reads, writes) = (
             plan.loads().any(|one| one.reads()),
             plan.loads().any(|one| one.writes()),
         );
-        let has_only_misses = reads && !writes && hits.sum::<u64>() == 0;
+        let has_only_misses = reads && !writes && hits == 0;
+        if misses > hits && !has_only_misses && !is_quiet {
+            terminal::note(&format!(
+                "{} of the reads missed and returned no value. To measure hits, use fewer keys or write them all first, as `cachebench bench` does without -t.",
+                cachebench_model::stats::format::percent(misses as f64 / (hits + misses) as f64)
+            ));
+        }
         let note = if !plan.target.is_external() {
             if has_only_misses {
                 warn(

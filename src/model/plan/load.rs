@@ -36,6 +36,16 @@ pub struct Phase {
 }
 
 impl Phase {
+    pub(super) fn has_several_commands_per_request(&self) -> bool {
+        let mut operations = self.load().into_iter().flat_map(|load| &load.operations);
+        operations.any(|operation| operation.follow.is_some())
+            || self
+                .options()
+                .commands
+                .iter()
+                .any(|command| command.joins_next || command.handling.elements.is_some())
+    }
+
     pub fn new(name: String, beside: bool, action: Action) -> Self {
         Self {
             name,

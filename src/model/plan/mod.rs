@@ -151,6 +151,20 @@ impl Plan {
         self.phase(phase).is_some_and(|phase| phase.is_warm_up)
     }
 
+    /// The unit of the throughput. It counts commands, so it exceeds the `rate` where a request has several.
+    pub fn throughput_unit(&self) -> &'static str {
+        if self
+            .phases
+            .iter()
+            .any(Phase::has_several_commands_per_request)
+            && self.application.is_none()
+        {
+            "commands/s"
+        } else {
+            "requests/s"
+        }
+    }
+
     /// Whether the cache has none of the workload's keys when the phase `index` starts.
     pub fn starts_empty(&self, index: usize) -> bool {
         let start = self

@@ -101,7 +101,12 @@ impl SteadyTraffic {
         let is_one_pass = |stream: &Stream| {
             stream.is_sequence() && sender.requests <= stream.count() as f64 + 0.5
         };
+        // A `save` is not measured, but in the middle of the traffic it acts as a flood.
+        let mut since_traffic_began = description.stages[..place]
+            .iter()
+            .skip_while(|other| !is_alike(other));
         let changes = measured.any(|other| !is_alike(&other))
+            || since_traffic_began.any(|other| !is_alike(&other))
             || has_other_pace(&description, stage, shortest_ttl_s(&streams))
             || !is_warmed_up && streams.all.iter().any(is_one_pass);
         let described = describe(&mut description, &streams);
@@ -232,4 +237,25 @@ fn pattern((described, stream): (DescribedPattern, &Stream)) -> Pattern {
             .collect();
     }
     pattern
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_save_is_a_change_only_after_the_traffic_has_begun() {
+        let read = "read: { keys: 0..100, order: zipfian, on_miss: set, count: 1k }";
+        let save = "save: { keys: 100..900 }";
+        let changes = |phases: [&str; 3]| {
+            let plan =
+                cachebench_workload::parse(&format!("keys: 900\nphases: [{}]", phases.join(", ")))
+                    .unwrap();
+            SteadyTraffic::of(&plan, None, Some(2), 1000.0)
+                .unwrap()
+                .changes
+        };
+        assert!(changes([read, save, read]));
+        assert!(!changes([save, read, read]));
+    }
 }

@@ -44,8 +44,10 @@ struct Findings {
     has_compared: bool,
     /// Whether a difference was put down to the calibration.
     is_tolerated: bool,
-    /// A change of speed that is no finding, but too large to say that the runs agree.
+    /// The largest change of a median latency that is no finding, but too large to say that the runs agree.
     doubled: Option<Finding>,
+    /// Whether a busy machine can explain that change, because the slower run had one.
+    is_slower_run_starved: bool,
 }
 
 /// Names what was different in the run with this `index`, with the values that are short enough for a sentence.
@@ -205,13 +207,18 @@ fn sentence(name: &str, first: &str, found: &Findings, most: usize) -> String {
         }
         _ if !found.has_compared => format!("{name} has no result in common with {first}."),
         _ => match &found.doubled {
+            Some(Finding { text, .. }) if found.is_slower_run_starved => {
+                format!(
+                    "The speed of {name} cannot be compared with that of {first}, although its {text}."
+                )
+            }
             Some(Finding { text, is_worse, .. }) => {
                 let speed = if *is_worse == Some(true) {
                     "slower"
                 } else {
                     "faster"
                 };
-                format!("{name} was {speed} than {first}: {text}. Nothing else differs clearly.")
+                format!("{name} was {speed} than {first}: {text}.")
             }
             None if found.is_tolerated => format!(
                 "{name} agrees with {first} within the tolerance of the calibrated capacity."
@@ -260,12 +267,20 @@ fn findings(first: &Recording, other: &Recording) -> Findings {
             .iter()
             .flat_map(|variant| &variant.repetitions),
     );
+    let mut largest_factor = 2.0;
     for phase in phases.iter().filter(|name| !first.plan.is_warm_up(name)) {
         let median = Subject::of_phase(&first.plan, phase, PhaseMeasure::LatencyPercentile(50.0));
         for (a, b) in &pairs {
             if let (Some(before), Some(now)) = (median.selector.value(a), median.selector.value(b))
-                && before.max(now) > 2.0 * before.min(now)
+                && before.max(now) > largest_factor * before.min(now)
             {
+                largest_factor = before.max(now) / before.min(now);
+                let starved = if now > before {
+                    other.starved(b, median.phase)
+                } else {
+                    first.starved(a, median.phase)
+                };
+                found.is_slower_run_starved = starved.is_some();
                 found.doubled = Some(finding(&median, a, before, now));
             }
         }
@@ -447,6 +462,11 @@ mod tests {
         let said = verdict(&[run(3_000_000, 9.0), run(30_000_000, 0.0)]);
         assert!(
             said.contains("was slower than A") && said.contains("30 ms instead of 3 ms"),
+            "{said}"
+        );
+        let said = verdict(&[run(3_000_000, 0.0), run(30_000_000, 9.0)]);
+        assert!(
+            said.starts_with("The speed of B (30000000) cannot be compared"),
             "{said}"
         );
     }

@@ -232,6 +232,9 @@ pub(super) fn tell_absence(run: &Run<'_>, draft: &mut Draft) {
             run.with(&labels(&accepting))
         ));
     }
+    if run.is_simulated() {
+        draft.add("The workload reads nothing. For the memory of its keys, add `--set answer=server.used_memory`.".to_owned());
+    }
     speed::add_ranking(run, draft);
 }
 

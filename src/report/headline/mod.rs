@@ -183,7 +183,12 @@ fn tell_named(run: &Run<'_>, named: &[Subject<'_>], draft: &mut Draft) {
     let missing = named.iter().filter(|one| !run.has_measured(one));
     let missing: Vec<String> = missing.map(Subject::title).collect();
     if !missing.is_empty() {
-        draft.say(format!("Not measured: {}.", words::list(&missing)));
+        let advice = if run.is_simulated() {
+            " A simulation has no server, so try `cachebench run`."
+        } else {
+            ""
+        };
+        draft.say(format!("Not measured: {}.{advice}", words::list(&missing)));
     }
     if draft.topic != Topic::Outage {
         if outage::interruption(run).is_some() {

@@ -237,7 +237,10 @@ pub(super) fn rank(run: &Run<'_>, subject: &Subject<'_>, draft: &mut Draft) -> O
             values(&entries[1..]).trim_start_matches("from ")
         ),
         _ if leaders.len() == entries.len() => {
-            let hint = measured_once(run, subject);
+            let hint = match measured_once(run, subject) {
+                "" if subject.is_speed() => " (a higher `repeat` may find one)",
+                hint => hint,
+            };
             format!(
                 "No clear difference in the {title}{hint}: {}",
                 values(&entries)

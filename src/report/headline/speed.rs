@@ -183,14 +183,9 @@ fn of_single(run: &Run<'_>, phase: &Phase, draft: &mut Draft) -> Option<String> 
     let p99 = load
         .latency
         .map(|one| format!(" with a p99 latency of {}", format::seconds(one.p99_s)));
-    let has_several = phase
-        .options()
-        .commands
-        .iter()
-        .any(|one| one.joins_next || one.handling.elements.is_some());
-    let things = if has_several { "commands" } else { "requests" };
     Some(format!(
-        "{rate} {things}/s{}{}",
+        "{rate} {}{}{}",
+        run.plan.throughput_unit(),
         p99.unwrap_or_default(),
         run.in_phase(&phase.name)
     ))

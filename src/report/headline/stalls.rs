@@ -134,7 +134,10 @@ fn of_servers(run: &Run<'_>, stalls: &PhaseStalls, draft: &mut Draft) -> Option<
         run.is_compared.then_some(variant.label),
         Rating::Bad,
     );
-    let counted = counted(stalls.total.count as f64, "stall");
+    let mut counted = counted(stalls.total.count as f64, "stall");
+    if stalls.list.iter().any(|listed| listed.stall.is_separate) {
+        counted += " (counting single connections)";
+    }
     let effect = match lower {
         Some(p99) if stalls.own_total.count > 0 => {
             format!("Without {counted}{place} and cachebench's own delays, p99 would be {p99}.")

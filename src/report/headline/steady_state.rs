@@ -3,6 +3,7 @@
 use super::draft::Draft;
 use super::ranking::{Entry, listing};
 use super::run::{Run, Variant};
+use cachebench_model::plan::Operation;
 use cachebench_model::plan::metric::{PhaseMeasure, RunMeasure};
 use cachebench_model::recording::metric::{Scope, Selector};
 use cachebench_model::recording::steady_state::{Relation, SteadyState};
@@ -165,8 +166,19 @@ fn tell_computed(run: &Run<'_>, first: &SteadyState, draft: &mut Draft) {
         format!("{shortest} to {longest}")
     };
     draft.say(format!(
-        "That is the steady state, which an empty cache reaches after about {time}."
+        "That is the steady state, which an empty cache comes close to after about {time}."
     ));
+    let has_ttl = |variant: &Variant<'_>| {
+        let plan = run.plan.of_variant(variant.index);
+        let mut spaces = plan.key_traffic.iter().flat_map(|traffic| &traffic.spaces);
+        plan.operations().any(Operation::expires) || spaces.any(|space| space.mean_ttl().is_some())
+    };
+    if run.variants.iter().any(has_ttl) {
+        draft.say(
+            "That time can include the first waves of expiry, long after the cache has filled."
+                .to_owned(),
+        );
+    }
     first
         .assumptions
         .iter()

@@ -439,6 +439,27 @@ fn a_report_leaves_out_a_log_that_slowed_the_clients_down() {
 }
 
 #[test]
+fn a_plan_from_the_capture_of_an_idle_server_says_first_that_it_guesses() {
+    let today = Shop::new(300.0, 20_000, 0.9)
+        .traffic(1.0, 300.0)
+        .served(UNLIMITED, 60.0);
+    let place = place_with(&today, 1);
+    let mut capture: Value = serde_json::from_str(&place.text("keys.json")).unwrap();
+    capture["reads_per_s"] = 0.into();
+    capture["hit_ratio"] = Value::Null;
+    save(&place, "keys.json", capture.to_string());
+    let line = format!(
+        "plan keys.json --traffic 3x --rate 300/s --hit-ratio {:.1}%",
+        100.0 * today.hit_ratio()
+    );
+    let screen = place.must_end(0, &line).stdout;
+    assert!(
+        screen.starts_with("The capture shows no traffic"),
+        "{screen}"
+    );
+}
+
+#[test]
 fn the_dump_of_an_idle_replica_gets_no_order() {
     let shop = Shop {
         ttl_s: 60.0,

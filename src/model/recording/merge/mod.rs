@@ -1,7 +1,7 @@
 //! Adds the results of several parts of a run, which sent their requests at the same time from different processes.
 //!
 //! Counters and latency histograms are added without loss. The intervals of timelines are aligned on the beginning of
-//! their phase. Their percentiles are computed again from coarse histograms, with an error of up to 12 %.
+//! their phase. Their percentiles are computed again from coarse histograms, with an error of up to 13%.
 
 mod cluster;
 mod timeline;

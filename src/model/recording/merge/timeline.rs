@@ -1,5 +1,5 @@
 //! Merges the timelines of several parts of a run. The intervals of a phase are aligned on its beginning, and are as long as
-//! the longest ones. Percentiles are computed again from coarse histograms, with an error of up to 12 %.
+//! the longest ones. Percentiles are computed again from coarse histograms, with an error of up to 13%.
 
 use std::collections::BTreeMap;
 
