@@ -21,6 +21,13 @@ pub(crate) struct Evictable {
     pub(crate) patterns: Vec<Pattern>,
 }
 
+/// Drawn traffic, and the misses of each of its patterns under LRU.
+pub(super) struct Baseline {
+    pub(super) traffic: ScaledTraffic,
+    misses: Vec<u32>,
+    yardstick: f64,
+}
+
 /// For the place of each pattern, its additional misses as a share of the [`yardstick`]. The members go from one reading to the other.
 pub(crate) type ExtraMisses = BTreeMap<usize, Members>;
 
@@ -36,26 +43,57 @@ impl Evictable {
         &self,
         policy: &Policy,
         age_s: f64,
-
         replay: Replay,
     ) -> Option<ExtraMisses> {
-        let lru = policy.lru();
+        self.compare(&self.baselines(policy, age_s, replay)?, policy, replay)
+    }
 
-        let compare = |patterns: &[Pattern]| {
+    /// Simulates LRU for each reading of the patterns.
+    pub(super) fn baselines(
+        &self,
+        policy: &Policy,
+        age_s: f64,
+        replay: Replay,
+    ) -> Option<Vec<Baseline>> {
+        let simulate = |patterns: &Vec<Pattern>| {
             let (traffic, keys) = ScaledTraffic::draw(patterns, age_s);
-
-            let (usual, own) = (replay(&traffic, &lru.0)?, replay(&traffic, &policy.0)?);
-            let all = yardstick(f64::from(usual.iter().sum::<u32>().max(1)), keys);
-            Some(Vec::from_iter(own.into_iter().zip(usual).map(
-                |(own, usual)| (f64::from(own) - f64::from(usual)) / all,
-            )))
+            let misses = replay(&traffic, &policy.lru().0)?;
+            let yardstick = yardstick(f64::from(misses.iter().sum::<u32>().max(1)), keys);
+            Some(Baseline {
+                traffic,
+                misses,
+                yardstick,
+            })
         };
-        let abrupt = compare(&self.patterns)?;
-        let lasting = self
-            .lasting(age_s)
-            .map_or_else(|| Some(abrupt.clone()), |patterns| compare(&patterns))?;
+        std::iter::once(&self.patterns)
+            .chain(&self.lasting(age_s))
+            .map(simulate)
+            .collect()
+    }
+
+    pub(super) fn compare(
+        &self,
+        baselines: &[Baseline],
+        policy: &Policy,
+        replay: Replay,
+    ) -> Option<ExtraMisses> {
+        let shares = |baseline: &Baseline| {
+            let pairs = replay(&baseline.traffic, &policy.0)?
+                .into_iter()
+                .zip(&baseline.misses);
+            Some(
+                pairs
+                    .map(|(own, usual)| (f64::from(own) - f64::from(*usual)) / baseline.yardstick)
+                    .collect(),
+            )
+        };
+        let readings: Vec<Vec<f64>> = baselines.iter().map(shares).collect::<Option<_>>()?;
         let mut extra = ExtraMisses::new();
-        for (place, (abrupt, lasting)) in self.places.iter().zip(abrupt.into_iter().zip(lasting)) {
+        for (place, (abrupt, lasting)) in self
+            .places
+            .iter()
+            .zip(readings.first()?.iter().zip(readings.last()?))
+        {
             let between = Members::of(|member| {
                 abrupt + (lasting - abrupt) * member as f64 / (MEMBERS - 1) as f64
             });

@@ -24,7 +24,10 @@ impl Predictor {
         let row = forecast
             .memory
             .partition_point(|memory| memory.median() < bytes);
-        let age_s = self.idle_s(&forecast, row.min(forecast.ages.len() - 1));
+        if row >= forecast.ages.len() {
+            return None;
+        }
+        let age_s = self.idle_s(&forecast, row);
         let patterns = &self.fitted.patterns;
         let places: Vec<_> = (0..patterns.len())
             .filter(|place| !forecast.protected[*place])
@@ -33,18 +36,22 @@ impl Predictor {
             .iter()
             .map(|pattern| (pattern.name.clone(), pattern.population.grid.usage.commands))
             .unzip();
+        let evictable = self.evictable(&forecast, &places);
+        // LRU does not count commands, so all guesses share its simulation.
+        let mut baselines = None;
         deciding_guess(&names, &commands, |commands| {
-            let mut evictable = self.evictable(&forecast, &places);
-            for (place, pattern) in evictable.places.iter().zip(&mut evictable.patterns) {
-                pattern.usage.commands = commands[*place];
+            let baselines = baselines
+                .get_or_insert_with(|| evictable.baselines(&lfu, age_s, self.replay))
+                .as_mut()?;
+            for baseline in &mut *baselines {
+                baseline.traffic.commands = evictable
+                    .places
+                    .iter()
+                    .map(|place| commands[*place])
+                    .collect();
             }
-            Some(
-                evictable
-                    .extra_misses(&lfu, age_s, self.replay)?
-                    .values()
-                    .map(|share| share.mean())
-                    .sum(),
-            )
+            let extra = evictable.compare(baselines, &lfu, self.replay)?;
+            Some(extra.values().map(|share| share.mean()).sum())
         })
     }
 }

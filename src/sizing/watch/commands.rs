@@ -43,7 +43,7 @@ pub(super) fn of(watch: &Watch, capture: &Capture, log: Option<&Log>) -> Vec<Com
 pub(crate) fn deciding_guess(
     names: &[String],
     commands: &[Commands],
-    lfu_effect: impl Fn(&[Commands]) -> Option<f64>,
+    mut lfu_effect: impl FnMut(&[Commands]) -> Option<f64>,
 ) -> Option<String> {
     let mut guessed = (0..commands.len())
         .filter(|place| commands[*place].is_guess)
