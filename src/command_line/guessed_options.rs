@@ -11,7 +11,7 @@ use cachebench_support::words;
 /// subcommand has is suggested.
 #[rustfmt::skip]
 const ALIKE: [(&str, Option<&str>); 29] = [
-    ("--target --url --uri --host --hostname --port --server --address --addr --endpoint --redis -u -p", None),
+    ("--target --to --url --uri --host --hostname --port --server --address --addr --endpoint --redis -u -p", None),
     ("--objective --assert --threshold --thresholds --expect --slo --sla --check --fail-if --goal --max-p99 --max-latency --p99 \
       --min-hit-ratio --target-hit-ratio", None),
     ("--tolerance --max-regression --regression --fail-threshold --alert-threshold", None),
@@ -175,6 +175,7 @@ mod tests {
                 "--keys",
                 "without a file, `cachebench simulate --keys",
             ),
+            ("record", "--target", "did you mean `--to`?"),
             ("run", "--baseline", "`--baseline` is an option of `gate`"),
             ("simulate", "--url", "`--target` is an option of `run`"),
             ("run", "--xyzzy", "`cachebench run -h`"),

@@ -33,7 +33,8 @@ const BESIDE_SAMPLE: &str = "The keys and the traffic are those of the workload.
                              policy and hit ratio.";
 
 const IDLE: &str = "no client has read from the server during the capture";
-const IDLE_CAVEAT: &str = "The capture shows no traffic, so the predicted hits and sizes are guesses; capture again at a busy time.";
+const IDLE_CAVEAT: &str = "The capture shows no traffic, so all figures are guessed from the ages of its keys, and are far off after a bulk load. \
+    Capture again at a busy time, or replace the file by `--used-memory` for a safe size.";
 
 /// What the user says about the sources.
 pub struct Stated {

@@ -15,7 +15,7 @@ const PERIOD_MIN: f64 = 1e-9;
 pub fn draw(recording: &Recording) -> Result<Option<Svg>, PlotError> {
     let mut rows = vec![
         row(
-            recording.plan.throughput_unit(),
+            recording.plan.throughput_unit(&recording.plan.phases),
             Range::Number,
             |one, time| intervals(one, time, &|interval| (interval.operations, None)),
         ),

@@ -49,7 +49,7 @@ pub(super) fn section(
             .unwrap_or_default(),
         range_note(variants)
     ));
-    let unit = recording.plan.throughput_unit();
+    let unit = recording.plan.throughput_unit(&recording.plan.phases);
     let phases = variants.iter().flat_map(|variant| {
         let phases = variant.phases.iter();
         phases.flat_map(|phase| rows(&variant.label, &phase.name, phase, &phase.kinds))

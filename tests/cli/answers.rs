@@ -478,7 +478,13 @@ fn ycsb_gives_the_speed_after_loading() {
             short(run.throughput),
             seconds(run.latency.percentiles_s["99"]),
         );
-        ycsb.has([format!("The server answered {rate} requests/s with a p99 latency of {p99} in phase \u{201c}run\u{201d}.")]);
+        // In D and E, an insert also updates the index. F reads and then writes.
+        let unit = if name.ends_with(['d', 'e', 'f']) {
+            "commands/s"
+        } else {
+            "requests/s"
+        };
+        ycsb.has([format!("The server answered {rate} {unit} with a p99 latency of {p99} in phase \u{201c}run\u{201d}.")]);
     }
 }
 

@@ -397,6 +397,12 @@ fn summary(capture: &Capture, path: &Path, logs: &[Saved]) -> String {
         ));
         return text;
     }
+    // The hit ratio is missing if no client has read from the server. The ages of its keys then say nothing about the usual traffic.
+    if sample.maxmemory_bytes.is_some() && sample.hit_ratio.is_none() {
+        return text
+            + "\nTo plan for more traffic, capture again at a busy time, or use the figures of your dashboard: \
+                       cachebench plan --rate 10k/s --hit-ratio 93% --used-memory 8gb --traffic 2x";
+    }
     text.push_str(&format!(
         "\nTo see how much cache more traffic needs: cachebench plan {} --traffic 2x",
         shell::path(path)
@@ -405,9 +411,6 @@ fn summary(capture: &Capture, path: &Path, logs: &[Saved]) -> String {
         text.push_str(" --maxmemory 8gb\nReplace 8gb with the memory limit of your service.");
     } else if sample.maxmemory_bytes.is_none() {
         text.push_str(" --rate 10k/s --hit-ratio 93% --maxmemory 8gb\nReplace these figures with the values that INFO shows today.");
-    } else if sample.hit_ratio.is_none() {
-        // The hit ratio is missing if no client has read from the server, which says nothing about the usual traffic.
-        text.push_str(" --rate 10k/s --hit-ratio 93%\nReplace these figures with the values of your usual traffic.");
     }
     text
 }

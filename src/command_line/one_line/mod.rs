@@ -420,9 +420,20 @@ impl OwnArgs {
         );
         let has_only_misses = reads && !writes && hits == 0;
         if misses > hits && !has_only_misses && !is_quiet {
+            let repetitions = recording
+                .variants
+                .iter()
+                .flat_map(|variant| &variant.repetitions);
+            let mut samples = repetitions.flat_map(|repetition| &repetition.samples);
+            let advice = if samples.any(|sample| sample.evicted_keys > 0) {
+                "The server was full and evicted keys; to measure hits, use fewer keys or smaller values"
+            } else {
+                "To measure hits, use fewer keys, or write them all first"
+            };
+            let share =
+                cachebench_model::stats::format::percent(misses as f64 / (hits + misses) as f64);
             terminal::note(&format!(
-                "{} of the reads missed and returned no value. To measure hits, use fewer keys or write them all first, as `cachebench bench` does without -t.",
-                cachebench_model::stats::format::percent(misses as f64 / (hits + misses) as f64)
+                "{share} of the reads missed and returned no value. {advice}."
             ));
         }
         let note = if !plan.target.is_external() {

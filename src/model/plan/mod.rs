@@ -151,13 +151,9 @@ impl Plan {
         self.phase(phase).is_some_and(|phase| phase.is_warm_up)
     }
 
-    /// The unit of the throughput. It counts commands, so it exceeds the `rate` where a request has several.
-    pub fn throughput_unit(&self) -> &'static str {
-        if self
-            .phases
-            .iter()
-            .any(Phase::has_several_commands_per_request)
-            && self.application.is_none()
+    /// The unit of the throughput of these `phases`. It counts commands, so it exceeds the `rate` where a request has several.
+    pub fn throughput_unit(&self, phases: &[Phase]) -> &'static str {
+        if self.application.is_none() && phases.iter().any(Phase::has_several_commands_per_request)
         {
             "commands/s"
         } else {

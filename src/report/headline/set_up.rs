@@ -121,6 +121,13 @@ fn cause_of_misses(run: &Run<'_>, index: usize, had_room: bool) -> Option<String
     if !refills && (is_cold || !reads_once(load)) {
         let cold = if is_cold {
             "The cache started empty, and nothing"
+        } else if run.variants.iter().any(|variant| {
+            variant
+                .figures
+                .evicted_keys
+                .is_some_and(|keys| keys.max > 0.0)
+        }) {
+            "The full cache evicted keys, and nothing"
         } else {
             "Nothing"
         };

@@ -185,7 +185,7 @@ fn of_single(run: &Run<'_>, phase: &Phase, draft: &mut Draft) -> Option<String> 
         .map(|one| format!(" with a p99 latency of {}", format::seconds(one.p99_s)));
     Some(format!(
         "{rate} {}{}{}",
-        run.plan.throughput_unit(),
+        run.plan.throughput_unit(std::slice::from_ref(phase)),
         p99.unwrap_or_default(),
         run.in_phase(&phase.name)
     ))

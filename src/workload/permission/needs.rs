@@ -97,7 +97,7 @@ fn needs_config(plan: &Plan) -> Option<String> {
     } else if plan.capacity != Capacity::AsConfigured {
         "`capacity` sets maxmemory"
     } else if !plan.directives.is_empty() {
-        "`directives` are set"
+        "`policy` or `directives` are set"
     } else {
         return None;
     };

@@ -443,7 +443,7 @@ fn a_plan_from_the_capture_of_an_idle_server_says_first_that_it_guesses() {
     let today = Shop::new(300.0, 20_000, 0.9)
         .traffic(1.0, 300.0)
         .served(UNLIMITED, 60.0);
-    let place = place_with(&today, 1);
+    let place = place_with(&today, 3000);
     let mut capture: Value = serde_json::from_str(&place.text("keys.json")).unwrap();
     capture["reads_per_s"] = 0.into();
     capture["hit_ratio"] = Value::Null;
