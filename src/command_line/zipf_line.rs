@@ -95,10 +95,7 @@ impl ZipfArgs {
     ) -> anyhow::Result<Question> {
         super::plan_sources::rate("--rate", today.rate.as_deref())?;
         if today.sizes.is_some() {
-            terminal::ignored(
-                "--sizes",
-                "it applies to a trace; use --capacity for the sizes of the cache, or --values",
-            );
+            terminal::ignored("--sizes", "it is for a trace; use --capacity or --values");
         }
         let mut defaults = Vec::new();
         let mut or_default = |given: Option<&str>, option: &str, usual: &str| {
