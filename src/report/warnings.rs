@@ -37,6 +37,13 @@ fn follows_from_busy_machine(warning: &Warning, recording: &Recording) -> bool {
         warning
             .places
             .iter()
+            // A busy machine is not looked for in warm-ups.
+            .filter(|place| {
+                !place
+                    .phase
+                    .as_ref()
+                    .is_some_and(|name| recording.plan.is_warm_up(name))
+            })
             .all(|place| busy.is_about(&place.variant, place.phase.as_deref(), FigureKind::Speed))
     };
     matches!(warning.kind, Kind::LateRequests | Kind::Queued)

@@ -175,8 +175,8 @@ fn a_failed_capture_keeps_the_previous_file() {
     // A slow machine samples fewer keys than this, but the 500 keys that are needed.
     let output = capture_to(&file, &server.url(), &["--rate", "1000", "--for", "6s"]);
     let told = String::from_utf8_lossy(&output.stdout);
-    // The server had no traffic, so `plan` needs the rate from the user.
-    assert!(told.contains("--traffic 2x --rate 10k/s"), "{output:?}");
+    // The server had no traffic, so `plan` needs the figures from the user.
+    assert!(told.contains("cachebench plan --rate 10k/s"), "{output:?}");
     let mode = file.metadata().expect("a file").permissions().mode();
     assert_eq!((mode & 0o777, files()), (0o600, 2));
     let kept = std::fs::read_to_string(file.with_extension("old-1.json"));

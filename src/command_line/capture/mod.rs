@@ -401,7 +401,7 @@ fn summary(capture: &Capture, path: &Path, logs: &[Saved]) -> String {
     if sample.maxmemory_bytes.is_some() && sample.hit_ratio.is_none() {
         return text
             + "\nTo plan for more traffic, capture again at a busy time, or use the figures of your dashboard: \
-                       cachebench plan --rate 10k/s --hit-ratio 93% --used-memory 8gb --traffic 2x";
+               cachebench plan --rate 10k/s --hit-ratio 93% --used-memory 8gb --traffic 2x";
     }
     text.push_str(&format!(
         "\nTo see how much cache more traffic needs: cachebench plan {} --traffic 2x",

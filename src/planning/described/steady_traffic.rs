@@ -63,6 +63,16 @@ fn has_other_pace(description: &Description<'_>, stage: &Stage<'_>, ttl_s: f64) 
             .any(|sender| matches!(sender.load.pace, Rate::Profile(_)))
 }
 
+/// Whether the `earlier` stages have other traffic after this one has begun. A `save` is not measured, but there it acts as a flood.
+fn is_interrupted(
+    plan: &Plan,
+    earlier: &[Stage<'_>],
+    is_alike: impl Fn(&Stage<'_>) -> bool,
+) -> bool {
+    let mut stages = earlier.iter().skip_while(|stage| !is_alike(stage));
+    stages.any(|stage| !is_alike(stage) && !plan.phases[stage[0].phase].is_warm_up)
+}
+
 impl SteadyTraffic {
     /// Without a `phase`, it is the busiest measured one. `closed_per_s` is the rate of a closed loop.
     pub(crate) fn of(
@@ -101,12 +111,8 @@ impl SteadyTraffic {
         let is_one_pass = |stream: &Stream| {
             stream.is_sequence() && sender.requests <= stream.count() as f64 + 0.5
         };
-        // A `save` is not measured, but in the middle of the traffic it acts as a flood.
-        let mut since_traffic_began = description.stages[..place]
-            .iter()
-            .skip_while(|other| !is_alike(other));
         let changes = measured.any(|other| !is_alike(&other))
-            || since_traffic_began.any(|other| !is_alike(&other))
+            || is_interrupted(plan, &description.stages[..place], |other| is_alike(&other))
             || has_other_pace(&description, stage, shortest_ttl_s(&streams))
             || !is_warmed_up && streams.all.iter().any(is_one_pass);
         let described = describe(&mut description, &streams);
@@ -257,5 +263,10 @@ mod tests {
         };
         assert!(changes([read, save, read]));
         assert!(!changes([save, read, read]));
+        assert!(!changes([
+            read,
+            "save: { keys: 100..900, warm_up: true }",
+            read
+        ]));
     }
 }

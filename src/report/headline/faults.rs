@@ -233,7 +233,7 @@ pub(super) fn tell_absence(run: &Run<'_>, draft: &mut Draft) {
         ));
     }
     if run.is_simulated() {
-        draft.add("The workload reads nothing. For the memory of its keys, add `--set answer=server.used_memory`.".to_owned());
+        draft.add("No measured phase reads. For the memory of the keys, add `--set answer=server.used_memory`.".to_owned());
     }
     speed::add_ranking(run, draft);
 }
