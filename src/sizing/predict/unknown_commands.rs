@@ -24,10 +24,7 @@ impl Predictor {
         let row = forecast
             .memory
             .partition_point(|memory| memory.median() < bytes);
-        if row >= forecast.ages.len() {
-            return None;
-        }
-        let age_s = self.idle_s(&forecast, row);
+        let age_s = self.idle_s(&forecast, row.min(forecast.ages.len() - 1));
         let patterns = &self.fitted.patterns;
         let places: Vec<_> = (0..patterns.len())
             .filter(|place| !forecast.protected[*place])
