@@ -37,7 +37,7 @@ fn follows_from_busy_machine(warning: &Warning, recording: &Recording) -> bool {
         warning
             .places
             .iter()
-            // A busy machine is not looked for in warm-ups.
+            // The warning about a busy machine never lists warm-ups, so they cannot match it.
             .filter(|place| {
                 !place
                     .phase

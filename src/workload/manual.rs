@@ -146,7 +146,7 @@ mod tests {
             if !self.repeats_its_key(name, &introduction, &rows) {
                 write!(self.text, "\n{introduction}\n").unwrap();
             }
-            // Single words are explained by the introduction or by their rows.
+            // Only other types need a link. Keywords such as `auto` are explained in the introduction or the table.
             if kind.contains("](#") {
                 write!(self.text, "\nTakes {kind}.\n").unwrap();
             }

@@ -176,7 +176,10 @@ fn a_failed_capture_keeps_the_previous_file() {
     let output = capture_to(&file, &server.url(), &["--rate", "1000", "--for", "6s"]);
     let told = String::from_utf8_lossy(&output.stdout);
     // The server had no traffic, so `plan` needs the figures from the user.
-    assert!(told.contains("cachebench plan --rate 10k/s"), "{output:?}");
+    assert!(
+        told.contains("plan --rate 10k/s --hit-ratio 93% --used-memory 8gb --traffic 2x"),
+        "{output:?}"
+    );
     let mode = file.metadata().expect("a file").permissions().mode();
     assert_eq!((mode & 0o777, files()), (0o600, 2));
     let kept = std::fs::read_to_string(file.with_extension("old-1.json"));

@@ -44,7 +44,7 @@ struct Findings {
     has_compared: bool,
     /// Whether a difference was put down to the calibration.
     is_tolerated: bool,
-    /// The largest change of a median latency that is no finding, but too large to say that the runs agree.
+    /// The largest change of a median latency by more than a factor of 2. Even if it may be noise, the runs do not agree.
     doubled: Option<Finding>,
     /// Whether a busy machine can explain that change, because the slower run had one.
     is_slower_run_starved: bool,

@@ -21,7 +21,7 @@ pub(crate) struct Evictable {
     pub(crate) patterns: Vec<Pattern>,
 }
 
-/// Drawn traffic, and the misses of each of its patterns under LRU.
+/// Generated requests, and how many of them miss under LRU for each key pattern.
 pub(super) struct Baseline {
     pub(super) traffic: ScaledTraffic,
     misses: Vec<u32>,
@@ -48,7 +48,7 @@ impl Evictable {
         self.compare(&self.baselines(policy, age_s, replay)?, policy, replay)
     }
 
-    /// Simulates LRU for each reading of the patterns.
+    /// Simulates LRU with popular keys that go out of use at once and, if those matter, again with keys that stay in use.
     pub(super) fn baselines(
         &self,
         policy: &Policy,
