@@ -162,6 +162,9 @@ impl Cluster {
         if kind == GossipKind::Pong && self.links.get(&link).is_some_and(|link| link.is_outbound) {
             self.handle_pong(sender);
         }
+        if self.predates_failover(sender, link, header) {
+            return;
+        }
         if kind == GossipKind::Ping {
             self.update_address(sender, link, header);
         }
@@ -177,6 +180,16 @@ impl Cluster {
             name.clone_into(&mut peer.hostname);
             self.must_save = true;
         }
+    }
+
+    /// Returns whether a master has sent this message while it was still a replica. After a network partition, an old connection can
+    /// deliver it later than newer messages, and it would leave the master's slots without an owner. Replies to this node's pings are
+    /// always believed, so a master that has really become a replica is still noticed.
+    fn predates_failover(&self, sender: PeerKey, link: LinkId, header: &Header) -> bool {
+        let is_newer = |peer: &Peer| peer.serves() && peer.config_epoch > header.config_epoch;
+        header.master.is_some()
+            && self.links.get(&link).is_some_and(|link| !link.is_outbound)
+            && self.table.get(sender).is_some_and(is_newer)
     }
 
     /// Learns the address of this node from the connection through which another node reached it: from every MEET, as in Redis,
@@ -453,4 +466,51 @@ impl Cluster {
 
 fn format_address(ip: Option<IpAddr>, port: u16) -> String {
     ip.map_or_else(|| format!("?:{port}"), |ip| format!("{ip}:{port}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    use crate::cluster::Settings;
+
+    /// Node `me` of a shard with the nodes `a` and `b`.
+    fn node(me: &str, master: &str, epoch: u64) -> Cluster {
+        let lines = [("a", 7001), ("b", 7002)].map(|(name, port)| {
+            let myself = if name == me { "myself," } else { "" };
+            let role = if name == master {
+                format!("master - 0 0 {epoch} connected 0-16383")
+            } else {
+                format!("slave {} 0 0 {epoch} connected", master.repeat(40))
+            };
+            format!(
+                "{} 127.0.0.1:{port}@1{port} {myself}{role}\n",
+                name.repeat(40)
+            )
+        });
+        let text = format!(
+            "{}vars currentEpoch {epoch} lastVoteEpoch 0\n",
+            lines.concat()
+        );
+        Cluster::from_text(&text, Settings::default(), 1, 0).unwrap()
+    }
+
+    #[test]
+    fn a_delayed_ping_does_not_undo_a_failover() {
+        let stays_master_after_ping_of = |epoch| {
+            let mut old_master = node("a", "b", 8);
+            let ip = IpAddr::from([127, 0, 0, 1]);
+            let link = old_master.accept(ip, ip, 0);
+            let header = node("b", "a", epoch).header();
+            let body = Body::Gossip {
+                kind: GossipKind::Ping,
+                entries: Vec::new(),
+                hostname: None,
+            };
+            old_master.handle_message(link, Message { header, body });
+            old_master.table.masters_with_slots().count() == 1
+        };
+        assert!(stays_master_after_ping_of(1));
+        assert!(!stays_master_after_ping_of(9));
+    }
 }

@@ -341,7 +341,7 @@ impl Cluster {
 /// Methods that send messages of the cluster bus.
 impl Cluster {
     /// Returns the header of the next message, with the state of this node.
-    fn header(&self) -> Header {
+    pub(super) fn header(&self) -> Header {
         let me = self.table.me();
         let head = self
             .table
