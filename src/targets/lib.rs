@@ -434,10 +434,15 @@ impl RunningTarget {
     ///
     /// When the server does not reply.
     pub fn idle_memory_info(&mut self) -> Result<Info, TargetError> {
+        self.memory_info_with_clients(1)
+    }
+
+    /// Like [`Self::idle_memory_info`], while this number of connections stays open.
+    fn memory_info_with_clients(&mut self, clients: u64) -> Result<Info, TargetError> {
         let deadline = Instant::now() + self.limits.drain;
         loop {
             let info = self.control.info()?;
-            let alone = info.count("connected_clients") <= 1;
+            let alone = info.count("connected_clients") <= clients;
             let is_shared = matches!(self.kind, Kind::External(..) | Kind::Cluster(_));
             // Some servers free the memory of deleted keys in the background, so this function waits until no key is
             // pending.

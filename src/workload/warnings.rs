@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use super::directives::NO_EVICTION;
 use super::eviction::{self, directive};
@@ -11,14 +10,11 @@ use cachebench_model::command_table::{Command, Flag};
 use cachebench_model::plan::Expectation;
 use cachebench_model::plan::metric::{AnyMetric, Topic};
 use cachebench_model::plan::{
-    Action, Capacity, ClockKind, GeneratedValues, Load, Operation, Phase, Plan, SizeDistribution,
-    Target, TraceFormat, Values, Variant,
+    Action, Capacity, ClockKind, GeneratedValues, LRU_TICK, Load, Operation, Phase, Plan,
+    SizeDistribution, Target, TraceFormat, Values, Variant,
 };
 use cachebench_model::{GeneratedValuesExt as _, OperationExt as _};
 use cachebench_support::words;
-
-/// Slightly more than one tick of the LRU clock of Redis. A server cannot distinguish accesses within one tick.
-const TICK: Duration = Duration::from_millis(1100);
 
 const DEFAULT_BYTES: u64 = GeneratedValues::USUAL_BYTES;
 
@@ -141,7 +137,7 @@ fn lru_without_ticks(plan: &Plan) -> Option<String> {
     let pauses = plan
         .phases
         .iter()
-        .any(|phase| matches!(phase.action, Action::Pause(pause) if pause >= TICK));
+        .any(|phase| matches!(phase.action, Action::Pause(pause) if pause >= LRU_TICK));
     let counted = plan.phases.iter().all(|phase| match &phase.action {
         Action::Load(load) => {
             let requests = load.until.count();
@@ -154,7 +150,7 @@ fn lru_without_ticks(plan: &Plan) -> Option<String> {
         && plan.variants.iter().any(is_sampled_lru)
         && loads > 1
         && counted
-        && plan.settle < TICK
+        && plan.settle < LRU_TICK
         && !pauses
     {
         return Some(
@@ -237,7 +233,7 @@ fn latency_of_a_closed_loop(plan: &Plan) -> Option<String> {
     closed.next().map(|phase| {
         format!(
             "an expectation checks the latency of `{}`, which is a closed loop: when the server is slow, fewer requests are sent, \
-            and the latency looks too good; set a rate, as in `--rate 10k/s`, or for a replay `speed: as_recorded`",
+            and the latency looks too good; set a rate, as in `--rate 10k/s` (memtier: `--rate-limiting`), or for a replay `speed: as_recorded`",
             phase.name
         )
     })

@@ -91,11 +91,11 @@ pub use scaling::Scaling;
 pub use settings::{Plan, RateSource};
 pub use spawn_command::SpawnCommand;
 pub use survival_csv::SurvivalCsv;
-pub use target::MEMORY_LIKE;
 pub use target::{
     Address, Authority, ClockKind, Directive, Identity, Protocol, Tls, TlsSettings, Verification,
 };
 pub use target::{Endpoint, Target};
+pub use target::{LRU_TICK, MEMORY_LIKE};
 pub use time_notation::TimeNotation;
 pub use value_options::{NewEachWrite, RisingSizes, Split, ValueFile, ValueOptions};
 

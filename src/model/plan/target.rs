@@ -326,6 +326,9 @@ pub enum Protocol {
 /// The directive with which the embedded server counts memory as a real server does.
 pub const MEMORY_LIKE: &str = "memory-like";
 
+/// Slightly more than one tick of the LRU clock of Redis. A server cannot distinguish accesses within one tick.
+pub const LRU_TICK: std::time::Duration = std::time::Duration::from_millis(1100);
+
 /// A server directive, such as `maxmemory-policy allkeys-lru`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Directive {

@@ -8,7 +8,7 @@ use super::{Calibration, PIPELINE, SPARE, Search, Trial, lasting, overhead, pipe
 use crate::memory_overhead::counted_memory;
 use crate::{Info, RunningTarget, TargetError};
 use cachebench_model::plan::{
-    Effect, KeyDistribution, Load, LostReplies, Operation, PhaseEnd, Plan, Rate, Ttl,
+    Effect, KeyDistribution, LRU_TICK, Load, LostReplies, Operation, PhaseEnd, Plan, Rate, Ttl,
 };
 use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
 
@@ -115,6 +115,9 @@ impl Trial<'_> {
     fn run_phases(&self, server: &mut RunningTarget, most: u64) -> Result<Filled, TargetError> {
         let info = server.control().info()?;
         let mut evicted = info.count("evicted_keys");
+        // In a trial with a limit, the INFO sampler stays connected too.
+        let is_limited = self.maxmemory_bytes.get() > 0;
+        let clients = 1 + u64::from(is_limited);
         let mut filled = Filled {
             info,
             is_full: false,
@@ -129,13 +132,16 @@ impl Trial<'_> {
             // Which kinds of keys stay depends on the policy, and that needs a clock that advances.
             let virtual_time = server.virtual_time_of(self.plan);
             let is_refused = self.send(server, traffic, virtual_time)?;
-            let info = server.idle_memory_info()?;
+            let info = server.memory_info_with_clients(clients)?;
             let is_full = is_refused || info.count("evicted_keys") > evicted;
             evicted = info.count("evicted_keys");
             if is_full || !filled.is_full && info.keys() >= filled.info.keys() {
                 filled = Filled { info, is_full };
             }
-            server.advance(self.plan.settle);
+            let evicts_later = is_limited && index + 1 < self.plan.phases.len();
+            if !server.advance(self.plan.settle) && evicts_later && self.interrupt.wait(LRU_TICK) {
+                return Err(cachebench_loadgen::LoadError::Cancelled.into());
+            }
         }
         Ok(filled)
     }
