@@ -15,7 +15,7 @@ impl Certificates {
         let made = Self(tempfile::tempdir().expect("a folder"));
         for authority in ["ca", "other"] {
             made.openssl(&format!(
-                "req -x509 -newkey rsa:2048 -nodes -days 2 -subj /CN={authority} -keyout {authority}.key -out {authority}.crt"
+                "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj /CN={authority} -keyout {authority}.key -out {authority}.crt"
             ));
         }
         std::fs::write(

@@ -179,12 +179,12 @@ fn compare(seed: u64) {
 
 #[test]
 fn a_few_workloads_mean_the_same_in_run_simulate_and_plan() {
-    (0..3).for_each(compare);
+    (0..2).for_each(compare);
 }
 
 #[test]
 fn many_workloads_mean_the_same_in_run_simulate_and_plan() {
-    (3..16).for_each(compare);
+    (2..16).for_each(compare);
 }
 
 #[test]
