@@ -20,6 +20,7 @@ pub(super) fn policies(words: &[impl AsRef<str>]) -> Result<Vec<Policy>, BadInpu
     };
     let mut policies = Vec::new();
     for parts in words.chunk_by(|_, next| is_parameter(next)) {
+        super::server_name::refuse_memcached("--policy", parts[0])?;
         let policy = Policy::named(&parts.join(":"))
             .map_err(|error| BadInput(format!("--policy: {error}")))?;
         if !policies.contains(&policy) {

@@ -10,10 +10,10 @@ use cachebench_support::words;
 /// Options with similar meanings in cachebench and in other tools, and a setting of workloads if that is the only way. The first that a
 /// subcommand has is suggested.
 #[rustfmt::skip]
-const ALIKE: [(&str, Option<&str>); 29] = [
+const ALIKE: [(&str, Option<&str>); 32] = [
     ("--target --to --url --uri --host --hostname --port --server --address --addr --endpoint --redis -u -p", None),
     ("--objective --assert --threshold --thresholds --expect --slo --sla --check --fail-if --goal --max-p99 --max-latency --p99 \
-      --min-hit-ratio --target-hit-ratio", None),
+      --min-hit-ratio --target-hit-ratio --target-hit-rate --hit-target", None),
     ("--tolerance --max-regression --regression --fail-threshold --alert-threshold", None),
     ("--duration --test-time --lasts --for --time --seconds --runtime --run-time", None),
     ("--rate --rate-limiting --rps --qps --tps --throughput --ops", None),
@@ -39,9 +39,47 @@ const ALIKE: [(&str, Option<&str>); 29] = [
     ("--memory-like --engine --flavor", None),
     ("--nodes --node-size --node-memory --instance-memory", None),
     ("--masters --shards", Some("'target={ embedded-cluster: { masters: 6 } }'")),
-    ("--type --data-type --fields --elements", Some("'keys={ count: 1M, type: hash, elements: 10 }'")),
+    ("--type --data-type --fields --elements --members --items", Some("'keys={ count: 1M, type: hash, elements: 10 }'")),
     ("--ttl --expiry-range --expire --expiry", Some("'compare.ttl=[30s, 5m]'")),
+    ("--multi-key-get --multiget --mget --batch-size", Some("'phases.NAME.operations={ mget: { keys: 50 } }'")),
+    ("--cold --cold-start --restart --from-empty", None),
+    ("--flood --scan --crawler", None),
 ];
+
+/// What to do where a subcommand has none of the options in a row of [`ALIKE`]: the subcommands, the first options of the rows, and the
+/// advice.
+#[rustfmt::skip]
+const DETOURS: [(&str, &str, &str); 7] = [
+    ("plan", "--keys --zipf --values", "without a file, `cachebench simulate --keys 10M --print-workload > cache.yaml` writes one"),
+    ("plan", "--keys --objective", "`cachebench simulate --keys 10M --objective \"hit_ratio >= 95%\"` finds the smallest size for a hit ratio, also with a file in place of --keys"),
+    ("bench", "--ratio", "without -t or a command, `bench` sends 90% GET and 10% SET"),
+    ("bench", "--type", "`cachebench init leaderboard` writes a workload that fills a collection and sends commands to it"),
+    ("simulate", "--type", "with --keys, add `--set keys.item.type=hash --set keys.item.elements=10`"),
+    ("simulate", "--cold --duration", "with --keys, the answer says when an empty cache is warm. For a plot over time, add `--print-workload > cache.yaml`, then run \
+      `cachebench simulate cache.yaml --set 'phases=[traffic: { name: day, for: 10m }]'`"),
+    ("simulate run bench", "--flood", "`cachebench init policies` writes a workload in which a crawler reads every key once"),
+];
+
+const EXAMPLES: &str = "`cachebench examples` lists ready workloads, such as ycsb/workloadb; give the name of one in place of a file";
+
+fn has_word(words: &str, word: &str) -> bool {
+    words.split(' ').any(|one| one == word)
+}
+
+/// Ways to get the effect of an `option` that the `command` lacks.
+fn detours(command: &Command, option: &str, setting: Option<&str>) -> Vec<String> {
+    let known = DETOURS.iter().filter(|(commands, options, _)| {
+        has_word(commands, command.get_name()) && has_word(options, option)
+    });
+    let by_setting = setting.and_then(|setting| match command.get_name() {
+        "bench" => Some(format!("add `--print-workload > bench.yaml`, then run for example `cachebench run bench.yaml --set {}`", setting.replace("NAME", "mix"))),
+        _ => find(command, "--set").map(|_| format!("with a workload file, write for example --set {setting}")),
+    });
+    known
+        .map(|(.., advice)| (*advice).to_owned())
+        .chain(by_setting)
+        .collect()
+}
 
 fn names(option: &Arg) -> impl Iterator<Item = String> {
     let long = option
@@ -58,9 +96,7 @@ fn find<'a>(command: &'a Command, name: &str) -> Option<&'a Arg> {
 }
 
 fn advice(program: &Command, command: &Command, guess: &str) -> Vec<String> {
-    let row = ALIKE
-        .iter()
-        .find(|(names, _)| names.split(' ').any(|name| name == guess));
+    let row = ALIKE.iter().find(|(names, _)| has_word(names, guess));
     let alike: Vec<&str> = row.map_or(vec![guess], |(names, _)| names.split(' ').collect());
     let owners = |name: &str| -> Vec<String> {
         let having = program
@@ -92,19 +128,7 @@ fn advice(program: &Command, command: &Command, guess: &str) -> Vec<String> {
         let gist = &help[..ends.into_iter().min().unwrap_or(0)];
         return vec![format!("did you mean `{name}`? {gist}")];
     }
-    let mut advice = Vec::new();
-    match (command.get_name(), alike[0]) {
-        ("plan", "--keys" | "--zipf") => advice.push("without a file, `cachebench simulate --keys 10M --print-workload > cache.yaml` writes one".to_owned()),
-        ("bench", "--ratio") => advice.push("without -t or a command, `bench` sends 90% GET and 10% SET".to_owned()),
-        _ => {}
-    }
-    if let Some((_, Some(setting))) = row
-        && find(command, "--set").is_some()
-    {
-        advice.push(format!(
-            "with a workload file, write for example --set {setting}"
-        ));
-    }
+    let mut advice = detours(command, alike[0], row.and_then(|(_, setting)| *setting));
     if let Some(name) = [guess, alike[0]]
         .into_iter()
         .find(|name| !owners(name).is_empty())
@@ -118,10 +142,14 @@ fn advice(program: &Command, command: &Command, guess: &str) -> Vec<String> {
         "`cachebench {} -h` lists the options",
         command.get_name()
     ));
+    if !is_known && find(command, "--set").is_some() {
+        advice.push(EXAMPLES.to_owned());
+    }
     advice
 }
 
-/// Replaces clap's tips in `usage`, which go by spelling alone, if the command line `args` has an unknown option.
+/// Replaces clap's tips in `usage`, which go by spelling alone, if the command line `args` has an unknown option or lacks its
+/// workload.
 pub(super) fn advise(usage: &mut clap::Error, args: &[OsString], program: fn() -> Command) {
     let guess = match (usage.kind(), usage.get(ContextKind::InvalidArg)) {
         (ErrorKind::UnknownArgument, Some(ContextValue::String(word)))
@@ -131,6 +159,15 @@ pub(super) fn advise(usage: &mut clap::Error, args: &[OsString], program: fn() -
                 && word.starts_with('-') =>
         {
             word.replace('_', "-")
+        }
+        (ErrorKind::MissingRequiredArgument, Some(ContextValue::Strings(missing)))
+            if missing.iter().any(|name| name.contains("WORKLOAD")) =>
+        {
+            usage.insert(
+                ContextKind::Suggested,
+                ContextValue::StyledStrs(vec![EXAMPLES.into()]),
+            );
+            return;
         }
         _ => return,
     };
@@ -174,6 +211,17 @@ mod tests {
                 "plan",
                 "--keys",
                 "without a file, `cachebench simulate --keys",
+            ),
+            (
+                "plan",
+                "--target-hit-ratio",
+                "`cachebench simulate --keys 10M --objective",
+            ),
+            ("bench", "--multiget", "add `--print-workload > bench.yaml`"),
+            (
+                "simulate",
+                "--fields",
+                "with --keys, add `--set keys.item.type",
             ),
             ("record", "--target", "did you mean `--to`?"),
             ("run", "--baseline", "`--baseline` is an option of `gate`"),

@@ -33,14 +33,8 @@ struct Chart {
     full: Option<f64>,
 }
 
-/// The first four that have values are shown.
-const CHARTS: [Chart; 5] = [
-    Chart {
-        name: "requests/s",
-        value: |moment| Some(moment.rate),
-        format: format::short,
-        full: None,
-    },
+/// The first three that have values are shown after the throughput.
+const CHARTS: [Chart; 4] = [
     Chart {
         name: "errors/s",
         value: |moment| moment.error_rate.map(f64::round),
@@ -68,9 +62,20 @@ const CHARTS: [Chart; 5] = [
 ];
 
 /// Returns at most `rows` lines of `columns` characters, or none if that is too little room.
-pub(super) fn lines(history: &History, columns: usize, rows: usize) -> Vec<String> {
-    let charts: Vec<&Chart> = CHARTS
-        .iter()
+pub(super) fn lines(
+    history: &History,
+    unit: &'static str,
+    columns: usize,
+    rows: usize,
+) -> Vec<String> {
+    let throughput = Chart {
+        name: unit,
+        value: |moment| Some(moment.rate),
+        format: format::short,
+        full: None,
+    };
+    let charts: Vec<&Chart> = std::iter::once(&throughput)
+        .chain(&CHARTS)
         .filter(|chart| {
             history
                 .moments
@@ -240,7 +245,7 @@ mod tests {
 
     #[test]
     fn charts_and_nodes_show_their_history() {
-        let lines = lines(&history(6), 60, 10);
+        let lines = lines(&history(6), "requests/s", 60, 10);
         assert!(
             lines[0].contains("requests/s 2k") && lines[0].contains("p99 2 ms"),
             "{lines:#?}"
@@ -269,23 +274,23 @@ mod tests {
         };
         progress.so_far.counts.errors = 1200;
         history.add(&progress, &ServersNow::default);
-        assert!(lines(&history, 60, 10)[0].contains("errors/s 600"));
+        assert!(lines(&history, "requests/s", 60, 10)[0].contains("errors/s 600"));
     }
 
     #[test]
     fn the_lines_fit_every_terminal_or_are_left_out() {
         let long = history(300);
         for (columns, rows) in [(56, 8), (77, 9), (100, 40)] {
-            let lines = lines(&long, columns, rows);
+            let lines = lines(&long, "requests/s", columns, rows);
             assert!(
                 (8..=rows).contains(&lines.len())
                     && lines.iter().all(|line| line.chars().count() <= columns)
             );
         }
         assert!(
-            lines(&long, 40, 20).is_empty()
-                && lines(&long, 80, 7).is_empty()
-                && lines(&history(2), 80, 20).is_empty()
+            lines(&long, "requests/s", 40, 20).is_empty()
+                && lines(&long, "requests/s", 80, 7).is_empty()
+                && lines(&history(2), "requests/s", 80, 20).is_empty()
         );
     }
 }

@@ -53,6 +53,8 @@ pub(super) struct Progress {
     coming: Vec<Planned>,
     /// The notes so far, if they vanish with the live view.
     passing: Option<Vec<String>>,
+    /// The unit of the throughput.
+    unit: &'static str,
     history: History,
     /// The lines of the charts, with the columns and rows that they were drawn for.
     charts: Option<([usize; 2], Vec<String>)>,
@@ -127,6 +129,7 @@ impl Progress {
             variant: 0,
             coming: Vec::new(),
             passing: None,
+            unit: plan.throughput_unit(&plan.phases),
             history: History::default(),
             charts: None,
         }
@@ -229,7 +232,12 @@ impl Progress {
         let [columns, rows] = room;
         &self
             .charts
-            .get_or_insert_with(|| (room, live_charts::lines(&self.history, columns, rows)))
+            .get_or_insert_with(|| {
+                (
+                    room,
+                    live_charts::lines(&self.history, self.unit, columns, rows),
+                )
+            })
             .1
     }
 
@@ -259,7 +267,7 @@ impl Progress {
                 "{}: {} running for {elapsed}, {}{left}",
                 self.repetition,
                 self.phase,
-                rates(progress)
+                rates(progress, self.unit)
             ));
         }
     }
@@ -273,9 +281,10 @@ impl Progress {
                 String::new()
             };
             self.ended.push(format!(
-                "{} {} requests/s{errors}",
+                "{} {} {}{errors}",
                 record.name,
-                format::short(record.throughput)
+                format::short(record.throughput),
+                self.unit
             ));
         }
     }
@@ -395,8 +404,8 @@ impl Drop for Progress {
 }
 
 /// Formats the current rates, for example `52.3k requests/s, hit ratio 94.7%, 12 errors`.
-fn rates(progress: &runner::Progress) -> String {
-    let mut parts = vec![format!("{} requests/s", format::short(progress.rate))];
+fn rates(progress: &runner::Progress, unit: &str) -> String {
+    let mut parts = vec![format!("{} {unit}", format::short(progress.rate))];
     parts.extend(
         progress
             .hit_ratio

@@ -13,6 +13,7 @@ pub(super) fn server_named(name: &str) -> Result<ServerMemory, BadInput> {
 }
 
 pub(super) fn version_named(name: &str) -> Result<ServerVersion, BadInput> {
+    refuse_memcached("--memory-like", name)?;
     let known = ServerMemory::names();
     ServerVersion::named(modelled(name)).ok_or_else(|| {
         BadInput(format!(
@@ -20,6 +21,17 @@ pub(super) fn version_named(name: &str) -> Result<ServerVersion, BadInput> {
             words::unknown("server", name, &known)
         ))
     })
+}
+
+/// memcached has its own model of memory and eviction, which the target of a workload chooses.
+pub(super) fn refuse_memcached(option: &str, name: &str) -> Result<(), BadInput> {
+    if !name.eq_ignore_ascii_case("memcached") {
+        return Ok(());
+    }
+    Err(BadInput(format!(
+        "{option}: memcached is chosen as the target of a workload, as in `cachebench simulate cache.yaml --set target=spawn:memcached \
+         --policy lru --capacity 16gb`; `cachebench simulate --keys 10M --print-workload > cache.yaml` writes such a file"
+    )))
 }
 
 /// Returns `name`, or the model that stands in for this version, with a warning.

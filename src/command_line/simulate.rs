@@ -97,14 +97,19 @@ pub(super) struct Arguments {
     /// such as clock or arc, or belady, the optimal choice. Parameters follow as in s3-fifo:small=20%, and ./mine.lua is
     /// a script [default: the policies of the workload, or allkeys-lru-exact; for a
     /// capture, today's policy, LRU and LFU]
-    #[arg(long, value_name = "POLICY,...", value_delimiter = ',')]
+    #[arg(
+        long,
+        alias = "policies",
+        value_name = "POLICY,...",
+        value_delimiter = ','
+    )]
     policy: Vec<String>,
     /// Sizes of the caches, separated by commas: a number of keys such as 14000 or 10k, bytes such as 512mb, or a share of the
     /// footprint such as 10% (of the keys) or 10%bytes [default: the
     /// sizes in the workload, or 1% to 100% of the keys; unlimited if a workload has no size, but has expectations or compares a
     /// setting such as `ttl`; for a capture,
     /// 0.5, 1 and 2 times today's memory]
-    #[arg(long, value_name = "SIZE,...", value_delimiter = ',')]
+    #[arg(long, alias = "memory", value_name = "SIZE,...", value_delimiter = ',')]
     capacity: Vec<String>,
     /// For sizes in bytes, count memory per key as this server does: embedded, redis-7.0 (Debian's build), redis-7.4, redis-8.2,
     /// redis-8.8 or valkey-9.1 [default: `memory-like` of a workload, or the most similar one to its target; for a trace, only
@@ -155,15 +160,10 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
                 return Ok(Exit::Done);
             }
             let plan = question.plan(&arguments.overrides())?;
-            let mut assumptions = question.assumptions;
-            let counts_keys = arguments
-                .capacity
-                .iter()
-                .any(|size| matches!(workload::capacity(size), Ok(Capacity::Keys(_))));
-            if counts_keys && arguments.counts_living_keys() && arguments.line.has_ttl() {
-                assumptions.push("Expired keys do not count towards a size in keys; with `--memory-like`, they count until that server finds them.".to_owned());
-            }
-            (plan, assumptions)
+            (
+                plan,
+                [question.assumptions, arguments.remarks_on_keys()].concat(),
+            )
         }
         Some(source) => match arguments.sources(source) {
             Some(sources) => return of_capture(arguments, source, &sources),
@@ -344,7 +344,8 @@ fn of_capture(arguments: &Arguments, source: &Path, sources: &SourceArgs) -> any
     let loaded = LongStep::run("reading the capture", false, || {
         sources.read(PatternRules::default())
     })?;
-    let outlook = simulate_capture::outlook(&loaded, policies)?;
+    let goal = goals.iter().copied().reduce(f64::max);
+    let outlook = simulate_capture::outlook(&loaded, policies, &sizes, goal)?;
     // The report leaves them out, because a hit ratio that is inferred from the log would stand beside the measured one.
     let key_patterns = super::key_patterns::tables_of(
         loaded
@@ -355,7 +356,7 @@ fn of_capture(arguments: &Arguments, source: &Path, sources: &SourceArgs) -> any
         loaded.sampled_sizes.as_ref(),
         arguments.names,
     );
-    let prediction = Prediction::new(&outlook, sizes, goals.iter().copied().reduce(f64::max));
+    let prediction = Prediction::new(&outlook, sizes, goal);
     let plots = prediction.plots();
     let report = prediction.describe(&plots);
     let name = source.file_stem().unwrap_or_default();
@@ -592,6 +593,22 @@ impl Arguments {
     /// The default server of `--keys` only says whose memory is counted.
     fn counts_living_keys(&self) -> bool {
         self.source.is_none() && self.server.is_none()
+    }
+
+    /// What the answer to --keys depends on, although no option says so.
+    fn remarks_on_keys(&self) -> Vec<String> {
+        let counts_keys = self
+            .capacity
+            .iter()
+            .any(|size| matches!(workload::capacity(size), Ok(Capacity::Keys(_))));
+        let expiry = self.line.has_ttl().then_some(if counts_keys && self.counts_living_keys() {
+            "Expired keys do not count towards a size in keys; with `--memory-like`, they count until that server finds them."
+        } else {
+            "As in Redis, expired keys count until the server finds them."
+        });
+        let decay = (self.today.rate.is_none() && self.policy.iter().any(|name| name.contains("-lfu")))
+            .then_some("Give your `--rate`: the counters of LFU decay with time, so the rate can change which policy wins.");
+        expiry.into_iter().chain(decay).map(str::to_owned).collect()
     }
 
     fn is_steady(&self) -> bool {

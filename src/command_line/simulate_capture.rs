@@ -65,7 +65,12 @@ pub(super) fn policy_names(policies: &[Policy]) -> Result<Vec<String>, BadInput>
 }
 
 /// Without `policies`, today's is compared with LRU and LFU.
-pub(super) fn outlook(loaded: &Loaded, policies: Vec<String>) -> Result<Outlook, BadInput> {
+pub(super) fn outlook(
+    loaded: &Loaded,
+    policies: Vec<String>,
+    sizes: &[Capacity],
+    goal: Option<f64>,
+) -> Result<Outlook, BadInput> {
     let predictor = LongStep::run("fitting a model of the traffic", false, || {
         loaded.fit(1.0, |_, predictor| match predictor.disagreement() {
             Some(disagreement) => Err(BadInput(disagreement.to_string())),
@@ -82,7 +87,11 @@ pub(super) fn outlook(loaded: &Loaded, policies: Vec<String>) -> Result<Outlook,
         policies
     };
     let step = LongStep::begin("comparing the policies", false);
-    Ok(predictor.outlook(&policies, &|share| step.reached(share)))
+    let mut outlook = predictor.outlook(&policies, &|share| step.reached(share));
+    if Prediction::new(&outlook, sizes.to_vec(), goal).depends_on_eviction() {
+        outlook.unranked = predictor.deciding_guess(&policies);
+    }
+    Ok(outlook)
 }
 
 /// Checks the conditions in `texts`, which ask for the `goals`, in the cache that the answer names.

@@ -31,7 +31,7 @@ pub(super) struct ZipfArgs {
     #[arg(long, value_name = "EXPONENT,...", value_delimiter = ',', conflicts_with_all = ["source", "hit_ratio"], value_parser = exponent)]
     zipf: Vec<f64>,
     /// The size of each value of --keys [default: 1kb]
-    #[arg(long, value_name = "SIZE", conflicts_with = "source", value_parser = size)]
+    #[arg(long, alias = "value-size", value_name = "SIZE", conflicts_with = "source", value_parser = size)]
     values: Option<String>,
     /// The time to live of --keys, such as 1h, or several to compare [default: none]
     #[arg(long, value_name = "TTL,...", value_delimiter = ',', conflicts_with = "source", value_parser = ttl)]

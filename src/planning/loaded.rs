@@ -33,8 +33,8 @@ const BESIDE_SAMPLE: &str = "The keys and the traffic are those of the workload.
                              policy and hit ratio.";
 
 const IDLE: &str = "no client has read from the server during the capture";
-const IDLE_CAVEAT: &str = "The capture shows no traffic, so all figures are guessed from the ages of its keys, and are far off after a bulk load. \
-    Capture again at a busy time, or replace the file by `--used-memory` for a safe size.";
+const IDLE_CAVEAT: &str = "The capture shows no reads, so any figure is a guess from the ages of its keys, and far off after a bulk load. \
+    Capture again at a busy time.";
 
 /// What the user says about the sources.
 pub struct Stated {
@@ -210,6 +210,18 @@ impl Loaded {
         self.sampled.capture.is_some()
     }
 
+    fn is_idle(&self) -> bool {
+        let capture = self.sampled.capture.as_ref();
+        capture
+            .is_some_and(|one| one.sample.reads_per_s.is_some() && one.sample.hit_ratio.is_none())
+    }
+
+    /// The memory of the keys, if the only source is a capture during which no client has read.
+    pub fn idle_bytes(&self) -> Option<u64> {
+        let capture = self.sampled.capture.as_ref()?;
+        (self.is_idle() && self.log.is_none()).then_some(capture.sample.dataset_bytes)
+    }
+
     pub fn is_described(&self) -> bool {
         self.described.is_some()
     }
@@ -274,18 +286,15 @@ impl Loaded {
             Some(workload) => Predictor::of_workload(&sources, workload, traffic_factor),
             None => Predictor::new(&sources, traffic_factor),
         };
-        let is_idle = sources.capture.is_some_and(|capture| {
-            capture.sample.reads_per_s.is_some() && capture.sample.hit_ratio.is_none()
-        });
         let mut predictor = predictor.map_err(|error| {
             let text = error.text(sources.server_kind());
-            BadInput(if is_idle && !text.contains(IDLE) {
+            BadInput(if self.is_idle() && !text.contains(IDLE) {
                 format!("{IDLE}; capture it again under its usual traffic. As it is, {text}")
             } else {
                 text
             })
         })?;
-        if is_idle && sources.log.is_none() {
+        if self.idle_bytes().is_some() {
             predictor.notes.caveats.push(IDLE_CAVEAT.to_owned());
             predictor.notes.doubts.push(IDLE.to_owned());
         }

@@ -172,6 +172,13 @@ impl PatternRules {
                 Statement::Growth(_) => {
                     warnings.push(format!("{start}, so it has no effect; {known}"))
                 }
+                _ if *option == "--database"
+                    && given.starts_with(|first: char| first.is_ascii_digit()) =>
+                {
+                    return Err(BadInput(format!(
+                        "{start}; {known}. For the rate that the database can handle, write `--database-limit {given}`"
+                    )));
+                }
                 _ => return Err(BadInput(format!("{start}; {known}; write one of these"))),
             }
         }

@@ -85,6 +85,14 @@ impl<'a> Prediction<'a> {
             .collect()
     }
 
+    /// Whether any of the caches has other hits than an unlimited one. Otherwise, no policy can be better than another.
+    pub fn depends_on_eviction(&self) -> bool {
+        let hits = |size| self.of_size(size).map(|cache| cache.value());
+        self.sizes
+            .iter()
+            .any(|size| hits(*size).ne(hits(Capacity::Bytes(u64::MAX))))
+    }
+
     pub fn results(&self) -> Vec<RangedCache> {
         self.caches()
             .iter()
@@ -745,5 +753,15 @@ mod tests {
             answer.starts_with("With allkeys-lru, 100 MiB would give 90.0% "),
             "{answer}"
         );
+    }
+
+    #[test]
+    fn eviction_matters_only_below_the_size_of_all_keys() {
+        let outlook = outlook(0.03);
+        let matters = |mib: [u64; 2]| {
+            let sizes = mib.map(|mib| Capacity::Bytes(mib << 20));
+            Prediction::new(&outlook, sizes.to_vec(), None).depends_on_eviction()
+        };
+        assert_eq!([[150, 400], [200, 400]].map(matters), [true, false]);
     }
 }

@@ -14,6 +14,15 @@ const MEANINGS: [(&str, &str); 3] = [
 ];
 
 pub fn section(recording: &Recording) -> Section {
+    // A simulation of memcached has that server's segmented LRU.
+    if recording
+        .server
+        .configuration
+        .get("server")
+        .is_some_and(|name| name == "memcached")
+    {
+        return Section::default();
+    }
     let is_used = |name: &str| {
         let mut directives = recording
             .plan

@@ -47,10 +47,10 @@ fn has_limit_in_bytes(recording: &Recording) -> bool {
 pub(super) fn section(note: Option<&str>) -> Section {
     let gist = note.map(|note| match note {
         OF_THE_EMBEDDED_SERVER => {
-            "Redis needs different memory; to count like it, add `memory-like: redis-8.8`."
+            "Do not size Redis from this: it can need far more memory than the embedded server. To count like Redis, add `memory-like: redis-8.8`."
         }
         OF_A_SIMULATION => {
-            "Redis needs different memory; to count like it, add `--memory-like redis-8.8`."
+            "Do not size Redis from this: it can need far more memory than the embedded server. To count like Redis, add `--memory-like redis-8.8`."
         }
         _ => "Redis needs more memory; to count like it, add `--memory-like redis-8.8`.",
     });

@@ -213,8 +213,8 @@ fn late(record: &PhaseRecord) -> Option<String> {
     let median_s = percentile(&record.latency, "50");
     (lateness_s > LATE * median_s).then(|| {
         format!(
-            "cachebench sent 1% of the requests {} or more after their scheduled time, while the median latency is {}. \
-             Small latencies therefore include delays of cachebench itself; `service_time` in recording.json does not. {}",
+            "the latencies include delays of cachebench itself, which sent 1% of the requests {} or more after their scheduled time. The \
+             median latency is {}, and `service_time` in recording.json leaves these delays out. {}",
             format::seconds(lateness_s),
             format::seconds(median_s),
             lateness_advice(record)

@@ -550,7 +550,7 @@ impl FromText for bool {
     }
 }
 
-scalar!(bool, "flag", "`true` or `false`; also `yes` or `no`.", {
+scalar!(bool, "flag", "`true` or `false`, `yes` or `no`, `on` or `off`.", {
     "anyOf": [{ "type": "boolean" }, { "enum": ["yes", "no", "on", "off"] }]
 });
 

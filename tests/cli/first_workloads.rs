@@ -140,3 +140,32 @@ fn a_gate_runs_an_example_as_the_release_of_its_baseline_had_it() {
     std::fs::write(file, baseline.to_string()).unwrap();
     place.must_end(0, &gate);
 }
+
+#[test]
+fn guessed_lines_work_or_lead_to_one_that_does() {
+    let line = "simulate --keys 1k --value-size 100 --memory 8mb";
+    let printed = Place::with("").must_end(0, &format!("{line} --print-workload"));
+    let place = Place::with(&printed.stdout.replace("count: 1M", "count: 1k"));
+    let json = place
+        .must_end(
+            0,
+            &format!("{line} --policies allkeys-lfu --ttl 1m --output-format json"),
+        )
+        .stdout;
+    assert!(
+        json.contains("the counters of LFU decay") && json.contains("expired keys count"),
+        "{json}"
+    );
+    place
+        .must_end(2, "gate --baseline embedded --candidate embedded")
+        .must_be(2, &["`cachebench examples`"]);
+
+    let options = "--set target=spawn:memcached --policy lru";
+    place
+        .must_end(2, &format!("{line} --policy memcached"))
+        .must_be(2, &[options]);
+    let screen = place
+        .must_end(0, &format!("simulate workload.yaml {options}"))
+        .stdout;
+    assert!(!screen.contains("Redis"), "{screen}");
+}

@@ -184,7 +184,8 @@ fn curves(caches: Caches<'_>) -> Vec<Option<Vec<(u64, f64)>>> {
 ///
 /// # Errors
 ///
-/// Those of [`recording`], and when a cache refuses writes. Its hit ratio then depends on which keys came first.
+/// Those of [`recording`], and when all caches refuse writes, or one whose expectations would go unchecked. The hit ratio of such a
+/// cache depends on which keys came first.
 pub fn recording_with_curves(caches: Caches<'_>) -> Result<Recording, SimulateError> {
     let (recording, curves) = thread::scope(|scope| {
         let curves = scope.spawn(|| curves(caches));
@@ -192,7 +193,9 @@ pub fn recording_with_curves(caches: Caches<'_>) -> Result<Recording, SimulateEr
     });
     let curves = curves.unwrap_or_else(|panic| std::panic::resume_unwind(panic));
     let mut recording = recording?;
-    check_writes(&recording)?;
+    if !recording.plan.expect.is_empty() {
+        check_writes(&recording)?;
+    }
     for (variant, curve) in recording.variants.iter_mut().zip(curves) {
         let mut phases = variant
             .repetitions
@@ -205,6 +208,7 @@ pub fn recording_with_curves(caches: Caches<'_>) -> Result<Recording, SimulateEr
             state.curve = curve;
         }
     }
+    leave_out_refusing(&mut recording)?;
     Ok(recording)
 }
 

@@ -225,3 +225,24 @@ fn a_steady_state_says_when_the_replies_to_many_clients_would_evict_keys() {
     assert!(warnings(100).contains("buffers for replies"));
     assert!(!warnings(2).contains("buffers for replies"));
 }
+
+#[test]
+fn a_cache_that_refuses_writes_is_left_out_unless_something_is_expected_of_it() {
+    let labels = |expect: &str| {
+        let plan = cachebench_workload::parse(&format!(
+            "keys: 20k\nvalues: 1kb\ncompare: {{ maxmemory-policy: [allkeys-lru, noeviction] }}
+phases: [ read: {{ keys: uniform, on_miss: set }} ]\n{expect}"
+        ))
+        .unwrap();
+        let (lru, server) = redis_with(5 << 20);
+        let mut settings = [lru[0]; 2];
+        settings[1].policy = cachebench_simulator::Policy::named("noeviction").unwrap();
+        let recording =
+            computed::recording_with_curves(Caches::new(&plan, &settings, server)).ok()?;
+        Some(Vec::from_iter(
+            recording.variants.into_iter().map(|one| one.label),
+        ))
+    };
+    assert_eq!(labels("").unwrap(), ["allkeys-lru"]);
+    assert_eq!(labels("expect: [read.hit_ratio > 1%]"), None);
+}

@@ -182,6 +182,16 @@ impl Section {
         }
     }
 
+    /// Leaves the section to `--verbose`, and folds it on pages.
+    pub(crate) fn off_screen(self) -> Self {
+        Self {
+            screen_rank: None,
+            gists: Vec::new(),
+            is_folded: true,
+            ..self
+        }
+    }
+
     /// Explains the other blocks on pages. A section with nothing but captions is left out.
     pub(crate) fn caption(self, text: impl Into<Text>) -> Self {
         self.detail(Block::Caption(text.into()))

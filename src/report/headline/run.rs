@@ -71,6 +71,14 @@ impl<'a> Run<'a> {
             && !self.recording.has_warning(warning::Kind::UnequalStarts)
     }
 
+    pub(super) fn has_evicted(&self) -> bool {
+        let mut counts = self
+            .variants
+            .iter()
+            .filter_map(|one| one.figures.evicted_keys);
+        counts.any(|keys| keys.max > 0.0)
+    }
+
     pub(super) fn is_simulated(&self) -> bool {
         self.recording.server.target == SIMULATED
     }

@@ -121,7 +121,7 @@ fn cause_of_misses(run: &Run<'_>, index: usize, had_room: bool) -> Option<String
     if !refills && (is_cold || !reads_once(load)) {
         let cold = if is_cold {
             "The cache started empty, and nothing"
-        } else if run.variants.iter().any(has_evicted) {
+        } else if run.has_evicted() {
             "The full cache evicted keys, and nothing"
         } else {
             "Nothing"
@@ -142,13 +142,6 @@ fn cause_of_misses(run: &Run<'_>, index: usize, had_room: bool) -> Option<String
             "The cache never filled, so more memory would not prevent these misses.".to_owned()
         })
     }
-}
-
-fn has_evicted(variant: &Variant<'_>) -> bool {
-    variant
-        .figures
-        .evicted_keys
-        .is_some_and(|keys| keys.max > 0.0)
 }
 
 /// A warm cache would have saved at most one miss for each key that it holds.

@@ -70,10 +70,6 @@ fn of_variants(run: &Run<'_>) -> Topic {
     let groups_differ = survival::groups(run)
         .iter()
         .any(|one| ranking::tells_apart(run, one));
-    let has_evicted = run
-        .variants
-        .iter()
-        .any(|one| one.figures.evicted_keys.is_some_and(|keys| keys.mean > 0.0));
     let varies_eviction = run.is_simulated()
         || run.varies(Directive::steers_eviction)
         || run.matrix.varies(Dimension::CAPACITY);
@@ -84,7 +80,7 @@ fn of_variants(run: &Run<'_>) -> Topic {
         Some(Topic::HitRatio) if groups_differ && !hits_differ => Topic::Survival,
         Some(topic) if varies_eviction || run.matrix.varies(Dimension::TTL) => topic,
         // In a fixed time, the faster variant also fills its cache further. Only evictions make the keys a result of their own.
-        Some(topic) if has_evicted && (hits_differ || groups_differ) => topic,
+        Some(topic) if run.has_evicted() && (hits_differ || groups_differ) => topic,
         None if varies_eviction => Topic::Errors,
         _ if run.varies(is_of_encoding) => Topic::Memory,
         _ => Topic::Speed,

@@ -30,7 +30,7 @@ pub fn describe(answer: &Answer, details: &Details, plots: &[Plot]) -> Document 
         .collect();
     let (of_start, plots) = plots.split_at(plots.len().min(details.start.iter().len()));
     let (first, others) = plots.split_at(plots.len().min(2));
-    Document {
+    let mut document = Document {
         title: detail(&title),
         name: title,
         answer: with_strong_order(answer, details),
@@ -56,7 +56,16 @@ pub fn describe(answer: &Answer, details: &Details, plots: &[Plot]) -> Document 
                 .caption(CAPTION),
         ],
         ..Document::default()
+    };
+    if details.idle_bytes.is_some() {
+        // Readers believe figures, whatever stands above them. So the guesses are only among the details.
+        let guesses = document.sections.split_off(2);
+        document.sections = vec![figures(vec![requests(answer)])];
+        document
+            .sections
+            .extend(guesses.into_iter().map(Section::off_screen));
     }
+    document
 }
 
 fn with_strong_order(answer: &Answer, details: &Details) -> Text {
@@ -107,6 +116,14 @@ pub(super) fn network(order: &Order) -> Tile {
     )
 }
 
+fn requests(answer: &Answer) -> Tile {
+    tile(
+        "requests",
+        rate(answer.requests_per_s),
+        format!("{} today", rate(answer.basis.requests_per_s)),
+    )
+}
+
 /// Returns the most important numbers of the recommended order.
 fn tiles(answer: &Answer, details: &Details) -> Vec<Tile> {
     let order = &answer.order;
@@ -139,11 +156,6 @@ fn tiles(answer: &Answer, details: &Details) -> Vec<Tile> {
         rate(answer.node_loss.peak_per_s),
         recovery,
     );
-    let requests = tile(
-        "requests",
-        rate(answer.requests_per_s),
-        format!("{} today", rate(answer.basis.requests_per_s)),
-    );
     let memory = answer.needed_cache_bytes.map(|bytes| {
         if bytes == 0.0 {
             return tile(
@@ -156,12 +168,12 @@ fn tiles(answer: &Answer, details: &Details) -> Vec<Tile> {
             "keys need",
             format::redis_memory(bytes),
             format!(
-                "for the goal; the nodes hold {}",
+                "for the goal; {} of keys fit",
                 format::redis_memory(order.cache_bytes as f64)
             ),
         )
     });
-    let mut tiles = vec![requests];
+    let mut tiles = vec![requests(answer)];
     if !details.lacks_reads {
         tiles.extend(others.into_iter().chain(start::tile(details)).chain([lost]));
     }

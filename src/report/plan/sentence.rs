@@ -88,8 +88,23 @@ fn verdict(answer: &Answer, details: &Details) -> String {
     }
 }
 
+/// The advice for a capture that shows no reads, and whose keys take so many `bytes`.
+pub fn use_figures(bytes: u64) -> String {
+    format!(
+        "For a safe size now, replace the file by `--used-memory {}mb`, and give today's `--rate` and `--hit-ratio`",
+        bytes.div_ceil(1 << 20)
+    )
+}
+
 /// Like [`sentence`], with the open questions and with a change that is better than the order.
 pub(super) fn detailed_sentence(answer: &Answer, details: &Details) -> String {
+    if let Some((bytes, caveat)) = details.idle_bytes.zip(details.caveat.as_ref()) {
+        return format!(
+            "Undecided for {} traffic. {caveat} {}.",
+            words::traffic_factor(answer.question.traffic_factor),
+            use_figures(bytes)
+        );
+    }
     let open = details.open_questions.iter().find(|open| {
         open.answers[1].order.node_bytes != answer.order.node_bytes
             || open.answers[1].order.masters != answer.order.masters

@@ -174,9 +174,10 @@ pub(super) fn tile(details: &Details) -> Option<Tile> {
             first.peak_per_s,
             format!("above the limit for {}", duration(first.seconds.max(1.0))),
         ),
-        None if start.knows_todays_memory => {
-            (start.peak_per_s, "to the database, at most".to_owned())
-        }
+        None if start.knows_todays_memory => (
+            start.peak_per_s,
+            "to the database, at the expected peak".to_owned(),
+        ),
         None => (
             start.peak_per_s,
             "if today's cache is as large as the new one".to_owned(),

@@ -276,7 +276,7 @@ impl Predictor {
                 masters: self.fitted.masters.round() as u64,
                 curves: policies.iter().enumerate().map(curve).collect(),
                 caveat: None,
-                unranked: self.deciding_guess(policies),
+                unranked: None,
                 turnover: self.turnover,
                 watch: self.observation(policies, maxmemory),
                 unevictable_share: self.unevictable_share(policies),

@@ -6,8 +6,8 @@ use crate::policy::Policy;
 use crate::watch::commands::deciding_guess;
 
 impl Predictor {
-    /// Returns the sentences that say so.
-    pub(crate) fn deciding_guess(&self, policies: &[String]) -> Option<String> {
+    /// Returns the sentences for [`super::outlook::Outlook::unranked`]. It runs several simulations.
+    pub fn deciding_guess(&self, policies: &[String]) -> Option<String> {
         let lfu = Policy::lfu_among(policies)?;
         if self.is_observed(&lfu) {
             return self.watched.as_ref()?.deciding_guess(&lfu);

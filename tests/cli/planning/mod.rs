@@ -439,7 +439,7 @@ fn a_report_leaves_out_a_log_that_slowed_the_clients_down() {
 }
 
 #[test]
-fn a_plan_from_the_capture_of_an_idle_server_says_first_that_it_guesses() {
+fn a_plan_from_the_capture_of_an_idle_server_shows_no_guessed_figure() {
     let today = Shop::new(300.0, 20_000, 0.9)
         .traffic(1.0, 300.0)
         .served(UNLIMITED, 60.0);
@@ -452,11 +452,18 @@ fn a_plan_from_the_capture_of_an_idle_server_says_first_that_it_guesses() {
         "plan keys.json --traffic 3x --rate 300/s --hit-ratio {:.1}%",
         100.0 * today.hit_ratio()
     );
-    let screen = place.must_end(0, &line).stdout;
+    let ending =
+        crate::tool::Ending::of(place.command(&line).env_remove(crate::common::VERBOSE[0].0));
+    ending.must_be(0, &[]);
+    let screen = ending.stdout;
     assert!(
-        screen.starts_with("The capture shows no traffic"),
+        screen.starts_with("Undecided for 3x traffic. The capture shows no reads"),
         "{screen}"
     );
+    assert!(screen.contains("--used-memory"), "{screen}");
+    for guess in ["keys need", "replica", "Set `maxmemory"] {
+        assert!(!screen.contains(guess), "{screen}");
+    }
 }
 
 #[test]

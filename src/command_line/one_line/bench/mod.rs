@@ -81,7 +81,7 @@ pub(in crate::command_line) struct Arguments {
     #[arg(short = 't')]
     tests: Option<String>,
     /// Number of connections; several, as in 1,10,100, are compared
-    #[arg(short = 'c', long, value_name = "N,...", default_value = "50", value_parser = option_values::clients)]
+    #[arg(short = 'c', long, alias = "connections", value_name = "N,...", default_value = "50", value_parser = option_values::clients)]
     clients: List<u32>,
     /// Number of requests per test [default: 100000]
     #[arg(short = 'n', long, value_parser = positive, conflicts_with_all = ["duration", "highest_rate"])]
@@ -99,7 +99,7 @@ pub(in crate::command_line) struct Arguments {
     #[arg(long, visible_alias = "rate", value_name = "RATE,...", value_parser = rates, conflicts_with = "highest_rate")]
     rps: Option<List<Option<f64>>>,
     /// Size of values, such as 512 or 2kb; several are compared [default: 3; in the short mix, 100]
-    #[arg(short = 'd', long = "values", value_name = "SIZE,...", value_parser = sizes)]
+    #[arg(short = 'd', long = "values", alias = "value-size", value_name = "SIZE,...", value_parser = sizes)]
     size: Option<List<u64>>,
     /// Number of times that each variant runs [default: 1; for two servers, 3]
     #[arg(long, value_name = "N", value_parser = option_values::repeat)]
