@@ -232,7 +232,7 @@ fn dispatch(command: Command) -> anyhow::Result<Exit> {
         Command::Merge(arguments) => merge::run(&arguments),
         Command::Trend(arguments) => trend::run(&arguments),
         Command::Export(arguments) => export::run(&arguments),
-        Command::Simulate(arguments) => simulate::run(&arguments),
+        Command::Simulate(arguments) => simulate::run(&arguments.with_guessed_capacity()),
         Command::Record(arguments) => record::run(&arguments),
         Command::Capture(arguments) => capture::run(&arguments),
         Command::Plan(arguments) => plan::run(&arguments),

@@ -159,8 +159,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
             None => plan_with(sources, &predictor, &request, &wishes).map(Ok),
         },
     );
-    let idle_bytes = loaded.idle_bytes();
-    let planned = planned.map_err(|error| match idle_bytes {
+    let planned = planned.map_err(|error| match loaded.idle_bytes() {
         Some(bytes) => BadInput(format!("{error}. {}", report::sentence::use_figures(bytes))),
         None => error,
     })?;
@@ -171,7 +170,6 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         Ok(planned) => planned,
         Err(mismatch) => return Err(refusal(&mismatch, &folder, pngs).into()),
     };
-    planned.details.idle_bytes = idle_bytes;
     planned.details.key_spaces = names::of(&planned.sale, arguments.sources.pattern_names);
     if planned.details.server_kind == ServerKind::Memcached {
         // memcached cannot write a value and keep its TTL, and would refuse a workload that does.

@@ -70,6 +70,21 @@ pub(super) struct TodayArgs {
     pub(super) sizes: Option<PathBuf>,
 }
 
+impl TodayArgs {
+    /// The values of `--sizes`, if it names no file but was meant as `--capacity`.
+    pub(super) fn sizes_of_caches(&self) -> Option<Vec<String>> {
+        let words = self
+            .sizes
+            .as_ref()
+            .filter(|path| !path.exists())?
+            .to_str()?
+            .split(',');
+        words
+            .map(|size| workload::capacity(size).is_ok().then(|| size.to_owned()))
+            .collect()
+    }
+}
+
 /// What is known of today.
 pub(super) enum Known {
     Keys(Box<Loaded>),
@@ -179,12 +194,7 @@ impl SourceArgs {
             terminal::ignored("--sizes", why);
             return Ok(None);
         }
-        if !path.exists()
-            && path
-                .to_string_lossy()
-                .split(',')
-                .all(|size| cachebench_workload::capacity(size).is_ok())
-        {
+        if self.today.sizes_of_caches().is_some() {
             return Err(BadInput("--sizes takes a file with the sizes of keys; for the sizes of the cache, use `simulate --capacity`".to_owned()).into());
         }
         if !describes_server(path) {

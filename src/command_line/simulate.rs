@@ -595,6 +595,15 @@ impl Arguments {
         self.source.is_none() && self.server.is_none()
     }
 
+    pub(super) fn with_guessed_capacity(mut self) -> Self {
+        if self.capacity.is_empty()
+            && let Some(sizes) = self.today.sizes_of_caches()
+        {
+            (self.capacity, self.today.sizes) = (sizes, None);
+        }
+        self
+    }
+
     /// What the answer to --keys depends on, although no option says so.
     fn remarks_on_keys(&self) -> Vec<String> {
         let counts_keys = self

@@ -109,9 +109,22 @@ impl Loaded {
             }
             _ => loaded.read_log(traces)?,
         };
+        let replaced = loaded.replaced_hit_ratio();
         loaded.given = completed(loaded.given, &loaded.sampled, loaded.log.as_ref(), limits);
-        let warnings = loaded.rules.check(&patterns)?;
+        let mut warnings = loaded.rules.check(&patterns)?;
+        warnings.extend(replaced);
         Ok((loaded, warnings))
+    }
+
+    /// People take `--hit-ratio` for a goal.
+    fn replaced_hit_ratio(&self) -> Option<String> {
+        let counted = self.sampled.capture.as_ref()?.sample.hit_ratio?;
+        let [given, counted] =
+            [self.given.hit_ratio?, counted].map(cachebench_model::stats::format::percent);
+        (given != counted).then(|| format!(
+            "--hit-ratio means today's hit ratio, and replaces the {counted} that the server has counted. For a goal, leave it out and \
+             give the most misses per second as `plan --database-limit`, or use `simulate --objective \"hit_ratio >= {given}\"`"
+        ))
     }
 
     /// Takes the classes from the workload, and returns the names of its patterns.
@@ -295,8 +308,7 @@ impl Loaded {
             })
         })?;
         if self.idle_bytes().is_some() {
-            predictor.notes.caveats.push(IDLE_CAVEAT.to_owned());
-            predictor.notes.doubts.push(IDLE.to_owned());
+            predictor.notes.admit_guess(IDLE_CAVEAT.to_owned(), IDLE);
         }
         // The screen has room for few notes, and how the sources were read matters most for a workload.
         let place = if self.has_sample() {

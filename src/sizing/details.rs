@@ -22,9 +22,9 @@ pub struct DetailedAnswer {
 pub struct Details {
     #[serde(skip)]
     pub server_kind: ServerKind,
-    /// The memory of today's keys, if a capture without reads is the only source. All predictions are then guesses.
+    /// Whether the sources do not show the traffic that has stored today's keys. `caveat` says why.
     #[serde(skip)]
-    pub idle_bytes: Option<u64>,
+    pub is_guess: bool,
     /// What the sources lack that can make the whole answer wrong, as complete sentences.
     pub caveat: Option<String>,
     /// Whether any available node size and count meets the goal.

@@ -72,7 +72,12 @@ pub fn parse(option: &str, text: &str, known: &[(&str, Unit)]) -> Result<Allowan
             format!("`{text}` needs a metric and a value; write NAME=VALUE, as in hit_ratio=0.5%");
         return Err(problem(0, text.len(), message));
     };
-    let name = written.trim();
+    // An A/B test calls it `memory`.
+    let has = |name| known.iter().any(|(known, _)| *known == name);
+    let name = match written.trim() {
+        "memory" if !has("memory") && has("used_memory") => "used_memory",
+        name => name,
+    };
     let Some((_, unit)) = known.iter().find(|(known, _)| *known == name) else {
         return Err(problem(0, written.len(), unknown(name, known)));
     };
@@ -203,5 +208,11 @@ mod tests {
         for text in ["101%", "-1%", "", "1ms", "NaN%"] {
             assert!(amount(Unit::Share, text).is_err(), "{text}");
         }
+    }
+
+    #[test]
+    fn memory_means_used_memory() {
+        let found = parse("--tolerance", "memory=10%", &[("used_memory", Unit::Bytes)]);
+        assert_eq!(found.unwrap().name, "used_memory");
     }
 }

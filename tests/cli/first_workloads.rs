@@ -160,6 +160,17 @@ fn guessed_lines_work_or_lead_to_one_that_does() {
         .must_end(2, "gate --baseline embedded --candidate embedded")
         .must_be(2, &["`cachebench examples`"]);
 
+    let small = place
+        .must_end(
+            0,
+            "simulate workload.yaml --sizes 500,2000 --set answer=server.used_memory",
+        )
+        .stdout;
+    assert!(
+        small.contains("The keys did not fit into the memory with 500 keys"),
+        "{small}"
+    );
+
     let options = "--set target=spawn:memcached --policy lru";
     place
         .must_end(2, &format!("{line} --policy memcached"))

@@ -21,6 +21,13 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
     if !evicting.is_empty() && commands.any(|one| one.handling.elements.is_some()) {
         draft.begin_with(format!("The keys did not fit into the memory{}. A collection that is evicted while it is written keeps only its \
             later elements, so these figures may be those of smaller collections.", run.with(&evicting)));
+    } else if !evicting.is_empty()
+        && run.plan.answer_metrics().next() == Some(AnyMetric::Run(RunMeasure::UsedMemory))
+    {
+        draft.begin_with(format!(
+            "The keys did not fit into the memory{}, so that peak is only the limit.",
+            run.with(&evicting)
+        ));
     }
     let mut operations = run.plan.loads().flat_map(|load| &load.operations);
     if run.plan.answers_with(Topic::Length)

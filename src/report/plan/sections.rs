@@ -57,7 +57,7 @@ pub fn describe(answer: &Answer, details: &Details, plots: &[Plot]) -> Document 
         ],
         ..Document::default()
     };
-    if details.idle_bytes.is_some() {
+    if details.is_guess {
         // Readers believe figures, whatever stands above them. So the guesses are only among the details.
         let guesses = document.sections.split_off(2);
         document.sections = vec![figures(vec![requests(answer)])];

@@ -88,7 +88,7 @@ fn verdict(answer: &Answer, details: &Details) -> String {
     }
 }
 
-/// The advice for a capture that shows no reads, and whose keys take so many `bytes`.
+/// The advice for a capture that lacks the usual traffic, and whose keys take so many `bytes`.
 pub fn use_figures(bytes: u64) -> String {
     format!(
         "For a safe size now, replace the file by `--used-memory {}mb`, and give today's `--rate` and `--hit-ratio`",
@@ -98,11 +98,16 @@ pub fn use_figures(bytes: u64) -> String {
 
 /// Like [`sentence`], with the open questions and with a change that is better than the order.
 pub(super) fn detailed_sentence(answer: &Answer, details: &Details) -> String {
-    if let Some((bytes, caveat)) = details.idle_bytes.zip(details.caveat.as_ref()) {
+    if details.is_guess
+        && let Some((bytes, caveat)) = details
+            .today_check
+            .memory_bytes
+            .zip(details.caveat.as_ref())
+    {
         return format!(
             "Undecided for {} traffic. {caveat} {}.",
             words::traffic_factor(answer.question.traffic_factor),
-            use_figures(bytes)
+            use_figures(bytes as u64)
         );
     }
     let open = details.open_questions.iter().find(|open| {

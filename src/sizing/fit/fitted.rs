@@ -24,6 +24,7 @@ use crate::miss_curve::MissCurve;
 use crate::model::Shape;
 use crate::model::day::Day;
 use crate::model::fit::Quantity;
+use crate::model::formulas::Effect;
 use crate::model::grid::Grid;
 use crate::model::members::{MEMBERS, Members};
 use crate::model::rows::PRECISION;
@@ -177,6 +178,7 @@ impl Fitted {
         fitted.compare(&reader, &attempt);
         let mut notes = Notes {
             caveats: Vec::new(),
+            is_guess: false,
             doubts: doubts(&reader, &fitted),
             sources: source_notes(&reader, &attempt, &fitted),
             peaks: peak_notes(&fitted),
@@ -187,6 +189,7 @@ impl Fitted {
                 .collect(),
         };
         fitted.admit_misfit(&attempt, &mut notes);
+        fitted.admit_bulk_load(sources, &mut notes);
         Ok((fitted, notes))
     }
 
@@ -325,14 +328,27 @@ impl Fitted {
 
     /// The keys that are stored per second according to the idle times.
     pub(crate) fn stored_per_s(&self) -> f64 {
-        let stored = self.patterns.iter().map(|one| {
-            let Population { grid, keys, .. } = &one.population;
-            let mut sum = Members::ZERO;
-            for (class, keys) in grid.classes.iter().zip(keys) {
-                sum.add_scaled(grid.effect(*class, self.age_s).misses_per_s, keys);
-            }
-            sum.median()
-        });
+        self.total(|_| true, |effect| effect.misses_per_s)
+    }
+
+    /// The sum of a `figure` over today's keys of some patterns.
+    pub(super) fn total(
+        &self,
+        is_wanted: impl Fn(&FittedPattern) -> bool,
+        figure: fn(Effect) -> f64,
+    ) -> f64 {
+        let stored = self
+            .patterns
+            .iter()
+            .filter(|one| is_wanted(one))
+            .map(|one| {
+                let Population { grid, keys, .. } = &one.population;
+                let mut sum = Members::ZERO;
+                for (class, keys) in grid.classes.iter().zip(keys) {
+                    sum.add_scaled(figure(grid.effect(*class, self.age_s)), keys);
+                }
+                sum.median()
+            });
         stored.sum()
     }
 

@@ -1,5 +1,6 @@
 //! Turns the sources into a [`Fitted`](fitted::Fitted) model of today's traffic, which does not change afterwards.
 
+mod bulk_load;
 pub(crate) mod constant_traffic;
 pub(crate) mod counted_keys;
 pub mod described;

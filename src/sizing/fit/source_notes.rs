@@ -27,6 +27,16 @@ pub struct Notes {
     pub peaks: Vec<String>,
     /// What only concerns an order for more traffic.
     pub(crate) order: Vec<String>,
+    pub(crate) is_guess: bool,
+}
+
+impl Notes {
+    /// Notes that the sources do not show the traffic that has stored today's keys.
+    pub fn admit_guess(&mut self, caveat: String, doubt: &str) {
+        self.caveats.push(caveat);
+        self.doubts.push(doubt.to_owned());
+        self.is_guess = true;
+    }
 }
 
 pub(crate) fn caveats(sources: &Sources<'_>, is_watched: bool) -> Vec<String> {

@@ -134,7 +134,7 @@ fn details(situation: &Situation<'_>, outcome: &Outcome, today: &Forecast) -> De
     let (changes, cheapest_change) = changes(situation, outcome, today.scenario.policy.clone());
     Details {
         server_kind: fitted.server_kind,
-        idle_bytes: None,
+        is_guess: predictor.notes.is_guess,
         caveat: predictor.caveat(),
         verdict: Some(outcome.verdict(situation.goal)),
         doubts: predictor.notes.doubts.clone(),

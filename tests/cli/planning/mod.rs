@@ -467,6 +467,34 @@ fn a_plan_from_the_capture_of_an_idle_server_shows_no_guessed_figure() {
 }
 
 #[test]
+fn young_keys_are_a_steady_flow_only_if_the_server_still_stores_such_keys() {
+    let shop = Shop {
+        ttl_s: 3600.0,
+        ..Shop::new(300.0, 1_000_000, 0.9)
+    };
+    let today = shop.traffic(1.0, 120.0).served(UNLIMITED, 60.0);
+    let (place, mut capture) = (place_with(&today, 2000), today.capture(2000));
+    let mut plan = |new_keys: u32, hit_ratio: f64, options: &str| {
+        capture["activity"]["new_keys"] = new_keys.into();
+        capture["commands_per_s"] = (300 + new_keys / 60).into();
+        capture["hit_ratio"] = hit_ratio.into();
+        save(&place, "keys.json", capture.to_string());
+        place.must_end(
+            0,
+            &format!("plan keys.json --traffic 3x --growth *=per_visitor {options}"),
+        )
+    };
+    let loaded = plan(0, 1.0, "").stdout;
+    assert!(
+        loaded.starts_with("Undecided for 3x traffic. The keys seem to come from a bulk load"),
+        "{loaded}"
+    );
+    let filling = plan(10_000, today.hit_ratio(), "--hit-ratio 30%");
+    assert!(!filling.stdout.contains("bulk"), "{}", filling.stdout);
+    filling.must_be(0, &["--hit-ratio means today's hit ratio"]);
+}
+
+#[test]
 fn the_dump_of_an_idle_replica_gets_no_order() {
     let shop = Shop {
         ttl_s: 60.0,
