@@ -54,6 +54,18 @@ impl Drop for LongStep {
     }
 }
 
+/// Prints a tip once work has lasted long, unless the returned sender was dropped before.
+pub(super) fn tip_if_long(tip: &'static str) -> Sender<()> {
+    let (working, ended) = mpsc::channel();
+    // The work needs no tip, so a thread that cannot start is no error.
+    let _ = thread::Builder::new().spawn(move || {
+        if ended.recv_timeout(LOG_INTERVAL) == Err(RecvTimeoutError::Timeout) {
+            terminal::note(tip);
+        }
+    });
+    working
+}
+
 fn display(title: &str, shares: &Receiver<f64>) {
     let line = |share, age, columns| progress_view::step(title, share, age, columns);
     if terminal::is_interactive() {

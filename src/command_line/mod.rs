@@ -166,7 +166,7 @@ Exit codes:
   3    an `expect` line of the workload was not met, or a gate failed
   4    inconclusive: a check of `gate --strict`, or an `expect` line of `run`
        on a machine that was too busy
-  130  interrupted; the results so far are kept, except after a second Ctrl-C";
+  130  interrupted; a run keeps its results so far, except after a second Ctrl-C";
 
 /// Runs the command line `args` (program name first) and returns the exit code.
 pub fn main(args: impl IntoIterator<Item = OsString>) -> Exit {

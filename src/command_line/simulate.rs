@@ -172,6 +172,13 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
             None => (arguments.plan_of_trace(source)?, Vec::new()),
         },
     };
+    let is_whole_workload =
+        arguments.is_workload() && !arguments.is_steady() && arguments.sample >= 1.0;
+    let _working = is_whole_workload.then(|| {
+        super::long_step::tip_if_long(
+            "For a faster estimate, try `--steady` or `--sample 1%`, or shorten the phases.",
+        )
+    });
     of_plan(arguments, plan, assumptions)
 }
 

@@ -48,7 +48,8 @@ pub enum RdbError {
     Format(FileError),
     /// The file contains data that cachebench cannot read, for example because a newer server wrote the file.
     #[error(
-        "the RDB file {0}, which cachebench cannot read; sample the running server instead (cachebench capture redis://HOST)"
+        "the RDB file {0}, which cachebench cannot read; sample the running server instead (cachebench capture redis://HOST), or plan from its memory alone \
+         (cachebench plan --used-memory 8gb)"
     )]
     Unsupported(String),
     /// The file contains no keys.
@@ -59,7 +60,8 @@ pub enum RdbError {
     /// The file contains neither idle times nor LFU counters.
     #[error(
         "the RDB file does not show when its {0} keys were last accessed, because the server had no LRU or LFU policy when \
-         it saved the file; sample the running server instead (cachebench capture redis://HOST)"
+         it saved the file; sample the running server instead (cachebench capture redis://HOST), or plan from its memory alone \
+         (cachebench plan --used-memory 8gb)"
     )]
     NoIdleTimes(u64),
 }

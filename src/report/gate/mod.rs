@@ -194,7 +194,9 @@ impl GateFigures {
         };
         match &self.outcome {
             Outcome::Complete => found,
-            Outcome::Interrupted => format!("The gate was interrupted. The result so far: {found}"),
+            Outcome::Interrupted => format!(
+                "The gate was interrupted, so checks may be missing. The result so far: {found}"
+            ),
             Outcome::Failed(why) => {
                 format!("The gate could not finish: {why}. The result so far: {found}")
             }

@@ -189,7 +189,9 @@ fn an_incomplete_gate_does_not_pass() {
     let (verdict, sentence) = verdict(&contest, None);
     assert_eq!(verdict, Passage::CannotTell);
     assert!(
-        sentence.starts_with("The gate was interrupted. The result so far: All "),
+        sentence.starts_with(
+            "The gate was interrupted, so checks may be missing. The result so far: All "
+        ),
         "{sentence}"
     );
 }
