@@ -10,7 +10,7 @@ use cachebench_support::words;
 /// Options with similar meanings in cachebench and in other tools, and a setting of workloads if that is the only way. The first that a
 /// subcommand has is suggested.
 #[rustfmt::skip]
-const ALIKE: [(&str, Option<&str>); 32] = [
+const ALIKE: [(&str, Option<&str>); 33] = [
     ("--target --to --url --uri --host --hostname --port --server --address --addr --endpoint --redis -u -p", None),
     ("--objective --assert --threshold --thresholds --expect --slo --sla --check --fail-if --goal --max-p99 --max-latency --p99 \
       --min-hit-ratio --target-hit-ratio --target-hit-rate --hit-target", None),
@@ -43,6 +43,7 @@ const ALIKE: [(&str, Option<&str>); 32] = [
     ("--ttl --expiry-range --expire --expiry", Some("'compare.ttl=[30s, 5m]'")),
     ("--multi-key-get --multiget --mget --batch-size", Some("'phases.NAME.operations={ mget: { keys: 50 } }'")),
     ("--cold --cold-start --restart --from-empty", None),
+    ("--with-log --commands --log --trace", None),
     ("--flood --scan --crawler", None),
 ];
 

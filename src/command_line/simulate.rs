@@ -174,11 +174,11 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     };
     let is_whole_workload =
         arguments.is_workload() && !arguments.is_steady() && arguments.sample >= 1.0;
-    let _working = is_whole_workload.then(|| {
-        super::long_step::tip_if_long(
-            "For a faster estimate, try `--steady` or `--sample 1%`, or shorten the phases.",
-        )
-    });
+    let tip = match plan.is_on_memcached() {
+        true => "For a faster estimate, try `--sample 1%`, or shorten the phases.",
+        false => "For a faster estimate, try `--steady` or `--sample 1%`, or shorten the phases.",
+    };
+    let _working = is_whole_workload.then(|| super::long_step::tip_if_long(tip));
     of_plan(arguments, plan, assumptions)
 }
 

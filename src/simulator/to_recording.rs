@@ -365,8 +365,11 @@ fn left_keys(
 }
 
 fn phase_record(name: &str, before: Counts, after: Counts) -> PhaseRecord {
-    let (hits, misses) = (after.hits - before.hits, after.misses - before.misses);
-    let operations = hits + misses + after.writes - before.writes;
+    let reads = after.hits + after.misses - before.hits - before.misses;
+    // Scaled up from a sample of the keys, the misses of a phase can exceed its reads.
+    let misses = (after.misses - before.misses).min(reads);
+    let hits = reads - misses;
+    let operations = reads + after.writes - before.writes;
     let rejected = after.rejected - before.rejected;
     let mut record = PhaseRecord {
         name: name.to_owned(),
@@ -508,5 +511,16 @@ expect: [ b.hot.hit_ratio == 100%, b.cold.hit_ratio < 20% ]
             verdicts.len() == 2 && verdicts.iter().all(|one| one.held),
             "{verdicts:?}"
         );
+    }
+
+    #[test]
+    fn a_phase_has_no_more_estimated_misses_than_reads() {
+        let counts = |hits, misses| super::Counts {
+            hits,
+            misses,
+            ..Default::default()
+        };
+        let record = super::phase_record("day", counts(50, 50), counts(40, 160));
+        assert_eq!((record.hits, record.misses), (0, 100));
     }
 }

@@ -74,7 +74,7 @@ pub(super) fn announce(watcher: &Watcher, end: End) {
         Some(turnover_s) => format!("The server has been evicting {}", advice(turnover_s)), };
     terminal::note(&format!(
         "{needed}\nAfter the sample, about {} keys are polled every {} {}, with read-only commands. The server counts these as about \
-         {} hits per second. cachebench leaves them out, but your monitoring will not.",
+         {} hits per second. cachebench leaves them out, but your monitoring will not, nor will a second capture at the same time.",
         format::estimated_count(watcher.slice_keys()),
         format::seconds(watcher.interval_s()),
         match end {
