@@ -2,6 +2,7 @@
 
 use super::document::{Block, Section, Tone, prose};
 use super::headline::{Headline, Topic};
+use cachebench_model::plan::Capacity;
 use cachebench_model::plan::MEMORY_LIKE;
 use cachebench_model::plan::metric::Topic as MetricTopic;
 use cachebench_model::plan::metric::{AnyMetric, RunMeasure};
@@ -40,7 +41,11 @@ pub fn note(recording: &Recording) -> Option<&'static str> {
 /// Whether a cache had a size that was given in bytes, and not as a number of keys.
 fn has_limit_in_bytes(recording: &Recording) -> bool {
     let mut repetitions = recording.variants.iter().flat_map(|one| &one.repetitions);
-    repetitions.any(|one| one.maxmemory_bytes > 0 && one.capacity_keys.is_none())
+    // A run calibrates a `maxmemory` for a number of keys.
+    let plan = &recording.plan;
+    let is_in_keys = |variant| matches!(plan.of_variant(variant).capacity, Capacity::Keys(_));
+    let is_calibrated = !is_simulated(recording) && (0..plan.variants.len()).all(is_in_keys);
+    !is_calibrated && repetitions.any(|one| one.maxmemory_bytes > 0 && one.capacity_keys.is_none())
 }
 
 /// Returns a section with `note`, which is empty if there is none.
@@ -74,5 +79,18 @@ pub(super) fn sections(recording: &Recording, headline: &Headline) -> [Section; 
     {
         true => [section, Section::default()],
         false => [Section::default(), section.detail_if(true)],
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_calibrated_limit_is_no_size_in_bytes() {
+        let mut recording = cachebench_model::recording::fixture::lru_flood();
+        assert!(!has_limit_in_bytes(&recording));
+        recording.plan.capacity = Capacity::Bytes(6 << 20);
+        assert!(has_limit_in_bytes(&recording));
     }
 }
