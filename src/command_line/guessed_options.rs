@@ -50,7 +50,8 @@ const ALIKE: [(&str, Option<&str>); 33] = [
 /// What to do where a subcommand has none of the options in a row of [`ALIKE`]: the subcommands, the first options of the rows, and the
 /// advice.
 #[rustfmt::skip]
-const DETOURS: [(&str, &str, &str); 7] = [
+const DETOURS: [(&str, &str, &str); 8] = [
+    ("plan", "--masters", "`plan` chooses the number of masters; give the available nodes with --nodes, and their speed with --node-rate"),
     ("plan", "--keys --zipf --values", "without a file, `cachebench simulate --keys 10M --print-workload > cache.yaml` writes one"),
     ("plan", "--keys --objective", "`cachebench simulate --keys 10M --objective \"hit_ratio >= 95%\"` finds the smallest size for a hit ratio, also with a file in place of --keys"),
     ("bench", "--ratio", "without -t or a command, `bench` sends 90% GET and 10% SET"),
@@ -74,6 +75,7 @@ fn detours(command: &Command, option: &str, setting: Option<&str>) -> Vec<String
     });
     let by_setting = setting.and_then(|setting| match command.get_name() {
         "bench" => Some(format!("add `--print-workload > bench.yaml`, then run for example `cachebench run bench.yaml --set {}`", setting.replace("NAME", "mix"))),
+        "plan" if setting.contains("target=") => None,
         _ => find(command, "--set").map(|_| format!("with a workload file, write for example --set {setting}")),
     });
     known
@@ -202,6 +204,7 @@ mod tests {
             ("gate", "--threshold", "did you mean `--objective`?"),
             ("memtier", "--rate", "did you mean `--rate-limiting`?"),
             ("plan", "--capacity", "did you mean `--maxmemory`?"),
+            ("plan", "--shards", "`plan` chooses the number of masters"),
             ("run", "--pipline", "did you mean `--pipeline`?"),
             (
                 "run",

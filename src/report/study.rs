@@ -18,6 +18,8 @@ use cachebench_workload::simulated_policy::BELADY;
 const SCHEMA: &str = "cachebench.study/1";
 const CSV_FILE: &str = "study.csv";
 const REFERENCE: &str = "fifo";
+const OWN_CACHES: &str = "Each trace had its own cache, which began empty; the report has their miss ratios. To simulate a shared cache, \
+                          join the traces in one file, sorted by time.";
 
 /// The result of one policy on one trace at one size.
 #[derive(Debug, Clone, Default, Serialize, JsonSchema)]
@@ -264,7 +266,7 @@ impl Study {
                 Section::notices(failures.chain(self.warnings.clone()).map(Notice::warning)),
                 Section::plots(plots),
                 Section::new("Policies").with(table).caption("A reduction is FIFO's misses minus the policy's, divided by the larger of the two. A tie counts as won."),
-                Section::new("Traces").detail(miss_ratios(&self.results)).folded_if(true),
+                Section::new("Traces").detail(miss_ratios(&self.results)).gists([OWN_CACHES]).folded_if(true),
             ],
             ..Document::default()
         }

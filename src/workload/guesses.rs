@@ -43,10 +43,28 @@ pub(super) fn meant(found: &str, known: &[&str]) -> Option<(&'static str, String
     if let Some((key, example, _)) = rows.clone().find(|(key, ..)| known.contains(key)) {
         return Some((key, format!("did you mean `{key}`, as in {example}?")));
     }
-    // The keys of other maps, such as those of TLS, have nothing to do with these.
-    let is_main = ["phases", "count"].iter().any(|key| known.contains(key));
+    // Only the top level, phases, `keys` and `values` get this advice. Other maps, such as that of TLS, have nothing to do with it.
+    let is_main = ["phases", "count", "lognormal"]
+        .iter()
+        .any(|key| known.contains(key));
     let is_phase = known.contains(&"clients");
     let (key, example, place) = rows.next()?;
     let is_elsewhere = !(is_phase && place.starts_with(PHASE));
     (is_main && is_elsewhere).then(|| (key, format!("write `{key}` {place}, as in {example}")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_data_type_in_values_is_sent_to_keys() {
+        let advice = |found| meant(found, &["fixed", "lognormal"]).unwrap().1;
+        assert_eq!(advice("type"), "write `type` in `keys`, as in type: hash");
+        assert_eq!(
+            advice("fields"),
+            "write `elements` in `keys`, as in elements: 10"
+        );
+        assert_eq!(meant("type", &["ca", "cert"]), None);
+    }
 }

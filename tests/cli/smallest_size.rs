@@ -34,10 +34,11 @@ fn a_loop_needs_room_for_all_of_its_keys() {
     }
     let unreachable = simulated(&place, 3, "loop.txt --objective hit_ratio>=95%");
     assert_eq!(unreachable["caches"][0]["miss_ratio"], 0.1);
+    let answer = unreachable["answer"].as_str().unwrap();
     assert!(
-        unreachable["answer"]
-            .to_string()
-            .contains("not even an unlimited one")
+        answer.starts_with("This simulation cannot tell whether a warm cache gives 95% hits")
+            && answer.contains("not even an unlimited one"),
+        "{answer}"
     );
     place
         .must_end(2, "simulate loop.txt --objective p99<2ms")

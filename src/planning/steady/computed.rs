@@ -29,7 +29,8 @@ const SIMULATED_WARM_UP_MAX: f64 = 1e7;
 
 fn refusal(obstacle: &str) -> SimulateError {
     SimulateError::Directive(format!(
-        "the steady state cannot be computed, because {obstacle}; leave --steady out, and give the workload a long warm-up"
+        "the steady state cannot be computed, because {obstacle}; leave --steady out, and give the workload a long warm-up. \
+         For a trace, use `cachebench plan TRACE --traffic 1x`"
     ))
 }
 

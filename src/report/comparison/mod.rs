@@ -552,6 +552,17 @@ mod tests {
     }
 
     #[test]
+    fn the_verdict_names_a_cluster_beside_one_server() {
+        let mut cluster = zipf_read();
+        cluster.plan.target = failover().plan.target;
+        let told = verdict::verdict(&[("a".to_owned(), zipf_read()), ("b".to_owned(), cluster)]);
+        assert!(
+            told.contains("differs in topology (A: no cluster; B: cluster)"),
+            "{told}"
+        );
+    }
+
+    #[test]
     fn a_small_change_of_a_speed_measured_once_is_noise() {
         let (_, figures) = compared(zipf_read(), zipf_read());
         let verdict = |name: &str, factor: f64| {

@@ -50,6 +50,20 @@ struct Findings {
     is_slower_run_starved: bool,
 }
 
+/// The address of a target does not show that it leads to several nodes, whose memory is added up.
+fn topology(recording: &Recording) -> &'static str {
+    let mut repetitions = recording
+        .variants
+        .iter()
+        .flat_map(|variant| &variant.repetitions);
+    match recording.plan.target.is_cluster()
+        || repetitions.any(|repetition| repetition.cluster.is_some())
+    {
+        true => "cluster",
+        false => "no cluster",
+    }
+}
+
 /// Names what was different in the run with this `index`, with the values that are short enough for a sentence.
 fn what_differed(first: &Recording, other: &Recording, index: usize) -> Option<String> {
     const VALUE_MAX: usize = 40;
@@ -72,7 +86,10 @@ fn what_differed(first: &Recording, other: &Recording, index: usize) -> Option<S
         differences(first, other),
     ]
     .concat();
-    let all: Vec<String> = found.iter().map(told).collect();
+    let [before, after] = [first, other].map(topology);
+    let shape =
+        (before != after).then(|| format!("topology (A: {before}; {}: {after})", letter(index)));
+    let all: Vec<String> = shape.into_iter().chain(found.iter().map(told)).collect();
     (!all.is_empty()).then(|| {
         format!(
             "Run {} differs in {}.",

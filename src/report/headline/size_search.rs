@@ -1,7 +1,7 @@
 //! The answer of `simulate --objective`: the size that each policy needs, and whether that is for the steady state.
 
 use super::draft::Draft;
-use super::model::Rating;
+use super::model::{Rating, Topic};
 use super::run::{Run, Variant};
 use super::subject::Subject;
 use super::words::list;
@@ -9,7 +9,7 @@ use super::{ranking, sizes};
 use crate::needed_sizes;
 use cachebench_model::plan::compared::SEPARATOR;
 use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
-use cachebench_model::plan::{Comparison, Expectation, Side};
+use cachebench_model::plan::{Comparison, Expectation, Phase, Side};
 use cachebench_model::recording::size_search::{
     AS_WRITTEN, COLD, GIVEN, SIZES, STEADY, UNSTEADY, WARM_UP,
 };
@@ -58,7 +58,16 @@ pub(super) fn tell<'a>(run: &Run<'a>, draft: &mut Draft) -> Option<Subject<'a>> 
                 ),
             }
         });
-        draft.say(format!("{which} gives {goal}{}.", best.unwrap_or_default()));
+        let finding = format!("gives {goal}{}.", best.unwrap_or_default());
+        if !are_given && draft.topic == Topic::HitRatio && is_cold_trace(run) {
+            draft.say(format!(
+                "This simulation cannot tell whether a warm cache gives {goal}, because it begins empty, so first requests miss. \
+                 With that cold start, {} {finding} `cachebench plan TRACE --traffic 1x` predicts the warm cache.",
+                which.to_lowercase()
+            ));
+            return Some(subject.clone());
+        }
+        draft.say(format!("{which} {finding}"));
     }
     draft.say(start(run).map(str::to_owned));
     Some(subject.clone())
@@ -199,13 +208,22 @@ pub(super) fn goal<'a>(run: &Run<'_>, objectives: impl Iterator<Item = &'a Expec
     list(&goals)
 }
 
-fn start(run: &Run<'_>) -> Option<&'static str> {
+fn is_cold_trace(run: &Run<'_>) -> bool {
+    let mut loads = run.plan.phases.iter().filter_map(Phase::load);
+    warm_up(run) == Some(COLD) && loads.any(|load| load.recorded.is_some())
+}
+
+fn warm_up<'a>(run: &Run<'a>) -> Option<&'a str> {
     // The replay of a warm server's log begins with that server's keys.
     let is_warm_log = run
         .variants
         .iter()
         .any(|variant| variant.record.hit_ranges(|_| true).is_some());
-    match noted(run, WARM_UP).filter(|_| !is_warm_log)? {
+    noted(run, WARM_UP).filter(|_| !is_warm_log)
+}
+
+fn start(run: &Run<'_>) -> Option<&'static str> {
+    match warm_up(run)? {
         STEADY => Some("The cache was warmed up until its hit ratio was steady."),
         UNSTEADY => Some(
             "The hit ratio was still changing after the longest warm-up, so the cold start affects this result.",

@@ -114,6 +114,15 @@ pub(super) fn small_rate(per_s: f64) -> String {
     }
 }
 
+/// A log does not show whether new keys will stop coming. The model lets them fill whatever room the cache has.
+fn uncounted_keys(details: &Details) -> Option<Text> {
+    let is_uncounted =
+        |pattern: &PatternResult| pattern.today.keys.is_none() && pattern.ttl_s.is_none();
+    (!details.is_of_workload && details.patterns.iter().any(is_uncounted)).then(|| {
+        prose("No source shows how many keys exist. If new keys stop coming, those without a TTL can be far fewer and take less memory.")
+    })
+}
+
 pub(super) fn patterns(details: &Details) -> Section {
     if details.patterns.is_empty() {
         return Section::default();
@@ -168,7 +177,7 @@ pub(super) fn patterns(details: &Details) -> Section {
     } else {
         " The hit ratio of each pattern needs a log."
     };
-    Section::new("By pattern, today → at the sale").with(table).caption(format!(
+    Section::new("By pattern, today → at the sale").with(table).with_all(uncounted_keys(details)).caption(format!(
         "Lost keys are evicted although they are used again before their TTL ends. Losing a cached page costs one miss; \
          losing a session or a cart makes a visitor start again.{without_log}"
     ))
@@ -271,4 +280,38 @@ pub(super) fn warming(details: &Details) -> Section {
         );
     }
     Section::new("Warming empty nodes").with(Text::from(text))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use cachebench_sizing::key_growth::KeyGrowth;
+
+    #[test]
+    fn only_keys_that_nothing_has_counted_get_a_caveat() {
+        let has_caveat = |keys, is_of_workload| {
+            let pattern = PatternResult {
+                pattern: "page:*".to_owned(),
+                growth: KeyGrowth::Unknown,
+                growth_reason: "",
+                ttl_s: None,
+                is_never_evicted: false,
+                reaches_database: true,
+                today: PatternFigures {
+                    keys,
+                    ..PatternFigures::default()
+                },
+                sale: PatternFigures::default(),
+            };
+            let details = Details {
+                is_of_workload,
+                patterns: vec![pattern],
+                ..Details::default()
+            };
+            uncounted_keys(&details).is_some()
+        };
+        assert!(has_caveat(None, false));
+        assert!(!has_caveat(Some(1e5), false));
+        assert!(!has_caveat(None, true));
+    }
 }
