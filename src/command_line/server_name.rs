@@ -30,7 +30,8 @@ pub(super) fn refuse_memcached(option: &str, name: &str) -> Result<(), BadInput>
     }
     Err(BadInput(format!(
         "{option}: memcached is chosen as the target of a workload, as in `cachebench simulate cache.yaml --set target=spawn:memcached \
-         --policy lru --capacity 16gb`; `cachebench simulate --keys 10M --print-workload > cache.yaml` writes such a file"
+         --policy lru --capacity 16gb`; `cachebench simulate --keys 10M --print-workload > cache.yaml` writes such a file. \
+         For a trace, write `phases: [ replay: {{ file: FILE, format: FORMAT, on_miss: set }} ]` in it"
     )))
 }
 

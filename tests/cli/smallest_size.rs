@@ -46,6 +46,24 @@ fn a_loop_needs_room_for_all_of_its_keys() {
 }
 
 #[test]
+fn a_missing_refill_is_named_as_the_cause_of_no_hits() {
+    let place = Place::with("");
+    std::fs::write(place.folder().join("keys.txt"), "a\nb\n".repeat(50)).unwrap();
+    for phase in [
+        "replay: { file: keys.txt, format: ids }",
+        "read: { count: 100 }",
+    ] {
+        let workload = format!("keys: 2\nphases: [ {phase} ]");
+        std::fs::write(place.folder().join("reads.yaml"), workload).unwrap();
+        for (code, option) in [(3, "--objective hit_ratio>=50%"), (0, "--capacity 10")] {
+            let result = simulated(&place, code, &format!("reads.yaml {option}"));
+            let answer = result["answer"].as_str().unwrap().to_lowercase();
+            assert!(answer.contains("nothing refills a key"), "{answer}");
+        }
+    }
+}
+
+#[test]
 fn uniform_reads_need_their_share_of_the_memory_after_the_warm_up() {
     let place = Place::with(
         "keys: { count: 1000 }\nvalues: { fixed: 10000b }\nphases:\n\

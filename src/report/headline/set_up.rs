@@ -9,7 +9,7 @@ use cachebench_model::OperationExt as _;
 use cachebench_model::plan::compared::Dimension;
 use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
 use cachebench_model::plan::{
-    Effect, FollowUp, FollowUpCondition, KeyDistribution, Load, Operation, PhaseEnd,
+    Effect, FollowUp, FollowUpCondition, KeyDistribution, Load, Operation, Phase, PhaseEnd,
 };
 use cachebench_model::recording::metric::Scope;
 use cachebench_model::recording::warning::Kind;
@@ -101,24 +101,9 @@ fn cause_of_misses(run: &Run<'_>, index: usize, had_room: bool) -> Option<String
         return None;
     }
     let is_cold = run.plan.starts_empty(index);
-    let is_refill = |follow: FollowUp| {
-        let followers = std::iter::successors(Some(follow), |last| {
-            load.operations.get(last.operation)?.follow
-        });
-        follow.when == FollowUpCondition::Miss
-            || followers
-                .take(load.operations.len())
-                .any(|next| load.operations[next.operation].effect == Effect::Write)
-    };
-    let refills = load.recorded.is_some()
-        || load
-            .operations
-            .iter()
-            .filter_map(|operation| operation.follow)
-            .any(is_refill);
     let place = run.in_phase(&phase.name);
     let room = if had_room { " and never filled" } else { "" };
-    if !refills && (is_cold || !reads_once(load)) {
+    if !refills(run, phase) && (is_cold || !reads_once(load)) {
         let cold = if is_cold {
             "The cache started empty, and nothing"
         } else if run.has_evicted() {
@@ -126,9 +111,7 @@ fn cause_of_misses(run: &Run<'_>, index: usize, had_room: bool) -> Option<String
         } else {
             "Nothing"
         };
-        Some(format!(
-            "{cold} refills a key after a miss{place} (`on_miss: set` in a workload does that)."
-        ))
+        Some(without_refills(cold, &place))
     } else if is_cold && matters(most_keys) {
         let advice = match load.recorded {
             Some(_) => "",
@@ -142,6 +125,38 @@ fn cause_of_misses(run: &Run<'_>, index: usize, had_room: bool) -> Option<String
             "The cache never filled, so more memory would not prevent these misses.".to_owned()
         })
     }
+}
+
+/// Whether anything writes a key after it has missed. A trace may contain such writes itself, unless it has no hit at all.
+pub(super) fn refills(run: &Run<'_>, phase: &Phase) -> bool {
+    let Some(load) = phase.load() else {
+        return false;
+    };
+    let is_refill = |follow: FollowUp| {
+        let followers = std::iter::successors(Some(follow), |last| {
+            load.operations.get(last.operation)?.follow
+        });
+        follow.when == FollowUpCondition::Miss
+            || followers
+                .take(load.operations.len())
+                .any(|next| load.operations[next.operation].effect == Effect::Write)
+    };
+    let has_hits = |variant: &Variant<'_>| {
+        variant.value(Scope::phase(&phase.name).metric(PhaseMeasure::Hits)) != Some(0.0)
+    };
+    let mut follow_ups = load
+        .operations
+        .iter()
+        .filter_map(|operation| operation.follow);
+    follow_ups.any(is_refill)
+        || (load.recorded.as_ref())
+            .is_some_and(|trace| trace.is_log() || run.variants.iter().any(has_hits))
+}
+
+pub(super) fn without_refills(beginning: &str, place: &str) -> String {
+    format!(
+        "{beginning} refills a key after a miss{place} (`on_miss: set` in a workload does that)."
+    )
 }
 
 /// A warm cache would have saved at most one miss for each key that it holds.

@@ -5,7 +5,7 @@ use super::model::{Rating, Topic};
 use super::run::{Run, Variant};
 use super::subject::Subject;
 use super::words::list;
-use super::{ranking, sizes};
+use super::{ranking, set_up, sizes};
 use crate::needed_sizes;
 use cachebench_model::plan::compared::SEPARATOR;
 use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
@@ -59,7 +59,16 @@ pub(super) fn tell<'a>(run: &Run<'a>, draft: &mut Draft) -> Option<Subject<'a>> 
             }
         });
         let finding = format!("gives {goal}{}.", best.unwrap_or_default());
-        if !are_given && draft.topic == Topic::HitRatio && is_cold_trace(run) {
+        let is_unreachable = !are_given && draft.topic == Topic::HitRatio;
+        if is_unreachable
+            && !run
+                .plan
+                .phases
+                .iter()
+                .any(|phase| set_up::refills(run, phase))
+        {
+            draft.say(set_up::without_refills("Nothing", ""));
+        } else if is_unreachable && is_cold_trace(run) {
             draft.say(format!(
                 "This simulation cannot tell whether a warm cache gives {goal}, because it begins empty, so first requests miss. \
                  With that cold start, {} {finding} `cachebench plan TRACE --traffic 1x` predicts the warm cache.",
