@@ -88,8 +88,8 @@ fn answer(plan: &FromFigures) -> String {
         .database_limit_per_s
         .map_or(" at today's hit ratio", |_| "");
     format!(
-        "Enough for {traffic}{goal}: {}. That is generous, because figures do not show how many keys the visitors share; a third of it is often \
-         enough.{today}",
+        "Enough for {traffic}{goal}: {}. The safe memory is generous, because figures do not show how many keys the visitors share; a third \
+         of it is often enough.{today}",
         words::order(order)
     )
 }

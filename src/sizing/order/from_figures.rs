@@ -175,3 +175,40 @@ fn sale(today: &Figures, generous: Generous, requests_per_s: f64) -> Sale {
         generous: None,
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::order::orders::{Offer, common_nodes};
+
+    /// 50k requests/s with 1% misses write so little that a node of 8 GiB has room for over 6 GiB.
+    #[test]
+    fn hits_need_no_reserve_for_writes() {
+        let today = Figures {
+            requests_per_s: 500.0,
+            is_average: false,
+            hit_ratio: Some(0.99),
+            database_per_s: 5.0,
+            used_bytes: 50 << 20,
+            maxmemory_bytes: None,
+            refuses_writes: false,
+            writes_per_s: 0.0,
+            flaw: None,
+            request_bytes: None,
+        };
+        let sale = sale(
+            &today,
+            Generous::of(today.used_bytes as f64, 5.0, 100.0),
+            50e3,
+        );
+        let offers = Vec::from_iter(common_nodes().into_iter().map(|node| Offer {
+            node,
+            usable_bytes: None,
+            has_burst_network: false,
+        }));
+        let order = candidates(&sale, Goal::NearBestHitRatio(0.0), &offers, 1)
+            .remove(0)
+            .order;
+        assert_eq!((order.masters, order.node_bytes), (1, 8 << 30));
+    }
+}
