@@ -229,13 +229,15 @@ fn transactions_follow_their_slot_to_another_node() {
 #[test]
 fn connections_and_bytes_are_those_that_the_server_counts() {
     let Some(server) = redis(&[]) else { return };
+    // `total_connections_received` includes the bare TCP handshakes that probe the link for as long as requests are slow.
     let counters = || {
+        let named = server.calls("client|setname");
+        assert!(server.info("total_connections_received") > named);
         [
-            "total_connections_received",
-            "total_net_input_bytes",
-            "total_net_output_bytes",
+            named,
+            server.info("total_net_input_bytes"),
+            server.info("total_net_output_bytes"),
         ]
-        .map(|name| server.info(name))
     };
     let before = counters();
     let recording = on(&server, "keys: { count: 10 }\nvalues: { fixed: 20000b }\nphases:
@@ -251,7 +253,7 @@ expect: [mix.connections == 199, mix.hits == 600, mix.connect.p50 > 0s, mix.byte
     for ((ours, seen), others) in ours
         .into_iter()
         .zip([0, 1, 2].map(|at| after[at] - before[at]))
-        .zip([20, 20_000, 600_000])
+        .zip([17, 20_000, 600_000])
     {
         assert!((ours..ours + others).contains(&seen), "{ours} and {seen}");
     }
