@@ -54,10 +54,10 @@ impl Drop for LongStep {
     }
 }
 
-/// Prints a tip once work has lasted long, unless the returned sender was dropped before.
+/// Prints `tip` after `LOG_INTERVAL`. Dropping the returned sender cancels it.
 pub(super) fn tip_if_long(tip: &'static str) -> Sender<()> {
     let (working, ended) = mpsc::channel();
-    // The work needs no tip, so a thread that cannot start is no error.
+    // The tip is optional, so a failure to start the thread is ignored.
     let _ = thread::Builder::new().spawn(move || {
         if ended.recv_timeout(LOG_INTERVAL) == Err(RecvTimeoutError::Timeout) {
             terminal::note(tip);

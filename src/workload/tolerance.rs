@@ -72,7 +72,7 @@ pub fn parse(option: &str, text: &str, known: &[(&str, Unit)]) -> Result<Allowan
             format!("`{text}` needs a metric and a value; write NAME=VALUE, as in hit_ratio=0.5%");
         return Err(problem(0, text.len(), message));
     };
-    // An A/B test calls it `memory`.
+    // A/B tests name this metric `memory`, so other gates accept that as an alias of `used_memory`.
     let has = |name| known.iter().any(|(known, _)| *known == name);
     let name = match written.trim() {
         "memory" if !has("memory") && has("used_memory") => "used_memory",

@@ -1,4 +1,4 @@
-//! Notices a sample whose young keys were loaded at once. The model takes them for a steady flow, and continues that until they expire.
+//! Detects a capture taken soon after a bulk load. The model would mistake the loaded keys for a steady rate of writes.
 
 use super::evidence::Sources;
 use super::fitted::Fitted;
@@ -7,7 +7,7 @@ use cachebench_model::stats::format;
 
 /// A cache that fills, or a quiet hour, lowers the rate of new keys too, but seldom by this factor.
 const SLOWER_MAX: f64 = 5.0;
-/// So many new keys can fail to come by chance.
+/// A margin for random variation in the number of new keys during a short capture.
 const CHANCE_KEYS: f64 = 5.0;
 
 impl Fitted {
@@ -38,7 +38,7 @@ fn most_stored_per_s(sources: &Sources<'_>) -> Option<f64> {
     })?;
     let activity = capture.activity.as_ref()?;
     let added = (activity.new_keys?.max(0) as f64 + CHANCE_KEYS) / activity.seconds;
-    // No counter has the deleted keys, so each command that is no read may have deleted one.
+    // INFO does not count deleted keys, so assume that every command other than a read deleted one.
     let deleted = (capture.commands_per_s? - capture.sample.reads_per_s?).max(0.0);
     Some((added + activity.evicted_per_s + activity.expired_per_s + deleted) / sources.coverage())
 }

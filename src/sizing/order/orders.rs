@@ -249,8 +249,8 @@ fn fullest(masters: u32) -> f64 {
 /// Computes what a cluster of such nodes achieves.
 fn order(sale: &Sale, goal: Goal, offer: &Offer, load: Load, replicas_per_master: u32) -> Order {
     let (node, masters) = (&offer.node, load.masters);
-    // The room for keys depends on the number of writes, the writes depend on the misses, and the misses on the room. Below the least
-    // size, every read may count as a miss, and the reserve for those writes would keep the room too small.
+    // The room for keys depends on the number of writes, the writes depend on the misses, and the misses on the room. Starting at zero
+    // would count every read as a miss, and the copy-on-write reserve for those refills would keep the room too small.
     let (mut room, mut cache_bytes) = (0.0, sale.least_bytes);
     for _ in 0..4 {
         let overhead = sale.overhead(load.request_share, sale.curve.at(cache_bytes).misses.value);
