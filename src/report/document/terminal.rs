@@ -392,8 +392,10 @@ fn cells(table: &Table, least: Importance) -> Vec<Vec<String>> {
         line(texts.collect(), notes.collect())
     });
     let mut rows: Vec<Vec<String>> = std::iter::once(header).chain(rows).collect();
+    // The first column is aligned left anyway. With padding, all of its names would count as too long for their line.
     for (place, _) in shown()
         .enumerate()
+        .skip(1)
         .filter(|(_, (_, column))| column.is_prose)
     {
         let longest = rows

@@ -45,6 +45,22 @@ fn the_worst_change_comes_first() {
 }
 
 #[test]
+fn a_long_name_takes_its_own_line_and_the_changes_stay() {
+    let long = "x".repeat(70);
+    let tests = vec![
+        test("lset", Ending::Failed, 0.1),
+        test(&long, Ending::Passed, 0.01),
+    ];
+    let screen = crate::document::terminal::render(&results(None, tests).describe(), 80);
+    let rows: Vec<String> = screen
+        .lines()
+        .skip_while(|line| !line.starts_with("lset "))
+        .map(|line| line.split_whitespace().collect::<Vec<_>>().join(" "))
+        .collect();
+    assert_eq!(rows, ["lset +10% failed", &long, "+1% passed"]);
+}
+
+#[test]
 fn only_skipped_tests_leave_the_verdict_to_the_others() {
     use Ending::{CannotTell, Error, Failed, NotRun, Passed, Skipped};
     let ending = |endings: &[Ending]| {
