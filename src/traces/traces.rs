@@ -39,6 +39,7 @@ const LEARNED_MAX: usize = 8;
 #[derive(Clone, Default)]
 pub struct Traces {
     surveys: Arc<Mutex<BTreeMap<FileVersion, Arc<Survey>>>>,
+    times_ns: Arc<Mutex<BTreeMap<Vec<FileVersion>, Vec<u64>>>>,
     /// The newest first.
     analyses: Arc<Mutex<Vec<Analysis>>>,
 }
@@ -174,51 +175,50 @@ impl Traces {
         Ok(survey)
     }
 
-    /// Whether the requests of a trace have different timestamps. In some traces, all have the same.
-    pub fn has_times(&self, recorded: &RecordedTrace) -> bool {
+    /// The first few times after that of the first request, in nanoseconds. They are kept, because the search can read much of a trace.
+    fn later_times_ns(&self, recorded: &RecordedTrace) -> Vec<u64> {
+        /// So many different times are not all multiples of a coarser tick by chance.
+        const TIMES: usize = 8;
         if !recorded.format.has_times() {
-            return false;
+            return Vec::new();
+        }
+        let versions: Vec<_> = recorded
+            .files
+            .iter()
+            .map(|path| version(path, &recorded.format))
+            .collect();
+        let known = || self.times_ns.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(times_ns) = known().get(&versions) {
+            return times_ns.clone();
         }
         let Ok(mut trace) = self.open(recorded) else {
-            return false;
+            return Vec::new();
         };
-        for _ in 0..TIMES_LOOKED_AT {
-            match trace.next() {
-                Ok(Some(request)) if request.at_ns == 0 => {}
-                Ok(Some(_)) => return true,
-                Ok(None) | Err(_) => return false,
-            }
-        }
-        false
+        let mut latest_ns = 0;
+        let times_ns: Vec<u64> = (0..TIMES_LOOKED_AT)
+            .map_while(|_| Some(trace.next().ok()??.at_ns))
+            .filter(|at_ns| std::mem::replace(&mut latest_ns, *at_ns) != *at_ns)
+            .take(TIMES)
+            .collect();
+        known().insert(versions, times_ns.clone());
+        times_ns
+    }
+
+    /// Whether the requests of a trace have different timestamps. In some traces, all have the same.
+    pub fn has_times(&self, recorded: &RecordedTrace) -> bool {
+        !self.later_times_ns(recorded).is_empty()
     }
 
     /// The unit to which the times of a trace are rounded, in seconds, if a timeline can show it.
     pub fn tick_s(&self, recorded: &RecordedTrace) -> Option<f64> {
         const TICKS_MS: [u64; 5] = [3_600_000, 60_000, 10_000, 1000, 100];
-        /// So many different times are not all multiples of a coarser tick by chance.
-        const TIMES: u32 = 8;
-        if !recorded.format.has_times() {
-            return None;
-        }
-        let mut trace = self.open(recorded).ok()?;
-        let mut ticks_ms = TICKS_MS.to_vec();
-        let mut latest_ns = 0;
-        let mut times = 0;
-        for _ in 0..TIMES_LOOKED_AT {
-            let Ok(Some(request)) = trace.next() else {
-                break;
-            };
-            if request.at_ns != latest_ns {
-                latest_ns = request.at_ns;
-                ticks_ms.retain(|tick_ms| latest_ns.is_multiple_of(tick_ms * 1_000_000));
-                times += 1;
-            }
-            if times == TIMES {
-                break;
-            }
-        }
-        let tick_ms = ticks_ms.first()?;
-        (times > 0).then_some(*tick_ms as f64 / 1000.0)
+        let times_ns = self.later_times_ns(recorded);
+        let tick_ms = TICKS_MS.into_iter().find(|tick_ms| {
+            times_ns
+                .iter()
+                .all(|at_ns| at_ns.is_multiple_of(tick_ms * 1_000_000))
+        })?;
+        (!times_ns.is_empty()).then_some(tick_ms as f64 / 1000.0)
     }
 
     /// Reads the first `requests` requests of a trace. New keys get the next of the `numbers`. Returns `None` if the file can no longer
@@ -323,4 +323,46 @@ fn unnamed_file(text: &str) -> io::Result<File> {
     file.write_all(text.as_bytes())?;
     file.rewind()?;
     Ok(file)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_trace_has_its_own_times_and_tick() {
+        let folder = tempfile::tempdir().unwrap();
+        let traces = Traces::default();
+        for (name, times, expected) in [
+            ("equal", ["60.000000"; 3], (false, None)),
+            (
+                "minutes",
+                ["60.000000", "120.000000", "240.000000"],
+                (true, Some(60.0)),
+            ),
+            (
+                "exact",
+                ["60.000000", "61.000000", "61.000123"],
+                (true, None),
+            ),
+        ] {
+            let path = folder.path().join(name);
+            let lines = times.map(|time| format!("{time} [0 127.0.0.1:1] \"GET\" \"a\"\n"));
+            fs::write(&path, lines.concat()).unwrap();
+            let text = format!(
+                "phases: [ replay: {{ file: '{}', format: monitor }} ]",
+                path.display()
+            );
+            let plan = cachebench_workload::parse(&text).unwrap();
+            let trace = plan
+                .loads()
+                .find_map(|load| load.recorded.as_deref())
+                .unwrap();
+            assert_eq!(
+                (traces.has_times(trace), traces.tick_s(trace)),
+                expected,
+                "{name}"
+            );
+        }
+    }
 }
