@@ -48,8 +48,8 @@ pub enum RdbError {
     Format(FileError),
     /// The file contains data that cachebench cannot read, for example because a newer server wrote the file.
     #[error(
-        "the RDB file {0}, which cachebench cannot read; sample the running server instead (cachebench capture redis://HOST), or plan from its memory alone \
-         (cachebench plan --used-memory 8gb)"
+        "the RDB file {0}, which cachebench cannot read; sample the running server instead (cachebench capture redis://HOST), or plan from its figures \
+         (cachebench plan --rate 10k/s --hit-ratio 93% --used-memory 8gb --traffic 2x)"
     )]
     Unsupported(String),
     /// The file contains no keys.
@@ -60,8 +60,8 @@ pub enum RdbError {
     /// The file contains neither idle times nor LFU counters.
     #[error(
         "the RDB file does not show when its {0} keys were last accessed, because the server had no LRU or LFU policy when \
-         it saved the file; sample the running server instead (cachebench capture redis://HOST), or plan from its memory alone \
-         (cachebench plan --used-memory 8gb)"
+         it saved the file; sample the running server instead (cachebench capture redis://HOST), or plan from its figures \
+         (cachebench plan --rate 10k/s --hit-ratio 93% --used-memory 8gb --traffic 2x)"
     )]
     NoIdleTimes(u64),
 }
