@@ -175,9 +175,9 @@ impl Traces {
         Ok(survey)
     }
 
-    /// The first few times after that of the first request, in nanoseconds. They are kept, because the search can read much of a trace.
+    /// The first few distinct timestamps, in nanoseconds after the first request. They are cached, because finding them can take a long scan.
     fn later_times_ns(&self, recorded: &RecordedTrace) -> Vec<u64> {
-        /// So many different times are not all multiples of a coarser tick by chance.
+        /// Enough timestamps to tell their resolution: it is unlikely that all of them are round numbers by chance.
         const TIMES: usize = 8;
         if !recorded.format.has_times() {
             return Vec::new();

@@ -392,7 +392,7 @@ fn cells(table: &Table, least: Importance) -> Vec<Vec<String>> {
         line(texts.collect(), notes.collect())
     });
     let mut rows: Vec<Vec<String>> = std::iter::once(header).chain(rows).collect();
-    // The first column is aligned left anyway. With padding, all of its names would count as too long for their line.
+    // The first column is already aligned left. Padding would widen its title, and `lay_out` would then drop other columns.
     for (place, _) in shown()
         .enumerate()
         .skip(1)
