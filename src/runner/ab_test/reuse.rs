@@ -88,8 +88,8 @@ impl<'a> AbRun<'a> {
         let is_slow = took > self.pair_length(sides) * PAIRS_A_LAUNCH as u32;
         if is_slow && !self.reuse.has_tried_to_save && leave_only_keys(plan, end) {
             let mut servers: Vec<_> = sides.present().collect();
-            let for_each = took / servers.len() as u32;
-            match Snapshot::of_all(&mut servers, for_each) {
+            // Saving takes time too, and a test may need only two more launches.
+            match Snapshot::of_all(&mut servers, took / 2) {
                 Ok(snapshots) => self.reuse.snapshots = snapshots,
                 Err(NotSaved) => self.give_up_reuse("a server could not save an RDB file"),
             }
@@ -108,20 +108,17 @@ impl<'a> AbRun<'a> {
         {
             return Ok(false);
         }
-        let loaded = sides
-            .0
-            .iter_mut()
-            .zip(snapshots)
-            .try_for_each(|(instance, snapshot)| {
-                match snapshot.load_into(&mut instance.state.server) {
-                    Ok(loaded) if has_same_data(&snapshot.original, &loaded) => Ok(()),
-                    Ok(_) => Err("an RDB file does not restore its keys and memory".to_owned()),
-                    Err(_) => Err(format!(
-                        "the {} did not start with its own RDB file",
-                        instance.name
-                    )),
-                }
-            });
+        let loaded = sides.in_parallel(|index, instance| {
+            let snapshot = &snapshots[index];
+            match snapshot.load_into(&mut instance.state.server) {
+                Ok(loaded) if has_same_data(&snapshot.original, &loaded) => Ok(()),
+                Ok(_) => Err("an RDB file does not restore its keys and memory".to_owned()),
+                Err(_) => Err(format!(
+                    "the {} did not start with its own RDB file",
+                    instance.name
+                )),
+            }
+        });
         if let Err(why) = loaded {
             self.give_up_reuse(&why);
             sides.0.clear();

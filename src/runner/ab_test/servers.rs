@@ -2,6 +2,8 @@
 
 use cachebench_targets::{FlushExt as _, RunningTargetExt as _};
 use std::collections::BTreeMap;
+use std::panic::resume_unwind;
+use std::thread;
 use std::time::Duration;
 
 use super::preparation::with_requests;
@@ -72,6 +74,23 @@ fn without_rate(phase: &Phase) -> Option<Phase> {
     .then_some(phase)
 }
 
+/// Whether servers that run `phases` at the same time get the same data as one after the other, although they slow each other down. Two
+/// external targets may be one server.
+fn can_overlap(plan: &Plan, phases: &[Phase]) -> bool {
+    !plan.target.is_external()
+        && plan.events.is_empty()
+        && matches!(phases, [phase] if without_rate(phase).as_ref() == Some(phase))
+}
+
+/// A slow command that was in time in the whole run must not time out because this many `servers` share a core.
+fn with_timeouts_for(plan: &Plan, servers: u32) -> Plan {
+    let mut plan = plan.clone();
+    for limit in [&mut plan.timeouts.request, &mut plan.timeouts.unreachable] {
+        *limit = limit.saturating_mul(servers);
+    }
+    plan
+}
+
 impl<'a> AbServers<'a> {
     pub(super) fn start(
         [baseline, candidate]: [Side<'a>; 2],
@@ -114,6 +133,21 @@ impl<'a> AbServers<'a> {
 
     pub(super) fn present(&mut self) -> impl Iterator<Item = &mut RunningTarget> {
         self.0.iter_mut().map(|one| &mut one.state.server)
+    }
+
+    /// Calls `step` with each server and its index, all at the same time.
+    pub(super) fn in_parallel<E: Send>(
+        &mut self,
+        step: impl Fn(usize, &mut Instance<'a>) -> Result<(), E> + Sync,
+    ) -> Result<(), E> {
+        let step = &step;
+        thread::scope(|scope| {
+            let start = |(index, instance)| scope.spawn(move || step(index, instance));
+            let threads: Vec<_> = self.0.iter_mut().enumerate().map(start).collect();
+            threads
+                .into_iter()
+                .try_for_each(|thread| thread.join().unwrap_or_else(|panic| resume_unwind(panic)))
+        })
     }
 
     /// Returns the processes of each server. Embedded and external servers have none.
@@ -175,7 +209,10 @@ impl<'a> AbServers<'a> {
                     (one.state.repetition.phases).extend(to_recording::pause(name, 0.0, 0.0));
                 }
             } else {
-                for Instance { side, state, .. } in &mut self.0 {
+                let mut plans = self.0.iter().map(|instance| instance.side.plan);
+                let overlaps = plans.all(|plan| can_overlap(plan, together));
+                let at_once = if overlaps { self.0.len() as u32 } else { 1 };
+                let send = |Instance { side, state, .. }: &mut Instance<'a>| {
                     let own = side.plan.phases.get(phases.clone()).unwrap_or_default();
                     let short = own
                         .first()
@@ -187,9 +224,15 @@ impl<'a> AbServers<'a> {
                         }
                         _ => short,
                     };
-                    side.step(|run| {
+                    let plan = &with_timeouts_for(side.plan, at_once);
+                    Side { plan, ..*side }.step(|run| {
                         run.together(state, index, short.as_ref().map_or(own, |short| short))
-                    })?;
+                    })
+                };
+                if overlaps {
+                    self.in_parallel(|_, instance| send(instance))?;
+                } else {
+                    self.0.iter_mut().try_for_each(send)?;
                 }
             }
             self.wait(plan.settle, interrupt)?;
@@ -206,6 +249,26 @@ impl<'a> AbServers<'a> {
         match is_real && interrupt.wait(length) {
             true => Err(RunError::Interrupted),
             false => Ok(()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn servers_are_filled_at_the_same_time_only_if_their_speed_does_not_decide_the_data() {
+        for (text, expected) in [
+            ("phases: [ save ]", true),
+            ("phases: [ mix: { operations: set, count: 9 } ]", true),
+            ("phases: [ mix: { operations: set, for: 1s } ]", false),
+            ("phases: [ save: { rate: 9/s } ]", false),
+            ("phases: [ save: { ttl: 1s } ]", false),
+            ("target: redis://localhost:7600\nphases: [ save ]", false),
+        ] {
+            let plan = cachebench_workload::parse(&format!("keys: 9\n{text}")).unwrap();
+            assert_eq!(can_overlap(&plan, &plan.phases), expected, "{text}");
         }
     }
 }
