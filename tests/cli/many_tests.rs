@@ -171,3 +171,20 @@ fn data_that_is_slow_to_build_is_loaded_again_unless_it_has_ttls() {
         assert_eq!(gate["contest"]["pairs"][29]["candidate"]["hit_ratio"], 1.0);
     }
 }
+
+#[test]
+fn a_long_queue_is_timed_with_one_round_of_its_clients_in_a_slice() {
+    if program_or_skip("redis-server", "the time slices of a long queue").is_none() {
+        return;
+    }
+    let place = Place::with(
+        "keys: 9
+target: { spawn: { program: redis-server, enable-debug-command: 'yes' } }
+phases: [ mix: { operations: DEBUG SLEEP 0.004, clients: 12, count: 12 } ]",
+    );
+    let servers = "--baseline spawn:redis-server --candidate spawn:redis-server";
+    place.must_end(0, &format!("gate workload.yaml {servers} --metric memory --tolerance memory=1gb --pair 2ms --warm-up 2ms --out ab"));
+    let gate = place.json("ab/gate.json");
+    assert_eq!(gate["contest"]["pairs"][0]["candidate"]["requests"], 12);
+    assert!(gate["notes"].to_string().contains("only once"), "{gate}");
+}

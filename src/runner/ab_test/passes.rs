@@ -26,9 +26,9 @@ use cachebench_verdicts::gate::ab::whole::WholeRuns;
 use cachebench_verdicts::gate::ab_decision::PAIRS_A_LAUNCH;
 use cachebench_workload::shortest_ttl;
 
-/// A time slice fills all pipelines at least this often. With fewer rounds, its latencies would be those of its start and its end. With
+/// A time slice usually fills all pipelines at least this often. With fewer rounds, its latencies are those of its start and its end. With
 /// many more, the speed of a shared machine would change between the turns of the servers.
-const ROUNDS_MIN: u64 = 3;
+pub(super) const ROUNDS: u32 = 3;
 /// On a busy machine, a single client would otherwise send too little to show a difference.
 const REQUESTS_MIN: f64 = 10.0;
 /// A slow preparation makes the pairs at most this many times as long.
@@ -302,8 +302,9 @@ impl<'a> AbRun<'a> {
             .played
             .iter()
             .map(|turn| turn.latency.value_at_quantile(0.5));
-        let least = medians.max().unwrap_or(0).saturating_mul(ROUNDS_MIN);
-        self.slice = self.contest.timing.slice.max(Duration::from_nanos(least));
+        let round = Duration::from_nanos(medians.max().unwrap_or(0));
+        self.choose_rounds(round);
+        self.slice = self.contest.timing.slice.max(round * self.rounds);
         Ok(())
     }
 
@@ -357,7 +358,7 @@ impl<'a> AbRun<'a> {
         surcharge_s: f64,
     ) -> Result<f64, RunError> {
         let in_flight = f64::from(self.load.clients.max(1)) * f64::from(self.load.pipeline.max(1));
-        let least = (ROUNDS_MIN as f64 * in_flight).max(REQUESTS_MIN);
+        let least = (f64::from(self.rounds) * in_flight).max(REQUESTS_MIN);
         let wanted_ns = self.contest.timing.slice.as_nanos() as f64;
         loop {
             let began = Instant::now();

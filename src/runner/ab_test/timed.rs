@@ -10,7 +10,7 @@ use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use super::gauges::{Gauges, Usage};
-use super::passes::{Passes, drawn_requests};
+use super::passes::{Passes, ROUNDS, drawn_requests};
 use super::reuse::Reuse;
 use super::servers::{AbServers, Instance, Side};
 use super::{AbProgress, AbTest, Test};
@@ -81,6 +81,8 @@ pub(super) struct AbRun<'a> {
     pub(super) load: Load,
     /// Its clients in the workload, if it has fewer now.
     pub(super) written_clients: Option<u32>,
+    /// How often a time slice fills all pipelines at least.
+    pub(super) rounds: u32,
     /// The indices of the measured phase and those in parallel with it.
     pub(super) together: Range<usize>,
     /// For each of them, its requests for each request of the measured phase.
@@ -161,6 +163,7 @@ impl<'a> AbRun<'a> {
             has_time_limit,
             load,
             written_clients: None,
+            rounds: ROUNDS,
             shares: shares
                 .zip(together.clone())
                 .map(|(share, phase)| {
