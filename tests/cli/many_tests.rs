@@ -1,6 +1,7 @@
 //! Several workloads in one command, including tests in the format of Redis's benchmark suite.
 
 use std::fs;
+use std::os::unix::fs::PermissionsExt;
 
 use crate::common::program_or_skip;
 use crate::tool::Place;
@@ -180,11 +181,33 @@ fn a_long_queue_is_timed_with_one_round_of_its_clients_in_a_slice() {
     let place = Place::with(
         "keys: 9
 target: { spawn: { program: redis-server, enable-debug-command: 'yes' } }
-phases: [ mix: { operations: DEBUG SLEEP 0.004, clients: 12, count: 12 } ]",
+phases: [ mix: { operations: DEBUG SLEEP 0.008, clients: 6, count: 6 } ]",
     );
     let servers = "--baseline spawn:redis-server --candidate spawn:redis-server";
     place.must_end(0, &format!("gate workload.yaml {servers} --metric memory --tolerance memory=1gb --pair 2ms --warm-up 2ms --out ab"));
     let gate = place.json("ab/gate.json");
-    assert_eq!(gate["contest"]["pairs"][0]["candidate"]["requests"], 12);
+    assert_eq!(gate["contest"]["pairs"][0]["candidate"]["requests"], 6);
     assert!(gate["notes"].to_string().contains("only once"), "{gate}");
+}
+
+#[test]
+fn a_server_that_refuses_its_data_at_a_later_start_does_not_pass() {
+    if program_or_skip("redis-server", "errors while servers are filled").is_none() {
+        return;
+    }
+    let place = Place::with("keys: 9\nphases: [ save, read ]");
+    let script = place.folder().join("server");
+    let text = r#"#!/bin/sh
+mkdir "$0.started" || set -- "$@" --maxmemory 1
+exec redis-server "$@"
+"#;
+    fs::write(&script, text).unwrap();
+    fs::set_permissions(&script, PermissionsExt::from_mode(0o755)).unwrap();
+    let line =
+        "gate workload.yaml --baseline spawn:redis-server --candidate spawn:./server --out ab";
+    let said = place.must_end(1, line).stdout;
+    assert!(
+        said.contains("candidate: 9 requests of `save` failed with OOM"),
+        "{said}"
+    );
 }

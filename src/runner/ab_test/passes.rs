@@ -358,7 +358,10 @@ impl<'a> AbRun<'a> {
         surcharge_s: f64,
     ) -> Result<f64, RunError> {
         let in_flight = f64::from(self.load.clients.max(1)) * f64::from(self.load.pipeline.max(1));
-        let least = (f64::from(self.rounds) * in_flight).max(REQUESTS_MIN);
+        let least = match self.rounds {
+            1 => in_flight,
+            rounds => (f64::from(rounds) * in_flight).max(REQUESTS_MIN),
+        };
         let wanted_ns = self.contest.timing.slice.as_nanos() as f64;
         loop {
             let began = Instant::now();

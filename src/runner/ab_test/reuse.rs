@@ -84,6 +84,9 @@ impl<'a> AbRun<'a> {
             self.passes.restores,
             self.interrupt,
         )?;
+        (0..end)
+            .filter(|phase| self.had_no_errors(*phase))
+            .try_for_each(|phase| sides.check_equal_data(phase))?;
         let took = began.elapsed();
         let is_slow = took > self.pair_length(sides) * PAIRS_A_LAUNCH as u32;
         if is_slow && !self.reuse.has_tried_to_save && leave_only_keys(plan, end) {
@@ -96,6 +99,21 @@ impl<'a> AbRun<'a> {
             self.reuse.has_tried_to_save = true;
         }
         Ok(())
+    }
+
+    /// Errors that the whole runs had too are judged there, where an objective can allow them.
+    fn had_no_errors(&self, phase: usize) -> bool {
+        let variants = self
+            .runs
+            .both
+            .iter()
+            .flatten()
+            .filter_map(|run| run.variants.get(self.contest.variant));
+        let mut records = variants
+            .flat_map(|variant| &variant.repetitions)
+            .filter_map(|repetition| repetition.phases.get(phase));
+        self.runs.both.is_some()
+            && records.all(|record| record.errors.values().all(|count| *count == 0))
     }
 
     /// Returns false if the servers are still empty.

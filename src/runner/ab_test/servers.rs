@@ -12,6 +12,7 @@ use crate::{NoObserver, Run, RunEnd, RunError, StopFlag, to_recording};
 use cachebench_model::plan::{Action, Phase, Plan};
 use cachebench_model::recording::records::Server;
 use cachebench_support::system::{ProcessTree, bind_threads};
+use cachebench_support::words::counted;
 use cachebench_targets::RunningTarget;
 use cachebench_traces::Traces;
 
@@ -173,16 +174,14 @@ impl<'a> AbServers<'a> {
         }
     }
 
-    /// Returns how servers have ended, with the last lines of their logs. The text is empty if all servers are running.
-    pub(super) fn post_mortem(&mut self) -> String {
-        let end = |one: &mut Instance<'_>| {
-            Some(format!(
-                "\n{}: {}",
-                one.name,
-                one.state.server.post_mortem()?
-            ))
+    /// Adds to `why` how servers have ended, with the last lines of their logs, unless it says that already.
+    pub(super) fn with_post_mortem(&mut self, why: String) -> String {
+        let end = |instance: &mut Instance<'_>| {
+            let end = instance.state.server.post_mortem()?;
+            (!why.contains(&end)).then(|| format!("\n{}: {end}", instance.name))
         };
-        self.0.iter_mut().filter_map(end).collect()
+        let ends: String = self.0.iter_mut().filter_map(end).collect();
+        why + &ends
     }
 
     /// Runs the phases before the index `end`, the `shortened` ones with these numbers of requests. The servers pause together, so that their keys have the same age.
@@ -212,7 +211,9 @@ impl<'a> AbServers<'a> {
                 let mut plans = self.0.iter().map(|instance| instance.side.plan);
                 let overlaps = plans.all(|plan| can_overlap(plan, together));
                 let at_once = if overlaps { self.0.len() as u32 } else { 1 };
-                let send = |Instance { side, state, .. }: &mut Instance<'a>| {
+                let send = |Instance {
+                                name, side, state, ..
+                            }: &mut Instance<'a>| {
                     let own = side.plan.phases.get(phases.clone()).unwrap_or_default();
                     let short = own
                         .first()
@@ -225,9 +226,14 @@ impl<'a> AbServers<'a> {
                         _ => short,
                     };
                     let plan = &with_timeouts_for(side.plan, at_once);
-                    Side { plan, ..*side }.step(|run| {
-                        run.together(state, index, short.as_ref().map_or(own, |short| short))
-                    })
+                    Side { plan, ..*side }
+                        .step(|run| {
+                            run.together(state, index, short.as_ref().map_or(own, |short| short))
+                        })
+                        .map_err(|error| match error {
+                            RunError::Target(why) => RunError::Target(format!("{name}: {why}")),
+                            other => other,
+                        })
                 };
                 if overlaps {
                     self.in_parallel(|_, instance| send(instance))?;
@@ -237,6 +243,33 @@ impl<'a> AbServers<'a> {
             }
             self.wait(plan.settle, interrupt)?;
             index = phases.end;
+        }
+        Ok(())
+    }
+
+    /// Fails if only some servers have answered the phase `index` with errors, although it must leave the same data on all.
+    pub(super) fn check_equal_data(&self, index: usize) -> Result<(), RunError> {
+        let first_error = |Instance { name, state, .. }: &Instance<'_>| {
+            let record = state.repetition.phases.get(index)?;
+            let (kind, count) = record.errors.iter().find(|(_, count)| **count > 0)?;
+            Some(format!(
+                "{name}: {} of `{}` failed with {kind} at a later start, but none in the whole run, so the servers hold different data; \
+                 check what differs between the starts of this server",
+                counted(*count, "request"),
+                record.name
+            ))
+        };
+        let is_fixed = |Instance {
+                            side: Side { plan, .. },
+                            ..
+                        }: &Instance<'_>| {
+            plan.phases
+                .get(plan.together_with(index))
+                .is_some_and(|phases| can_overlap(plan, phases))
+        };
+        let errors: Vec<String> = self.0.iter().filter_map(first_error).collect();
+        if (1..self.0.len()).contains(&errors.len()) && self.0.iter().all(is_fixed) {
+            return Err(RunError::Target(errors.join("\n")));
         }
         Ok(())
     }

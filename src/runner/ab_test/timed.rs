@@ -96,7 +96,7 @@ pub(super) struct AbRun<'a> {
     /// The earlier phases that are not run as written, by their indices.
     pub(super) shortened: BTreeMap<usize, u64>,
     pub(super) reuse: Reuse,
-    runs: &'a WholeRuns,
+    pub(super) runs: &'a WholeRuns,
     sides: [Side<'a>; 2],
     pub(super) slice: Duration,
     /// Number of requests in the next time slice of a generated load.
@@ -281,7 +281,7 @@ impl<'a> AbRun<'a> {
         };
         self.look_at_allowances(&mut sides, began.elapsed())?;
         measured.map_err(|error| match error {
-            RunError::Target(why) => RunError::Target(why + &sides.post_mortem()),
+            RunError::Target(why) => RunError::Target(sides.with_post_mortem(why)),
             other => other,
         })
     }
