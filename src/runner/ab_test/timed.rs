@@ -129,14 +129,9 @@ impl<'a> AbRun<'a> {
         (name, test, contest, load, rules): (String, Test, AbTest<'a>, Load, Rules),
         sides: [Side<'a>; 2],
         shortened: BTreeMap<usize, u64>,
-        Shared {
-            runs,
-            tell,
-            interrupt,
-            has_time_limit,
-            ..
-        }: Shared<'a>,
+        shared: Shared<'a>,
     ) -> Self {
+        let runs = shared.runs;
         let together = contest.baseline.together_with(contest.phase);
         let requests = |phase: usize| {
             let load = contest.baseline.phases.get(phase).and_then(Phase::load);
@@ -158,9 +153,9 @@ impl<'a> AbRun<'a> {
             name,
             contest,
             rules,
-            tell,
-            interrupt,
-            has_time_limit,
+            tell: shared.tell,
+            interrupt: shared.interrupt,
+            has_time_limit: shared.has_time_limit,
             load,
             written_clients: None,
             rounds: ROUNDS,
