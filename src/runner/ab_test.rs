@@ -144,6 +144,7 @@ pub fn measure(
             variant: contest.variant,
             phase: contest.phase,
             timing: contest.timing,
+            pair_factor: 1,
             is_chosen_phase: true,
             is_chosen_variant: true,
         }],

@@ -49,7 +49,7 @@ pub(super) struct AbArguments {
     /// full runs of the workload
     #[arg(long, value_name = "TIME", value_parser = length, requires = "candidate", help_heading = HEADING)]
     time_limit: Option<Duration>,
-    /// How long each target gets the load before the other takes its turn; raised to about ten times the latency if that is
+    /// How long each target gets the load before the other takes its turn; raised to about three times the latency if that is
     /// longer [default: 5ms]
     #[arg(long, value_name = "TIME", value_parser = length, requires = "candidate", help_heading = HEADING)]
     slice: Option<Duration>,
@@ -60,6 +60,8 @@ pub(super) struct AbArguments {
     /// Warm-up time after every start of the servers; it is not measured [default: twice the default of --pair]
     #[arg(long, value_name = "TIME", value_parser = length, requires = "candidate", help_heading = HEADING)]
     warm_up: Option<Duration>,
+    #[arg(skip = 1u32)]
+    pair_factor: u32,
 }
 
 /// The plans of the baseline and the candidate. They differ only in the server.
@@ -181,6 +183,7 @@ impl AbArguments {
                 variant,
                 phase,
                 timing,
+                pair_factor: self.pair_factor,
                 is_chosen_phase: !self.phase.is_empty() || phases.last() == Some(&phase),
                 is_chosen_variant: !self.variant.is_empty() || variants.first() == Some(&variant),
             }));
@@ -197,8 +200,8 @@ impl AbArguments {
 
     /// Gives a second measurement a better chance of a verdict than the first had, unless the user has chosen the durations.
     pub(super) fn lengthen_pairs(&mut self) {
-        if self.time_limit.is_none() {
-            self.pair.get_or_insert(Timing::default().pair * 4);
+        if self.time_limit.is_none() && self.pair.is_none() {
+            self.pair_factor = 4;
         }
     }
 

@@ -48,12 +48,17 @@ impl AbRun<'_> {
     pub(super) fn shorten_slices(&mut self) {
         let is_open = self.rounds == 1
             && self.launches == 1
-            && self.is_saturated()
             && self.judgement().overall() == Verdict::CannotTell
             && !self.has_wrong_reply();
-        if is_open && let Some(clients) = reduced(self.load.clients, self.slice) {
+        if !is_open {
+            return;
+        }
+        // Single rounds have too few requests for the percentiles of a close case.
+        self.rounds = ROUNDS;
+        if self.is_saturated()
+            && let Some(clients) = reduced(self.load.clients, self.slice)
+        {
             self.written_clients = Some(std::mem::replace(&mut self.load.clients, clients));
-            self.rounds = ROUNDS;
             self.forget_pairs();
         }
     }

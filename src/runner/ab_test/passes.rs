@@ -205,11 +205,12 @@ impl<'a> AbRun<'a> {
         pass.turns.include_rare_loads();
         self.gauges.watch_threads(sides);
         let last = wanted.min(self.pairs.len() + PAIRS_A_LAUNCH);
-        let length = if self.contest.timing == Timing::default() && !self.passes.restores {
+        let usual = if self.contest.timing == Timing::default() && !self.passes.restores {
             lengthened(self.pair_length(sides), pass.preparation)
         } else {
             self.pair_length(sides)
         };
+        let length = usual * self.test.pair_factor;
         let began = Instant::now();
         let stolen_before = steal_time();
         while self.pairs.len() < last {

@@ -30,6 +30,8 @@ pub struct Test {
     pub variant: usize,
     pub phase: usize,
     pub timing: Timing,
+    /// Multiplies the length of the pairs, also where a slow preparation has lengthened them already.
+    pub pair_factor: u32,
     /// Whether the user has named the phase, or it is the last one.
     pub is_chosen_phase: bool,
     /// Whether the user has named the variant, or it is the first one.
