@@ -26,7 +26,7 @@ fn reduced(clients: u32, round: Duration) -> Option<u32> {
 }
 
 impl AbRun<'_> {
-    /// Call this after a warm-up, with the time that one `round` of all clients takes.
+    /// Call this after a warm-up, with the length of a `round`, in which each client sends one pipeline and gets its replies.
     pub(super) fn choose_rounds(&mut self, round: Duration) {
         // The latency of a running server can be that of its network, which no queue explains.
         let is_local = [self.contest.baseline, self.contest.candidate]
@@ -44,7 +44,7 @@ impl AbRun<'_> {
         }
     }
 
-    /// Begins the test again with fewer clients, if it needs that. Call this after a launch.
+    /// Call this after a launch. If single rounds gave no verdict, ends them, and restarts the test of a saturated server with fewer clients.
     pub(super) fn shorten_slices(&mut self) {
         let is_open = self.rounds == 1
             && self.launches == 1
@@ -53,7 +53,7 @@ impl AbRun<'_> {
         if !is_open {
             return;
         }
-        // Single rounds have too few requests for the percentiles of a close case.
+        // One pipeline per client gives too few samples to decide on a percentile that is near its tolerance.
         self.rounds = ROUNDS;
         if self.is_saturated()
             && let Some(clients) = reduced(self.load.clients, self.slice)

@@ -174,7 +174,7 @@ impl<'a> AbServers<'a> {
         }
     }
 
-    /// Adds to `why` how servers have ended, with the last lines of their logs, unless it says that already.
+    /// Appends the exit status and the last log lines of each dead server to the message `why`, unless it has them already.
     pub(super) fn with_post_mortem(&mut self, why: String) -> String {
         let end = |instance: &mut Instance<'_>| {
             let end = instance.state.server.post_mortem()?;

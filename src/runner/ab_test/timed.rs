@@ -81,7 +81,7 @@ pub(super) struct AbRun<'a> {
     pub(super) load: Load,
     /// Its clients in the workload, if it has fewer now.
     pub(super) written_clients: Option<u32>,
-    /// How often a time slice fills all pipelines at least.
+    /// The minimum number of pipelines per client in a time slice.
     pub(super) rounds: u32,
     /// The indices of the measured phase and those in parallel with it.
     pub(super) together: Range<usize>,
