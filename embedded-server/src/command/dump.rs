@@ -81,7 +81,7 @@ fn restore(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outcome {
     let (db, key) = (context.db(), &arguments[1]);
     let options = Options::parse(&arguments.from(4))?;
     let keyspace = &mut context.server.keyspace;
-    if !options.replace && keyspace.lookup(db, key, Access::Silent).is_some() {
+    if !options.replace && keyspace.lookup(db, key, Access::Write).is_some() {
         return Err(refusal::BUSY_KEY.into());
     }
     let expiry = expiry(&arguments[2], options.absolute, context.server.now_ms)?;

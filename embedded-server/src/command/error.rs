@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use super::refusal;
 use crate::keyspace::event_classes::Events;
-use crate::keyspace::{Db, WriteOutcome, WrongType};
+use crate::keyspace::{Access, Db, WriteOutcome, WrongType};
 use crate::rdb::dump_payload::PayloadError;
 use crate::resp::{Arguments, Reply};
 use crate::server::context::{Context, Handler};
@@ -113,6 +113,12 @@ impl Context<'_> {
     pub(crate) fn changed_silently(&mut self, key: &[u8]) {
         let db = self.db();
         self.server.touch_silently(db, key);
+    }
+
+    /// Counts an access to a key that a write command has looked at and leaves as it is. Otherwise, a key that is in use would be evicted.
+    pub(crate) fn left_unchanged(&mut self, key: &[u8]) {
+        let db = self.db();
+        self.server.keyspace.lookup(db, key, Access::Write);
     }
 
     /// Publishes a `keymiss` event, since a command has tried to read a key that does not exist.

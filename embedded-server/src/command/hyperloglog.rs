@@ -30,10 +30,16 @@ impl From<Corrupt> for Refusal {
 fn read(context: &mut Context<'_>, key: &[u8], access: Access) -> Result<Option<Vec<u8>>, Refusal> {
     let db = context.db();
     let found = lookup(&mut context.server.keyspace, db, key, access)?;
-    if found.is_some_and(|text| !hll::is_valid(text)) {
+    let Some(text) = found else {
+        return Ok(None);
+    };
+    if !hll::is_valid(text) {
+        if access == Access::Silent {
+            context.left_unchanged(key);
+        }
         return Err("WRONGTYPE Key is not a valid HyperLogLog string value.".into());
     }
-    Ok(found.map(<[u8]>::to_vec))
+    Ok(Some(text.to_vec()))
 }
 
 /// Like [`read`], but publishes a `keymiss` event if the key does not exist.
@@ -68,6 +74,8 @@ fn pfadd(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outcome {
         hll::invalidate(&mut bytes);
         let written = write(context, key, &bytes)?;
         context.wrote(written, Events::STRING, "pfadd", key);
+    } else {
+        context.left_unchanged(key);
     }
     context.reply.integer(changed.into());
     Ok(())

@@ -69,7 +69,7 @@ pub(super) struct Changed<R> {
     pub(super) removed: bool,
 }
 
-/// Looks up the value of a key, which must have the type `T`. The access time and the statistics do not change.
+/// Looks up the value of a key, which must have the type `T`. If it has, the access time and the statistics do not change.
 pub(super) fn peek<'k, T: Kind>(
     keyspace: &'k mut Keyspace,
     db: Db,
@@ -86,10 +86,9 @@ pub(super) fn look<'k, T: Kind>(
     key: &[u8],
     access: Access,
 ) -> Result<Option<&'k T>, WrongType> {
-    let Some(entry) = keyspace.lookup(db, key, access) else {
-        return Ok(None);
-    };
-    T::of(entry.object()?).map(Some).ok_or(WrongType)
+    keyspace.lookup_typed(db, key, access, |entry| {
+        T::of(entry.object()?).ok_or(WrongType)
+    })
 }
 
 /// Counts a hit or a miss for a write command for which Redis does so.

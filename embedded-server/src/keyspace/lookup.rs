@@ -1,6 +1,6 @@
 //! Methods that read keys: lookups, random keys, SCAN and iteration.
 
-use super::{Db, Entry, KeyNote, Keyspace, Touched, is_due};
+use super::{Db, Entry, KeyNote, Keyspace, Touched, WrongType, is_due};
 
 /// How a lookup affects the statistics and the eviction policy.
 ///
@@ -99,6 +99,33 @@ impl Keyspace {
             Access::Silent => {}
         }
         self.dicts[number].entry(spot).map(Entry)
+    }
+
+    /// Looks up a key for a command that needs a certain type, and returns what `typed` finds in its entry.
+    ///
+    /// Write commands look silently, because the write is their access. A wrong type prevents the write, but is an access too, as in Redis.
+    #[inline]
+    pub(crate) fn lookup_typed<T: ?Sized>(
+        &mut self,
+        db: Db,
+        key: &[u8],
+        access: Access,
+        typed: impl Fn(Entry<'_>) -> Result<&T, WrongType>,
+    ) -> Result<Option<&T>, WrongType> {
+        if access != Access::Silent {
+            return self.lookup(db, key, access).map(typed).transpose();
+        }
+        let number = self.number(db);
+        let Some(spot) = self.locate_for_read(number, key) else {
+            return Ok(None);
+        };
+        let entry = self.dicts[number].entry(spot);
+        if entry.is_some_and(|entry| typed(Entry(entry)).is_err()) {
+            self.touch(number, spot);
+            return Err(WrongType);
+        }
+        let entry = self.dicts[number].entry(spot);
+        entry.map(Entry).map(typed).transpose()
     }
 
     /// A faster form of [`Keyspace::lookup`] with [`Access::Read`]. It passes the entry to `read`.

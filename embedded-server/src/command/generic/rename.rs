@@ -29,13 +29,10 @@ fn rename_key(
     replace: bool,
 ) -> Result<bool, Refusal> {
     let (db, from, to) = (context.db(), &arguments[1], &arguments[2]);
-    // Renaming counts as an access to the key, as in Redis.
-    let found = context.server.keyspace.lookup(db, from, Access::Write);
-    if found.is_none() {
+    if !exists(context, db, from) {
         return Err(refusal::NO_SUCH_KEY.into());
     }
-    let taken = exists(context, db, to);
-    if from == to || (taken && !replace) {
+    if from == to || (!replace && exists(context, db, to)) {
         return Ok(false);
     }
     context.server.keyspace.rename(db, from, to);
@@ -45,11 +42,12 @@ fn rename_key(
     Ok(true)
 }
 
+/// As in Redis, this counts as an access, also to a destination that is in the way.
 fn exists(context: &mut Context<'_>, db: Db, key: &[u8]) -> bool {
     context
         .server
         .keyspace
-        .lookup(db, key, Access::Silent)
+        .lookup(db, key, Access::Write)
         .is_some()
 }
 
@@ -111,9 +109,9 @@ pub(super) fn move_key(context: &mut Context<'_>, arguments: &Arguments<'_>) -> 
     if to == db {
         return Err(refusal::SAME_OBJECT.into());
     }
-    // Moving counts as an access to the key, as in Redis.
-    context.server.keyspace.lookup(db, key, Access::Write);
-    let moved = context.server.keyspace.move_key(key, db, to);
+    let moved = exists(context, db, key)
+        && !exists(context, to, key)
+        && context.server.keyspace.move_key(key, db, to);
     if moved {
         context.created(true, to, key);
         context.notify(Events::GENERIC, "move_from", key);

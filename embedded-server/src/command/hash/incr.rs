@@ -16,10 +16,12 @@ pub(super) fn hincrby(context: &mut Context<'_>, arguments: &Arguments<'_>) -> O
     let (key, field) = (&arguments[1], &arguments[2]);
     let by = integer_in(&arguments[3])?;
     let old = match value(context, key, field)? {
-        Some(text) => integer::parse(&text).ok_or("ERR hash value is not an integer")?,
-        None => 0,
+        Some(text) => integer::parse(&text).ok_or("ERR hash value is not an integer"),
+        None => Ok(0),
     };
-    let new = old.checked_add(by).ok_or(refusal::OVERFLOW)?;
+    let new = old
+        .and_then(|old| old.checked_add(by).ok_or(refusal::OVERFLOW))
+        .inspect_err(|_| context.left_unchanged(key))?;
     put(
         context,
         key,
@@ -38,13 +40,14 @@ pub(super) fn hincrbyfloat(context: &mut Context<'_>, arguments: &Arguments<'_>)
         return Err("ERR value is NaN or Infinity".into());
     }
     let old = match value(context, key, field)? {
-        Some(text) => Extended::parse(&text).ok_or("ERR hash value is not a float")?,
-        None => Extended::from_integer(0),
+        Some(text) => Extended::parse(&text).ok_or("ERR hash value is not a float"),
+        None => Ok(Extended::from_integer(0)),
     };
-    let sum = old
-        .checked_add(by)
-        .ok_or("ERR increment would produce NaN or Infinity")?;
-    let text = sum.to_text();
+    let sum = old.and_then(|old| {
+        old.checked_add(by)
+            .ok_or("ERR increment would produce NaN or Infinity")
+    });
+    let text = sum.inspect_err(|_| context.left_unchanged(key))?.to_text();
     put(context, key, field, text.as_bytes(), "hincrbyfloat")?;
     if !has_ttl(context, key, field)? {
         // Replicas get the result, since other servers may compute it differently. HSET would remove a time to live,

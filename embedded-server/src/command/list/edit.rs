@@ -3,8 +3,7 @@
 use super::read::index_of;
 use crate::command::error::{Outcome, integer_in};
 use crate::command::refusal;
-use crate::command::typed_value::{edit, integer_between, look, span};
-use crate::keyspace::Access;
+use crate::command::typed_value::{edit, integer_between, span};
 use crate::keyspace::event_classes::Events;
 use crate::resp::Arguments;
 use crate::server::context::Context;
@@ -38,12 +37,13 @@ pub(super) fn linsert(context: &mut Context<'_>, arguments: &Arguments<'_>) -> O
 
 pub(super) fn lset(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outcome {
     let (key, element) = (&arguments[1], &arguments[3]);
-    let (db, keyspace) = (context.db(), &mut context.server.keyspace);
-    let list = look::<List>(keyspace, db, key, Access::Silent)?.ok_or(refusal::NO_SUCH_KEY)?;
-    let index = index_of(integer_in(&arguments[2])?, list.len()).ok_or(refusal::OUT_OF_RANGE)?;
-    edit(context, key, |list: &mut List, tools| {
-        list.set(index, element, tools.limits)
+    let changed = edit(context, key, |list: &mut List, tools| -> Outcome {
+        let index =
+            index_of(integer_in(&arguments[2])?, list.len()).ok_or(refusal::OUT_OF_RANGE)?;
+        list.set(index, element, tools.limits);
+        Ok(())
     })?;
+    changed.ok_or(refusal::NO_SUCH_KEY)?.result?;
     context.notify(Events::LIST, "lset", key);
     context.reply.ok();
     Ok(())

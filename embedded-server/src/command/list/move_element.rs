@@ -70,7 +70,9 @@ pub(super) fn execute(context: &mut Context<'_>, transfer: Transfer<'_>) -> Resu
         return Ok(false);
     };
     let element = list.peek(from).unwrap_or_default().to_vec();
-    look::<List>(keyspace, db, target, Access::Silent)?;
+    look::<List>(keyspace, db, target, Access::Silent)
+        .map(drop)
+        .inspect_err(|_| context.left_unchanged(source))?;
     if source == target {
         rotate(context, source, (from, to), &element)?;
     } else {

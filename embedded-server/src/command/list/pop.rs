@@ -33,7 +33,10 @@ fn pop(context: &mut Context<'_>, arguments: &Arguments<'_>, end: End, name: &st
     match (exists, count) {
         (false, None) => context.reply.null(),
         (false, Some(_)) => context.reply.null_array(),
-        (true, Some(0)) => context.reply.array(0),
+        (true, Some(0)) => {
+            context.left_unchanged(key);
+            context.reply.array(0);
+        }
         (true, Some(count)) => pop_many(context, key, end, count)?,
         (true, None) => pop_one(context, key, end)?,
     }

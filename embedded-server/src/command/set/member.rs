@@ -72,14 +72,21 @@ pub(super) fn smismember(context: &mut Context<'_>, arguments: &Arguments<'_>) -
 pub(super) fn smove(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outcome {
     let (source, target, member) = (&arguments[1], &arguments[2], &arguments[3]);
     let (db, keyspace) = (context.db(), &mut context.server.keyspace);
-    let Some(set) = look::<Set>(keyspace, db, source, Access::Silent)? else {
+    let found = look::<Set>(keyspace, db, source, Access::Silent)
+        .map(|set| set.map(|set| set.contains(member)));
+    let Some(there) = found.inspect_err(|_| context.left_unchanged(target))? else {
+        context.left_unchanged(target);
         context.reply.integer(0);
         return Ok(());
     };
-    let there = set.contains(member);
-    look::<Set>(keyspace, db, target, Access::Silent)?;
+    look::<Set>(&mut context.server.keyspace, db, target, Access::Silent)
+        .map(drop)
+        .inspect_err(|_| context.left_unchanged(source))?;
     if there && source != target {
         transfer(context, source, target, arguments.from(3))?;
+    } else {
+        context.left_unchanged(source);
+        context.left_unchanged(target);
     }
     context.reply.integer(i64::from(there));
     Ok(())

@@ -55,7 +55,10 @@ pub(super) fn spop(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outc
     }
     match (members.is_some(), count) {
         (false, None) => context.reply.null(),
-        (false, Some(_)) | (true, Some(0)) => context.reply.set(0),
+        (false, Some(_)) | (true, Some(0)) => {
+            context.left_unchanged(key);
+            context.reply.set(0);
+        }
         (true, count) => pop(context, key, count)?,
     }
     Ok(())

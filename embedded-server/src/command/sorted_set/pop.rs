@@ -158,6 +158,7 @@ fn pop(context: &mut Context<'_>, arguments: &Arguments<'_>, end: End) -> Outcom
     match first_holding::<SortedSet>(context, &arguments.from(1).first(1))? {
         Some(key) if count > 0 => take(context, key, Order { end, count }, form),
         _ => {
+            context.left_unchanged(&arguments[1]);
             context.reply.array(0);
             Ok(())
         }

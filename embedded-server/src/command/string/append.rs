@@ -13,7 +13,8 @@ pub(super) fn append(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Ou
     let keyspace = &mut context.server.keyspace;
     let found = lookup(keyspace, db, key, Access::Silent)?.map(<[u8]>::len);
     let old_length = found.unwrap_or(0);
-    let length = checked_length(context, old_length, tail.len())?;
+    let length = checked_length(context, old_length, tail.len())
+        .inspect_err(|_| context.left_unchanged(key))?;
     let keyspace = &mut context.server.keyspace;
     let written = match found {
         // As in Redis, a string that APPEND creates has the same encoding as after SET. Only appending to an existing
@@ -35,10 +36,13 @@ pub(super) fn setrange(context: &mut Context<'_>, arguments: &Arguments<'_>) -> 
     let found = lookup(&mut context.server.keyspace, db, key, Access::Silent)?;
     let old_length = found.map_or(0, <[u8]>::len);
     if patch.is_empty() {
+        context.left_unchanged(key);
         context.reply.count(old_length);
         return Ok(());
     }
-    let length = checked_length(context, offset, patch.len())?.max(old_length);
+    let length = checked_length(context, offset, patch.len())
+        .inspect_err(|_| context.left_unchanged(key))?
+        .max(old_length);
     let edit = |text: &mut [u8]| overwrite(text, offset, patch);
     let written = context.server.keyspace.edit_string(db, key, length, edit)?;
     context.wrote(written, Events::STRING, "setrange", key);

@@ -39,7 +39,8 @@ fn add(context: &mut Context<'_>, key: &[u8], increment: i64) -> Outcome {
         let old = old.map_or(Ok(0), integer_in)?;
         *sum = old.checked_add(increment).ok_or(refusal::OVERFLOW)?;
         Ok(digits.format(*sum).as_bytes())
-    })?;
+    });
+    let written = written.inspect_err(|_| context.left_unchanged(key))?;
     context.wrote(written, Events::STRING, "incrby", key);
     context.reply.integer(new);
     Ok(())
@@ -48,11 +49,12 @@ fn add(context: &mut Context<'_>, key: &[u8], increment: i64) -> Outcome {
 pub(super) fn incrbyfloat(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outcome {
     let (db, key) = (context.db(), &arguments[1]);
     let found = lookup(&mut context.server.keyspace, db, key, Access::Silent)?;
-    let old = found.map_or(Ok(Extended::from_integer(0)), float_in)?;
-    let new = old
-        .checked_add(float_in(&arguments[2])?)
-        .ok_or("ERR increment would produce NaN or Infinity")?;
-    let text = new.to_text();
+    let old = found.map_or(Ok(Extended::from_integer(0)), float_in);
+    let new = old.and_then(|old| {
+        old.checked_add(float_in(&arguments[2])?)
+            .ok_or("ERR increment would produce NaN or Infinity".into())
+    });
+    let text = new.inspect_err(|_| context.left_unchanged(key))?.to_text();
     put(context, key, text.as_bytes(), "incrbyfloat")?;
     tell_replicas(context, key, text.as_bytes(), Expiry::Keep);
     context.reply.bulk(text.as_bytes());

@@ -43,10 +43,9 @@ impl Options {
 }
 
 pub(super) fn lcs(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outcome {
-    let (a, b) = (
-        operand(context, &arguments[1])?,
-        operand(context, &arguments[2])?,
-    );
+    // Redis looks up both keys before it checks their types.
+    let [a, b] = [1, 2].map(|index| operand(context, &arguments[index]));
+    let (a, b) = (a?, b?);
     let options = Options::parse(&arguments.from(3))?;
     let table = Lengths::new(&a, &b, context.server.config.proto_max_bulk_len)
         .ok_or("ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len")?;

@@ -45,8 +45,5 @@ pub(super) fn lookup<'k>(
     key: &[u8],
     access: Access,
 ) -> Result<Option<&'k [u8]>, WrongType> {
-    keyspace
-        .lookup(db, key, access)
-        .map(|entry| entry.string())
-        .transpose()
+    keyspace.lookup_typed(db, key, access, |entry| entry.string())
 }

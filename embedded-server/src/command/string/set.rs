@@ -192,7 +192,11 @@ fn holds(
 fn equals(context: &mut Context<'_>, key: &[u8], value: &[u8]) -> Result<bool, Refusal> {
     let db = context.db();
     let found = lookup(&mut context.server.keyspace, db, key, Access::Silent)?;
-    Ok(found == Some(value))
+    let is_equal = found == Some(value);
+    if !is_equal {
+        context.left_unchanged(key);
+    }
+    Ok(is_equal)
 }
 
 pub(super) fn delifeq(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outcome {

@@ -453,3 +453,49 @@ fn restore_replaces_an_expired_key_with_the_same_events() {
         "{ours:?}"
     );
 }
+
+#[test]
+fn a_write_that_changes_nothing_is_an_access() {
+    let Some((embedded, peer)) = servers() else {
+        return;
+    };
+    let cases = [
+        ("SET k v", "DECR k"),
+        ("SET k v", "INCRBYFLOAT k 1"),
+        ("SET k v", "SETRANGE k 999999999 v"),
+        ("SET k v", "RESTORE k 0 x"),
+        ("SET k v", "LPOP k"),
+        ("MSET k v other v", "RENAMENX other k"),
+        ("MSET k v other v", "COPY other k"),
+        ("PFADD k a", "PFADD k a"),
+        ("HSET k f v", "HINCRBY k f 1"),
+        ("HSET k f v", "APPEND k v"),
+        ("RPUSH k a", "LSET k 9 b"),
+        ("RPUSH k a", "RPOP k 0"),
+        ("SADD k a", "SMOVE k other b"),
+        ("ZADD k 1 a", "ZPOPMIN k 0"),
+    ];
+    for mut client in [peer.client(), embedded.client()] {
+        for (setup, write) in cases {
+            client.line("FLUSHALL");
+            client.line(setup);
+            let dump = client.line("DUMP k").bytes();
+            let restore: [&[u8]; _] = [
+                b"RESTORE",
+                b"k",
+                b"0",
+                &dump,
+                b"REPLACE",
+                b"IDLETIME",
+                b"100000",
+            ];
+            assert_eq!(client.pipeline(&[Command::words(&restore)]), [Reply::ok()]);
+            client.line(write);
+            let idle = client.line("OBJECT IDLETIME k");
+            assert!(
+                matches!(idle, Reply::Integer(0..1_000)),
+                "{write}: {idle:?}"
+            );
+        }
+    }
+}
