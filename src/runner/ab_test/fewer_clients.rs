@@ -12,8 +12,6 @@ use super::timed::AbRun;
 use cachebench_verdicts::SampleExt as _;
 use cachebench_verdicts::gate::ab_decision::Verdict;
 
-/// While one client reads its replies, others must keep the server busy.
-const CLIENTS_MIN: u32 = 4;
 /// The share of a core from which a server counts as saturated. Within a slice, it also waits for the load generator.
 const SATURATED: f64 = 1.0 / 3.0;
 
@@ -22,7 +20,12 @@ fn reduced(clients: u32, round: Duration) -> Option<u32> {
     let slice = round * ROUNDS;
     let usual = Timing::default();
     let fewer = (f64::from(clients) * usual.slice.div_duration_f64(slice)).ceil() as u32;
-    (slice > usual.pair / 2 && clients > CLIENTS_MIN).then_some(fewer.max(CLIENTS_MIN))
+    (slice > usual.pair / 2 && fewer < clients).then_some(fewer)
+}
+
+/// Whether several rounds would only stretch the slices: a single client has no queue that must build up first.
+fn is_slow_single_client(clients: u32, round: Duration, slice: Duration) -> bool {
+    clients == 1 && round * ROUNDS > slice
 }
 
 impl AbRun<'_> {
@@ -32,21 +35,28 @@ impl AbRun<'_> {
         let is_local = [self.contest.baseline, self.contest.candidate]
             .iter()
             .all(|plan| !plan.target.is_external());
+        if !is_local || self.together.len() > 1 || self.launches > 0 {
+            return;
+        }
+        let (clients, slice) = (self.load.clients, self.contest.timing.slice);
         // A time limit could end the test before it has replaced the pairs that it drops.
-        let is_open = is_local
-            && !self.has_time_limit
-            && self.contest.timing.slice == Timing::default().slice
-            && self.together.len() == 1
-            && self.launches == 0
+        let may_reduce = !self.has_time_limit
+            && slice == Timing::default().slice
             && self.written_clients.is_none();
-        if is_open && reduced(self.load.clients, round).is_some() {
+        if (may_reduce && reduced(clients, round).is_some())
+            || is_slow_single_client(clients, round, slice)
+        {
             self.rounds = 1;
         }
     }
 
+    fn cuts_a_queue_short(&self) -> bool {
+        self.rounds == 1 && self.load.clients > 1
+    }
+
     /// Call this after a launch. If single rounds gave no verdict, ends them, and restarts the test of a saturated server with fewer clients.
     pub(super) fn shorten_slices(&mut self) {
-        let is_open = self.rounds == 1
+        let is_open = self.cuts_a_queue_short()
             && self.launches == 1
             && self.judgement().overall() == Verdict::CannotTell
             && !self.has_wrong_reply();
@@ -73,7 +83,7 @@ impl AbRun<'_> {
     }
 
     pub(super) fn note_on_clients(&self) -> Option<String> {
-        if self.rounds == 1 {
+        if self.cuts_a_queue_short() {
             return Some(format!(
                 "The clients of `{}` wait long for their replies, so each filled its pipeline only once in a time slice. The latencies can be \
                  shorter than in a run; --slice 100ms avoids that.",
@@ -97,8 +107,23 @@ mod tests {
         let clients =
             |(clients, slice_ms)| reduced(clients, Duration::from_millis(slice_ms) / ROUNDS);
         assert_eq!(
-            [(200, 40), (200, 80), (200, 900), (2, 900)].map(clients),
-            [None, Some(13), Some(4), None]
+            [(200, 40), (200, 80), (200, 900), (2, 900), (1, 900)].map(clients),
+            [None, Some(13), Some(2), Some(1), None]
+        );
+    }
+
+    #[test]
+    fn only_a_slow_single_client_needs_no_further_rounds() {
+        let is_slow = |(clients, round_ms)| {
+            is_slow_single_client(
+                clients,
+                Duration::from_millis(round_ms),
+                Timing::default().slice,
+            )
+        };
+        assert_eq!(
+            [(1, 20), (1, 1), (2, 20)].map(is_slow),
+            [true, false, false]
         );
     }
 }

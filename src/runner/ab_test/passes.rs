@@ -364,6 +364,8 @@ impl<'a> AbRun<'a> {
             rounds => (f64::from(rounds) * in_flight).max(REQUESTS_MIN),
         };
         let wanted_ns = self.contest.timing.slice.as_nanos() as f64;
+        // A slow command can use up the time with one request, which has no percentiles.
+        let enough = pass.sent + REQUESTS_MIN as u64 * u64::from(self.test.pair_factor);
         loop {
             let began = Instant::now();
             let wanted = self.slice_requests.min(left_s / surcharge_s).max(least);
@@ -374,7 +376,7 @@ impl<'a> AbRun<'a> {
             self.slice_requests = resized(requests as f64, wanted_ns, took_ns);
             pass.sent += requests;
             left_s -= began.elapsed().as_secs_f64() + surcharge_s * requests as f64;
-            if left_s <= 0.0 || self.left_in(pass) == 0 {
+            if (left_s <= 0.0 && pass.sent >= enough) || self.left_in(pass) == 0 {
                 return Ok(left_s);
             }
         }
