@@ -3,6 +3,7 @@
 //!
 //! `suite` goes through the tests of a workload, and `timed` measures one of them.
 
+mod early_signs;
 mod fewer_clients;
 mod gauges;
 mod passes;

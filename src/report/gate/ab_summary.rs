@@ -243,6 +243,18 @@ pub(super) fn reservations(suite: &AbSuite) -> String {
             format::list(&excused, LISTED_MAX)
         );
     }
+    let reduced: Vec<String> = suite
+        .tests
+        .iter()
+        .filter(|test| test.has_fewer_clients)
+        .map(|test| format!("`{}`", test.name))
+        .collect();
+    if !reduced.is_empty() {
+        text += &format!(
+            " Timed with fewer clients: {}.",
+            format::list(&reduced, LISTED_MAX)
+        );
+    }
     if !untimed.is_empty() {
         text += &format!(" Not timed: {}.", format::list(&untimed, LISTED_MAX));
     }

@@ -7,11 +7,14 @@
 use std::time::Duration;
 
 use super::Timing;
+use super::early_signs::suggests_more_cpu_time;
 use super::passes::ROUNDS;
 use super::timed::AbRun;
 use cachebench_verdicts::SampleExt as _;
 use cachebench_verdicts::gate::ab_decision::Verdict;
 
+/// Reducing so few clients would gain little, and lose all concurrency.
+const FEW_CLIENTS: u32 = 4;
 /// The share of a core from which a server counts as saturated. Within a slice, it also waits for the load generator.
 const SATURATED: f64 = 1.0 / 3.0;
 
@@ -20,7 +23,7 @@ fn reduced(clients: u32, round: Duration) -> Option<u32> {
     let slice = round * ROUNDS;
     let usual = Timing::default();
     let fewer = (f64::from(clients) * usual.slice.div_duration_f64(slice)).ceil() as u32;
-    (slice > usual.pair / 2 && fewer < clients).then_some(fewer)
+    (slice > usual.pair / 2 && clients > FEW_CLIENTS).then_some(fewer)
 }
 
 /// Whether several rounds would only stretch the slices: a single client has no queue that must build up first.
@@ -57,17 +60,19 @@ impl AbRun<'_> {
     /// Call this after a launch. If single rounds gave no verdict, ends them, and restarts the test of a saturated server with fewer clients.
     pub(super) fn shorten_slices(&mut self) {
         let is_open = self.cuts_a_queue_short()
-            && self.launches == 1
             && self.judgement().overall() == Verdict::CannotTell
             && !self.has_wrong_reply();
         if !is_open {
             return;
         }
+        let is_saturated = self.is_saturated();
+        // The regression might need all clients.
+        if is_saturated && suggests_more_cpu_time(&self.pairs, &self.rules) {
+            return;
+        }
         // One pipeline per client gives too few samples to decide on a percentile that is near its tolerance.
         self.rounds = ROUNDS;
-        if self.is_saturated()
-            && let Some(clients) = reduced(self.load.clients, self.slice)
-        {
+        if is_saturated && let Some(clients) = reduced(self.load.clients, self.slice) {
             self.written_clients = Some(std::mem::replace(&mut self.load.clients, clients));
             self.forget_pairs();
         }
@@ -91,8 +96,8 @@ impl AbRun<'_> {
             ));
         }
         Some(format!(
-            "`{}` was timed with {} of its {} clients, so its latencies are shorter than in a run. With all, the servers took turns too slowly \
-             for a verdict on this machine; --slice 100ms keeps them.",
+            "`{}` was timed with {} of its {} clients, which shortens its latencies and can hide a regression that needs all. With all, the \
+             servers took turns too slowly for a verdict on this machine; --slice 100ms keeps them.",
             self.name, self.load.clients, self.written_clients?
         ))
     }
@@ -107,7 +112,7 @@ mod tests {
         let clients =
             |(clients, slice_ms)| reduced(clients, Duration::from_millis(slice_ms) / ROUNDS);
         assert_eq!(
-            [(200, 40), (200, 80), (200, 900), (2, 900), (1, 900)].map(clients),
+            [(200, 40), (200, 80), (200, 900), (5, 900), (4, 900)].map(clients),
             [None, Some(13), Some(2), Some(1), None]
         );
     }

@@ -5,6 +5,7 @@
 
 use std::time::Instant;
 
+use super::early_signs::shows_change;
 use super::servers::AbServers;
 use super::timed::{AbRun, MEMORY_NOISE_BYTES};
 use crate::RunError;
@@ -12,18 +13,10 @@ use cachebench_model::command_table::{Command, Flag, command_keys};
 use cachebench_model::plan::{Load, Operation, Plan};
 use cachebench_targets::Info;
 use cachebench_targets::snapshot::{NotSaved, Snapshot};
-use cachebench_verdicts::gate::ab::{AbMetric, Finding, Rules, Samples, judge};
-use cachebench_verdicts::gate::ab_decision::{PAIRS_A_LAUNCH, Verdict};
-use cachebench_workload::tolerance::AmountExt as _;
+use cachebench_verdicts::gate::ab_decision::PAIRS_A_LAUNCH;
 
 /// Loaded data whose memory differs by a larger share has other encodings, or lacks something.
 const MEMORY_SHARE: f64 = 0.01;
-/// The metrics that one launch measures well enough to show a change.
-const STEADY_METRICS: [AbMetric; 3] = [
-    AbMetric::CpuPerRequest,
-    AbMetric::Memory,
-    AbMetric::ResidentMemory,
-];
 
 #[derive(Default)]
 pub(super) struct Reuse {
@@ -53,20 +46,6 @@ fn has_same_data(original: &Info, loaded: &Info) -> bool {
     let [before, after] = [original, loaded].map(|info| info.count("used_memory") as f64);
     original.keys() == loaded.keys()
         && (after - before).abs() <= MEMORY_NOISE_BYTES + MEMORY_SHARE * before
-}
-
-fn shows_change(pairs: &[Samples], rules: &Rules) -> bool {
-    let is_worse = |finding: &Finding| finding.verdict == Verdict::Worse;
-    let has_moved = |finding: &Finding| {
-        finding.values.is_some_and(|[baseline, _]| {
-            (finding.change * baseline).abs() > finding.tolerance.beside(baseline)
-        })
-    };
-    // These count even if the user has chosen other metrics, because they are their causes.
-    let mut steady = rules.clone();
-    steady.metrics = STEADY_METRICS.to_vec();
-    judge(pairs, &steady).candidate.iter().any(has_moved)
-        || judge(pairs, rules).candidate.iter().any(is_worse)
 }
 
 impl<'a> AbRun<'a> {
@@ -163,9 +142,6 @@ impl<'a> AbRun<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use cachebench_verdicts::gate::ab::{Latencies, Sample};
-    use cachebench_verdicts::gate::ab_decision::Figures;
-    use cachebench_verdicts::{SampleExt as _, SamplesExt as _};
 
     #[test]
     fn a_snapshot_replaces_only_commands_on_keys() {
@@ -191,33 +167,6 @@ mod tests {
         assert_eq!(
             loaded.map(|loaded| has_same_data(&info(9, 200), &loaded)),
             [true, false, false]
-        );
-    }
-
-    #[test]
-    fn more_cpu_time_is_a_change_whichever_metric_is_judged() {
-        let sample = |cpu_s| {
-            let mut latency = hdrhistogram::Histogram::new(2).unwrap();
-            latency.record(1000).unwrap();
-            let figures = Figures {
-                throughput: 1.0,
-                mean_s: 1.0,
-                p50_s: 1.0,
-                p99_s: 1.0,
-                used_memory_bytes: None,
-                hit_ratio: None,
-                requests: 1,
-                errors: 0,
-                damaged_values: 0,
-            };
-            Sample::measured(figures, 0, Some(cpu_s), 0.0, Latencies::of(&latency))
-        };
-        let mut rules = Rules::default();
-        rules.metrics = vec![AbMetric::Throughput];
-        let pairs = |cpu_s| vec![Samples::new(sample(1.0), None, sample(cpu_s)); PAIRS_A_LAUNCH];
-        assert_eq!(
-            [1.0, 1.1].map(|cpu_s| shows_change(&pairs(cpu_s), &rules)),
-            [false, true]
         );
     }
 }

@@ -521,6 +521,7 @@ impl<'a> AbRun<'a> {
             name: self.name,
             result,
             wrong_nils,
+            has_fewer_clients: self.written_clients.is_some(),
             notes,
         })
     }

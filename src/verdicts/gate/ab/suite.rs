@@ -20,6 +20,8 @@ pub struct TimedTest {
     pub name: String,
     pub result: AbResult,
     pub wrong_nils: Option<WrongNils>,
+    /// Whether it was timed with fewer clients than the workload has.
+    pub has_fewer_clients: bool,
     /// What a reader must know about the figures of this test.
     pub notes: Vec<String>,
 }
@@ -41,6 +43,7 @@ impl AbSuite {
             name: result.contested.phase.clone(),
             result,
             wrong_nils: None,
+            has_fewer_clients: false,
             notes: Vec::new(),
         };
         Self {

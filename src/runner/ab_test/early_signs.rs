@@ -1,0 +1,78 @@
+//! What the first pairs suggest before there is a verdict. A shortcut that could hide a change is taken only if they suggest none.
+
+use cachebench_verdicts::gate::ab::{AbMetric, Finding, Rules, Samples, judge};
+use cachebench_verdicts::gate::ab_decision::Verdict;
+use cachebench_workload::tolerance::AmountExt as _;
+
+/// The metrics that one launch measures well enough to show a change.
+const STEADY_METRICS: [AbMetric; 3] = [
+    AbMetric::CpuPerRequest,
+    AbMetric::Memory,
+    AbMetric::ResidentMemory,
+];
+
+/// The estimated changes of `metrics` that exceed their tolerance, however uncertain they are.
+fn beyond_tolerance(pairs: &[Samples], rules: &Rules, metrics: &[AbMetric]) -> Vec<Finding> {
+    // These count even if the user has chosen other metrics, because they are their causes.
+    let mut rules = rules.clone();
+    rules.metrics = metrics.to_vec();
+    let mut findings = judge(pairs, &rules).candidate;
+    findings.retain(|finding| {
+        finding.values.is_some_and(|[baseline, _]| {
+            (finding.change * baseline).abs() > finding.tolerance.beside(baseline)
+        })
+    });
+    findings
+}
+
+pub(super) fn shows_change(pairs: &[Samples], rules: &Rules) -> bool {
+    let is_worse = |finding: &Finding| finding.verdict == Verdict::Worse;
+    !beyond_tolerance(pairs, rules, &STEADY_METRICS).is_empty()
+        || judge(pairs, rules).candidate.iter().any(is_worse)
+}
+
+pub(super) fn suggests_more_cpu_time(pairs: &[Samples], rules: &Rules) -> bool {
+    beyond_tolerance(pairs, rules, &[AbMetric::CpuPerRequest])
+        .iter()
+        .any(|finding| finding.change > 0.0)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use cachebench_verdicts::gate::ab::{Latencies, Sample};
+    use cachebench_verdicts::gate::ab_decision::Figures;
+    use cachebench_verdicts::gate::ab_decision::PAIRS_A_LAUNCH;
+    use cachebench_verdicts::{SampleExt as _, SamplesExt as _};
+
+    #[test]
+    fn more_cpu_time_is_a_change_whichever_metric_is_judged() {
+        let sample = |cpu_s| {
+            let mut latency = hdrhistogram::Histogram::new(2).unwrap();
+            latency.record(1000).unwrap();
+            let figures = Figures {
+                throughput: 1.0,
+                mean_s: 1.0,
+                p50_s: 1.0,
+                p99_s: 1.0,
+                used_memory_bytes: None,
+                hit_ratio: None,
+                requests: 1,
+                errors: 0,
+                damaged_values: 0,
+            };
+            Sample::measured(figures, 0, Some(cpu_s), 0.0, Latencies::of(&latency))
+        };
+        let mut rules = Rules::default();
+        rules.metrics = vec![AbMetric::Throughput];
+        let pairs = |cpu_s| vec![Samples::new(sample(1.0), None, sample(cpu_s)); PAIRS_A_LAUNCH];
+        assert_eq!(
+            [1.0, 1.1].map(|cpu_s| shows_change(&pairs(cpu_s), &rules)),
+            [false, true]
+        );
+        assert_eq!(
+            [0.9, 1.01, 1.1].map(|cpu_s| suggests_more_cpu_time(&pairs(cpu_s), &rules)),
+            [false, false, true]
+        );
+    }
+}
