@@ -21,6 +21,8 @@ const JITTER: &str = "--thread-conn-start-max-jitter-micros";
 /// A preload is not measured, so it gets this pipeline as far as its values in flight stay below [`PRELOAD_BYTES`].
 const PRELOAD_PIPELINE: u64 = 32;
 const PRELOAD_BYTES: u64 = 4 << 20;
+/// memtier_benchmark waits for ever, and some tests queue thousands of slow commands, which take a busy machine longer than our default.
+const TIMEOUT: &str = "60s";
 /// Commands that leave the same data however often they are sent.
 const IDEMPOTENT: [&str; 7] = ["set", "setex", "psetex", "mset", "hset", "hmset", "sadd"];
 /// Init commands may fill half of a workload's phases; the preload and the clients need the rest.
@@ -390,6 +392,10 @@ pub(in crate::command_line) fn translate(
     let key_count = lines().map(|line| line.round.key_count).fold(1, u64::max);
     let workload = Map::of("name", title)
         .with("target", topology.target(test))
+        .with(
+            "timeouts",
+            Map::of("request", TIMEOUT).with("unreachable", TIMEOUT),
+        )
         .with("key_statistics", "false")
         .with("keys", templates.keys(key_count))
         .maybe("values", values)
@@ -427,6 +433,13 @@ mod tests {
             plan.unwrap().loads().next().unwrap().until.count()
         };
         assert_eq!(["SET", "LPUSH"].map(requests), [Some(10), Some(200)]);
+    }
+
+    #[test]
+    fn a_test_waits_a_minute_for_its_queue() {
+        let plan = translated("clientconfig: { tool: memtier_benchmark }").unwrap();
+        assert_eq!(plan.timeouts.request.as_secs(), 60);
+        assert_eq!(plan.timeouts.unreachable.as_secs(), 60);
     }
 
     #[test]
