@@ -186,7 +186,7 @@ phases: [ mix: { operations: DEBUG SLEEP 0.008, clients: 6, count: 6 } ]",
     let servers = "--baseline spawn:redis-server --candidate spawn:redis-server";
     place.must_end(0, &format!("gate workload.yaml {servers} --metric memory --tolerance memory=1gb --pair 2ms --warm-up 2ms --out ab"));
     let gate = place.json("ab/gate.json");
-    // Two slices reach the ten requests of a pair. One with three rounds would have 18.
+    // A pair needs ten requests, so it has two time slices with one request per client. Three per client would give 18.
     assert_eq!(gate["contest"]["pairs"][0]["candidate"]["requests"], 12);
     assert!(gate["notes"].to_string().contains("only once"), "{gate}");
 }

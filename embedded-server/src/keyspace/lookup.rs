@@ -103,7 +103,8 @@ impl Keyspace {
 
     /// Looks up a key for a command that needs a certain type, and returns what `typed` finds in its entry.
     ///
-    /// Write commands look silently, because the write is their access. A wrong type prevents the write, but is an access too, as in Redis.
+    /// Write commands pass [`Access::Silent`], because the write itself updates the LRU or LFU data. A WRONGTYPE error prevents the
+    /// write, so this lookup then updates them, as in Redis.
     #[inline]
     pub(crate) fn lookup_typed<T: ?Sized>(
         &mut self,

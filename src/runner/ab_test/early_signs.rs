@@ -1,10 +1,11 @@
-//! What the first pairs suggest before there is a verdict. A shortcut that could hide a change is taken only if they suggest none.
+//! Estimates from the first measurements, before there is a verdict. Reusing data and reducing the clients can hide a regression, so
+//! both are done only if these estimates suggest none.
 
 use cachebench_verdicts::gate::ab::{AbMetric, Finding, Rules, Samples, judge};
 use cachebench_verdicts::gate::ab_decision::Verdict;
 use cachebench_workload::tolerance::AmountExt as _;
 
-/// The metrics that one launch measures well enough to show a change.
+/// The metrics that vary little enough to show a change after a single start of the servers.
 const STEADY_METRICS: [AbMetric; 3] = [
     AbMetric::CpuPerRequest,
     AbMetric::Memory,
@@ -13,7 +14,7 @@ const STEADY_METRICS: [AbMetric; 3] = [
 
 /// The estimated changes of `metrics` that exceed their tolerance, however uncertain they are.
 fn beyond_tolerance(pairs: &[Samples], rules: &Rules, metrics: &[AbMetric]) -> Vec<Finding> {
-    // These count even if the user has chosen other metrics, because they are their causes.
+    // Ignore the choice of --metric: a change in CPU time or memory can cause one in throughput or latency.
     let mut rules = rules.clone();
     rules.metrics = metrics.to_vec();
     let mut findings = judge(pairs, &rules).candidate;

@@ -26,7 +26,7 @@ fn reduced(clients: u32, round: Duration) -> Option<u32> {
     (slice > usual.pair / 2 && clients > FEW_CLIENTS).then_some(fewer)
 }
 
-/// Whether several rounds would only stretch the slices: a single client has no queue that must build up first.
+/// Such a client needs only one pipeline per time slice, because it never queues behind other clients.
 fn is_slow_single_client(clients: u32, round: Duration, slice: Duration) -> bool {
     clients == 1 && round * ROUNDS > slice
 }
@@ -41,7 +41,8 @@ impl AbRun<'_> {
         if !is_local || self.together.len() > 1 || self.launches > 0 {
             return;
         }
-        let (clients, slice) = (self.load.clients, self.contest.timing.slice);
+        let clients = self.load.clients;
+        let slice = self.contest.timing.slice;
         // A time limit could end the test before it has replaced the pairs that it drops.
         let may_reduce = !self.has_time_limit
             && slice == Timing::default().slice
@@ -66,7 +67,7 @@ impl AbRun<'_> {
             return;
         }
         let is_saturated = self.is_saturated();
-        // The regression might need all clients.
+        // The suspected regression might show only at full concurrency.
         if is_saturated && suggests_more_cpu_time(&self.pairs, &self.rules) {
             return;
         }

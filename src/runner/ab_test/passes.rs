@@ -364,7 +364,7 @@ impl<'a> AbRun<'a> {
             rounds => (f64::from(rounds) * in_flight).max(REQUESTS_MIN),
         };
         let wanted_ns = self.contest.timing.slice.as_nanos() as f64;
-        // A slow command can use up the time with one request, which has no percentiles.
+        // One slow request can take all of the time, and percentiles need more than one sample.
         let enough = pass.sent + REQUESTS_MIN as u64 * u64::from(self.test.pair_factor);
         loop {
             let began = Instant::now();

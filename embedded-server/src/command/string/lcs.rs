@@ -45,7 +45,8 @@ impl Options {
 pub(super) fn lcs(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outcome {
     // Redis looks up both keys before it checks their types.
     let [a, b] = [1, 2].map(|index| operand(context, &arguments[index]));
-    let (a, b) = (a?, b?);
+    let a = a?;
+    let b = b?;
     let options = Options::parse(&arguments.from(3))?;
     let table = Lengths::new(&a, &b, context.server.config.proto_max_bulk_len)
         .ok_or("ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len")?;

@@ -21,7 +21,7 @@ const JITTER: &str = "--thread-conn-start-max-jitter-micros";
 /// A preload is not measured, so it gets this pipeline as far as its values in flight stay below [`PRELOAD_BYTES`].
 const PRELOAD_PIPELINE: u64 = 32;
 const PRELOAD_BYTES: u64 = 4 << 20;
-/// memtier_benchmark waits for ever, and some tests queue thousands of slow commands, which take a busy machine longer than our default.
+/// Some tests queue thousands of slow commands. On a busy machine, the last of them would exceed the default request timeout.
 const TIMEOUT: &str = "60s";
 /// Commands that leave the same data however often they are sent.
 const IDEMPOTENT: [&str; 7] = ["set", "setex", "psetex", "mset", "hset", "hmset", "sadd"];
