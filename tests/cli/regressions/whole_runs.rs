@@ -183,18 +183,21 @@ fn parallel_phases_are_timed_together_in_their_proportions() {
         }
     }
     let proxy = Proxy::start();
+    // With shared keys, the hits would depend on the pace, and the test could restart with further launches.
     let place = Place::with(
         "keys: { name: '{i}:page', count: 20 }
-phases: [ parallel: [ mix: { name: writers, operations: set, count: 10 }, mix: { name: readers, operations: get, count: 40 } ] ]",
+phases:
+  - parallel:
+      - mix: { name: writers, operations: set, keys: 0..10, count: 10 }
+      - mix: { name: readers, operations: get, keys: 10..20, count: 40 }",
     );
     let candidate = proxy.with(count).replace("--target", "--candidate");
-    let options =
-        format!("workload.yaml --baseline embedded {candidate} {SHORT} --tolerance hit_ratio=100%");
+    let options = format!("workload.yaml --baseline embedded {candidate} {SHORT}");
     assert_eq!(failed(&place, &options), "");
     let [reads, writes] = *SEEN.lock().unwrap();
-    // Each of three launches can end with a fraction of a write.
+    // Each of three launches rounds its writes to the nearest whole number.
     assert!(
-        reads >= 340.0 && (reads / 4.0 - writes).abs() < 3.0,
+        reads >= 340.0 && (reads / 4.0 - writes).abs() <= 1.5,
         "{reads} and {writes}"
     );
 }
