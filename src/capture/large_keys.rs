@@ -85,7 +85,8 @@ impl<'a> Search<'a> {
         Ok(())
     }
 
-    /// Scans all masters until the memory is explained, or `length` has passed.
+    /// Scans all masters for at most `length`. A pass goes on after the memory seems explained, because further large keys can hide in
+    /// the margin of the sample.
     pub fn scan(
         &mut self,
         database: u32,
@@ -122,10 +123,6 @@ impl<'a> Search<'a> {
                         Some(next).filter(|next| next != b"0"),
                         scanned + names.len(),
                     );
-                    // Where there are many large keys, the last ones hide in the margin of the sample.
-                    if self.unexplained_bytes().is_none() && self.found.len() < LISTED_MAX {
-                        return Ok(());
-                    }
                     let rest = ((scanning + step.elapsed()) * REST)
                         .min(length.saturating_sub(began.elapsed()));
                     if interrupt.wait(rest) || began.elapsed() >= length {

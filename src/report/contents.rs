@@ -269,12 +269,16 @@ fn without_shown_growth(contents: &Contents) -> Option<String> {
 fn pattern_table(rows: &[PatternContents], all_bytes: u64) -> TableOf<&PatternContents> {
     let has_idle_times = rows.iter().any(|row| row.idle_hour_bytes.is_some());
     let idle = |idle: Option<u64>, all: u64| Cell::or_missing(idle.map(|idle| share(idle, all)));
+    let is_estimate = |row: &PatternContents| row.margin_bytes > 0 || row.is_lower_bound;
     TableOf::new(rows)
         .column("pattern", |row| literal(&row.pattern))
         .column(Column::words("type").detail(), |row| row.value_type.clone())
         .column("keys", |row| format::short(row.keys as f64))
         .column("memory", |row| bytes(row.memory_bytes))
-        .column_if(rows.iter().any(|row| row.margin_bytes > 0), "±", |row| {
+        .column_if(rows.iter().any(is_estimate), "±", |row| {
+            if row.is_lower_bound {
+                return "or more".to_owned();
+            }
             format!(
                 "{}%",
                 (100.0 * row.margin_bytes as f64 / row.memory_bytes.max(1) as f64).ceil()

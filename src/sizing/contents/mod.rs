@@ -99,6 +99,8 @@ pub struct PatternContents {
     pub memory_bytes: u64,
     /// Half the width of its 95% confidence interval.
     pub margin_bytes: u64,
+    /// Whether the random sample has no key of this pattern, so that only its known large keys count, and the margin does not apply.
+    pub is_lower_bound: bool,
     /// The keys that never expire.
     pub keys_without_ttl: u64,
     /// The shortest, the median and the longest remaining TTL in seconds; absent if no key has one.
@@ -588,6 +590,7 @@ impl PatternContents {
             keys: total(&|_| 1.0).round() as u64,
             memory_bytes: bytes as u64,
             margin_bytes: (Z_95 * variance(capture, keys).max(0.0).sqrt()) as u64,
+            is_lower_bound: keys.iter().all(|weighted| is_found(capture, weighted)),
             keys_without_ttl: lasting.round() as u64,
             remaining_ttl_s: remaining_ttls(keys),
             idle_hour_bytes: idle_bytes(HOUR_S),

@@ -309,3 +309,32 @@ fn other_files_are_named_and_not_printed() {
     planned.must_be(0, &["list of keys"]);
     assert!(planned.stdout.contains("Do not rely on this"));
 }
+
+#[test]
+fn the_search_for_large_keys_goes_on_after_the_largest() {
+    let place = Place::with("");
+    let Some(server) = Server::start(Kind::Redis, &[]) else {
+        return;
+    };
+    let fill = "for id = 1, 8000 do redis.call('SET', 'page:' .. id, 'x') end";
+    redis::cmd("EVAL")
+        .arg(fill)
+        .arg(0)
+        .exec(&mut server.connect())
+        .unwrap();
+    server.ask::<()>("SETRANGE orders 9000000 x");
+    for name in ["couriers", "prices", "stock"] {
+        server.ask::<()>(&format!("SETRANGE {name} 100000 x"));
+    }
+    let capture = format!(
+        "capture {} --for 1s --rate 500 --out keys.json",
+        server.url()
+    );
+    place.must_end(0, &capture);
+
+    let contents = report(&place, "keys.json");
+    assert_eq!(pattern(&contents, "*")["keys"], 4);
+    assert_eq!(pattern(&contents, "*")["is_lower_bound"], true);
+    assert_eq!(pattern(&contents, "page:*")["is_lower_bound"], false);
+    must_say(&place, "keys.json", &["MiB or more"]);
+}
