@@ -53,7 +53,8 @@ const ALIKE: [(&str, Option<&str>); 33] = [
 const DETOURS: [(&str, &str, &str); 8] = [
     ("plan", "--masters", "`plan` chooses the number of masters; give the available nodes with --nodes, and their speed with --node-rate"),
     ("plan", "--keys --zipf --values", "without a file, `cachebench simulate --keys 10M --print-workload > cache.yaml` writes one"),
-    ("plan", "--keys --objective", "`cachebench simulate --keys 10M --objective \"hit_ratio >= 95%\"` finds the smallest size for a hit ratio, also with a file in place of --keys"),
+    ("plan", "--keys --objective", "`cachebench simulate --keys 10M --objective \"hit_ratio >= 95%\"` finds the smallest size for a hit ratio, also with a file in place of --keys. \
+      For more traffic than today, give `plan` the allowed misses, as in `--database-limit 500/s`"),
     ("bench", "--ratio", "without -t or a command, `bench` sends 90% GET and 10% SET"),
     ("bench", "--type", "`cachebench init leaderboard` writes a workload that fills a collection and sends commands to it"),
     ("simulate", "--type", "with --keys, add `--set keys.item.type=hash --set keys.item.elements=10`"),

@@ -269,7 +269,8 @@ impl Described {
             let expires = data.ttl != Ttl::None;
             if let Some((_, name, _)) = others.iter().find(|(.., load)| expires && writes(load)) {
                 cx.warn(format!("`{name}` writes keys without a time to live to the key space `{}`, whose `ttl` applies \
-                    only to `traffic` phases; give `{name}` other `keys`, or fill the cache with a `traffic` phase", space.name));
+                    only to `traffic` phases. Such keys never expire, and volatile policies cannot evict them; give `{name}` a `ttl` \
+                    or other `keys`, or fill the cache with a `traffic` phase", space.name));
             }
         }
     }
