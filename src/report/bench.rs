@@ -38,7 +38,9 @@ pub(super) fn added_to(mut report: Document, recording: &Recording, figures: &Fi
     }
     report.subject = of_load(load, &plan.values, record).into();
     let sections = [
-        Section::default().brief(commands(measured)).on_screen(0),
+        Section::default()
+            .brief(commands(measured, record))
+            .on_screen(0),
         histogram(record)
             .map_or_else(Section::default, |lines| {
                 Section::default().brief(Block::Listing(lines))
@@ -75,7 +77,7 @@ fn of_load(load: &Load, values: &Values, record: &PhaseRecord) -> String {
 
 type Row = (String, Option<f64>, Option<LatencyFigures>);
 
-fn commands(load: &LoadFigures) -> TableOf<Row> {
+fn commands(load: &LoadFigures, record: &PhaseRecord) -> TableOf<Row> {
     let rate = load.throughput.map(|rate| rate.mean);
     let kinds = load.kinds.iter().map(|kind| {
         let share = kind
@@ -88,7 +90,12 @@ fn commands(load: &LoadFigures) -> TableOf<Row> {
             kind.latency,
         )
     });
-    let mut table = TableOf::new(kinds.chain([("all".to_owned(), rate, load.latency)]))
+    let all = ("all".to_owned(), rate, load.latency);
+    let succeeded = (record.succeeded() < record.operations).then(|| {
+        let share = record.succeeded() as f64 / record.operations as f64;
+        ("succeeded".to_owned(), rate.map(|rate| rate * share), None)
+    });
+    let mut table = TableOf::new(kinds.chain([all]).chain(succeeded))
         .column(Column::words("command"), |(name, ..)| name.clone())
         .column("requests/s", |(_, rate, _)| {
             Cell::or_missing(rate.map(format::short))

@@ -80,16 +80,15 @@ fn cpu(recording: &Recording, record: &PhaseRecord) -> String {
     let of_server = match (record.server_busy_share, record.server_cpu_s) {
         (Some(share), _) => format!("{threads} {:.0}% busy", 100.0 * share),
         (None, Some(cpu_s)) => format!("The server used {:.2} cores", cpu_s / record.elapsed_s),
-        (None, None) => "The server does not report its CPU time".to_owned(),
+        (None, None) => "The server's CPU time could not be measured".to_owned(),
     };
     let own = record.client_busy_share().min(1.0);
     format!("{of_server}, and cachebench was {:.0}% busy.", 100.0 * own)
 }
 
 fn network(record: &PhaseRecord) -> Option<String> {
-    // A core that has been idle takes a moment to wake up, so requests can be quicker than the PINGs.
-    let quickest_s = record.network?.round_trip_s.min(record.latency.min_s);
-    let round_trip = format::seconds(quickest_s);
+    record.network?;
+    let round_trip = format::seconds(record.quickest_round_trip_s());
     let (sent, received) = record.bytes_per_s()?;
     Some(format!(
         "The idle round trip was {round_trip}; the load sent {}/s and received {}/s.",

@@ -23,13 +23,17 @@ pub(super) fn first_failure(recording: &Recording) -> Option<String> {
     let repetitions = recording.variants.iter().flat_map(|one| &one.repetitions);
     let mut phases = repetitions.flat_map(|repetition| &repetition.phases);
     phases.find_map(|phase| {
-        let (kind, count) = phase.errors.iter().find(|(_, count)| **count > 0)?;
-        let text = phase.unspecific_error.as_ref().filter(|_| kind == "ERR");
+        let errors = phase.errors.iter().filter(|(_, count)| **count > 0);
+        let count = errors.clone().map(|(_, count)| *count).reduce(u64::saturating_add)?;
+        let kinds = Vec::from_iter(errors.map(|(kind, _)| {
+            let text = phase.unspecific_error.as_ref().filter(|_| kind == "ERR");
+            format!("`{}`", text.unwrap_or(kind))
+        }));
         Some(format!(
-            "{count} requests of `{}` failed with `{}`, so the results also measure errors; correct the command or the server, and run \
+            "{count} requests of `{}` failed with {}, so the results also measure errors; correct the command or the server, and run \
              the test again",
             phase.name,
-            text.unwrap_or(kind)
+            kinds.join(" or ")
         ))
     })
 }
@@ -122,5 +126,23 @@ impl Totals {
 
     pub(super) fn percentile_ms(&self, percentile: f64) -> f64 {
         (self.latencies.as_ref()).map_or(0.0, |all| percentile_s(all, percentile) * 1e3)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use cachebench_model::recording::fixture;
+
+    #[test]
+    fn a_failure_counts_the_errors_of_every_kind() {
+        let mut recording = fixture::zipf_read();
+        let phase = &mut recording.variants[0].repetitions[0].phases[0];
+        let errors = [("OOM", 0), ("node_lost", 26), ("node_unreachable", 900)];
+        phase.name = "mix".to_owned();
+        phase.errors = errors.map(|(kind, count)| (kind.to_owned(), count)).into();
+        let message = first_failure(&recording).unwrap();
+        let expected = "926 requests of `mix` failed with `node_lost` or `node_unreachable`,";
+        assert!(message.starts_with(expected), "{message}");
     }
 }

@@ -634,14 +634,10 @@ impl AppliedRecord {
     }
 }
 
-/// The kinds of errors in [`PhaseRecord::errors`] for which the server sent no reply.
-const WITHOUT_REPLY: [&str; 5] = [
-    "timeout",
-    "disconnected",
-    "node_lost",
-    "node_unreachable",
-    "request_timeout",
-];
+/// The kinds of errors without a reply from the server that [`PhaseRecord::operations`] leaves out.
+const ABANDONED: [&str; 2] = ["timeout", "disconnected"];
+/// The kinds of errors without a reply from the server that count like error replies.
+const FAILED_BY_CLIENT: [&str; 3] = ["node_lost", "node_unreachable", "request_timeout"];
 
 pub(super) fn is_zero(count: &u64) -> bool {
     *count == 0
@@ -651,6 +647,15 @@ impl PhaseRecord {
     /// The idle round trip; 0 if it was not measured.
     pub fn round_trip_s(&self) -> f64 {
         self.network.map_or(0.0, |network| network.round_trip_s)
+    }
+
+    /// The idle round trip, or the quickest reply if that is less: a core that has been idle takes a moment to wake up for a PING.
+    pub fn quickest_round_trip_s(&self) -> f64 {
+        // Requests for a lost node have a latency, although they may never have left this machine.
+        if self.errors_of(&FAILED_BY_CLIENT) > 0 {
+            return self.round_trip_s();
+        }
+        self.round_trip_s().min(self.latency.min_s)
     }
 
     /// See [`super::network::Network::batch`].
@@ -685,17 +690,33 @@ impl PhaseRecord {
     /// The kinds of error replies with their numbers.
     pub fn error_replies(&self) -> impl Iterator<Item = (&String, &u64)> {
         let errors = self.errors.iter();
-        errors.filter(|(kind, count)| **count > 0 && !WITHOUT_REPLY.contains(&kind.as_str()))
+        errors.filter(|(kind, count)| {
+            let kind = kind.as_str();
+            **count > 0 && !ABANDONED.contains(&kind) && !FAILED_BY_CLIENT.contains(&kind)
+        })
+    }
+
+    /// Returns the number of operations that did not fail.
+    pub fn succeeded(&self) -> u64 {
+        let answered = self
+            .operations
+            .saturating_sub(self.errors_of(&FAILED_BY_CLIENT));
+        self.error_replies()
+            .fold(answered, |rest, (_, count)| rest.saturating_sub(*count))
+    }
+
+    fn errors_of(&self, kinds: &[&str]) -> u64 {
+        let counts = kinds.iter().filter_map(|kind| self.errors.get(*kind));
+        counts.copied().fold(0, u64::saturating_add)
     }
 
     /// Returns the number of requests without a reply: timeouts, lost connections, and requests in flight at the end of
     /// the phase.
     #[must_use]
     pub fn unanswered(&self) -> u64 {
-        let lost = WITHOUT_REPLY
-            .iter()
-            .filter_map(|kind| self.errors.get(*kind));
-        lost.fold(self.in_flight, |sum, count| sum.saturating_add(*count))
+        self.in_flight
+            .saturating_add(self.errors_of(&ABANDONED))
+            .saturating_add(self.errors_of(&FAILED_BY_CLIENT))
     }
 }
 

@@ -237,3 +237,25 @@ fn a_hint_does_not_advise_what_is_already_set() {
         );
     }
 }
+
+#[test]
+fn bench_does_not_take_requests_for_a_lost_node_for_replies() {
+    let mut recording = recording(0, Vec::new());
+    recording.command = vec!["cachebench".to_owned(), "bench".to_owned()];
+    let phase = phase(&mut recording);
+    let errors = [("OOM", 500), ("node_unreachable", 2000), ("timeout", 100)];
+    phase.errors = errors.map(|(kind, count)| (kind.to_owned(), count)).into();
+    phase.bytes = Some(Bytes {
+        sent: 1,
+        received: 1,
+    });
+    phase.network = Some(Network {
+        round_trip_s: 0.005,
+        batch: None,
+        queue_s: None,
+    });
+    must_have(
+        &recording,
+        &["succeeded 750", "The idle round trip was 5 ms"],
+    );
+}

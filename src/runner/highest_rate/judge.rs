@@ -124,7 +124,7 @@ impl<'a> Judge<'a> {
 
     /// Whether no rate can meet the objective, because neither a PING before the run nor any request of a trial was quick enough.
     pub(crate) fn is_below_round_trip(&self, record: &PhaseRecord) -> bool {
-        let quickest_s = record.round_trip_s().min(record.latency.min_s);
+        let quickest_s = record.quickest_round_trip_s();
         let mut limits_s = self.conditions.iter().filter_map(latency_limit_s);
         quickest_s >= DISTANT_S && limits_s.any(|limit_s| limit_s < quickest_s)
     }
