@@ -225,12 +225,7 @@ impl Recording {
                 let own = outages.iter().filter(|found| found.phase.name == name);
                 let longest = own.max_by(|a, b| a.outage.length_s.total_cmp(&b.outage.length_s));
                 let Some(longest) = longest else { continue };
-                let counted = match longest.outage.symptom {
-                    Symptom::Errors | Symptom::RefusedWrites => {
-                        "A rate of errors does not tell for how long that lasts"
-                    }
-                    _ => "Requests that waited for it count as slow and not as errors",
-                };
+                let counted = how_counted(longest.outage.symptom, longest.phase);
                 let text = format!(
                     "the {} the phase. {counted}, so judge outages with an objective such as `{name}.recovery < 5s`",
                     longest.outage.told(longest.phase.started_s)
@@ -243,9 +238,41 @@ impl Recording {
     }
 }
 
+/// Says why the usual figures of a phase do not show its outage.
+fn how_counted(symptom: Symptom, phase: &PhaseRecord) -> &'static str {
+    if phase.succeeded() < phase.operations {
+        "The throughput and the latencies include requests that failed, however quickly"
+    } else if phase.failed() > 0 || matches!(symptom, Symptom::Errors | Symptom::RefusedWrites) {
+        "A rate of errors does not tell for how long that lasts"
+    } else {
+        "Requests that waited for it count as slow and not as errors"
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn requests_are_said_to_be_only_slow_if_none_has_failed() {
+        for (kind, count, expected) in [
+            (
+                "node_unreachable",
+                20,
+                "The throughput and the latencies include",
+            ),
+            ("timeout", 20, "A rate of errors"),
+            ("timeout", 0, "Requests that waited"),
+        ] {
+            let phase = PhaseRecord {
+                operations: 100,
+                errors: [(kind.to_owned(), count)].into(),
+                ..PhaseRecord::default()
+            };
+            let sentence = how_counted(Symptom::Unreachable, &phase);
+            assert!(sentence.starts_with(expected), "{sentence}");
+        }
+    }
 
     #[test]
     fn a_time_without_requests_does_not_end_the_outage_of_an_application() {
