@@ -9,6 +9,11 @@ use cachebench_stored::read::SIZE_MAX_BYTES;
 use cachebench_support::system::{free_disk_bytes, memory_limit};
 use cachebench_workload::known_length;
 
+/// The estimate only shows whether a run fits on this machine, but people would size a server by it.
+const ROUGH_KEYS: &str = "
+            The size of the keys is a rough guess that ignores the server's version and encodings.
+            To compute it, use `simulate` with `--memory-like SERVER --set answer=server.used_memory`.";
+
 /// Returns the lines `memory` and `disk`, which continue the description of a plan.
 pub(super) fn describe(plan: &Plan, needs: &Needs) -> String {
     let is_external = plan.target.is_external();
@@ -25,7 +30,12 @@ pub(super) fn describe(plan: &Plan, needs: &Needs) -> String {
     };
     let table = plan.survival_csv.file_name().unwrap_or_default();
     let disk = with_parts(needs.disk_bytes, &[(needs.survival_csv_bytes, table)]);
-    format!("  memory    {memory}{rest}\n  disk      {disk}")
+    let caveat = if needs.server_bytes > Some(0) {
+        ROUGH_KEYS
+    } else {
+        ""
+    };
+    format!("  memory    {memory}{rest}{caveat}\n  disk      {disk}")
 }
 
 /// Formats a size with those of its parts that are worth reducing.
