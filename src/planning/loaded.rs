@@ -7,6 +7,7 @@ use crate::workload_writer::collections;
 use cachebench_model::plan::modes::Mode;
 use cachebench_model::plan::{Capacity, MEMORY_LIKE, Plan};
 use cachebench_model::server_memory::ServerVersion;
+use cachebench_model::stats::format::percent;
 use cachebench_sizing::SizingErrorExt as _;
 use cachebench_sizing::advice::ServerKind;
 use cachebench_sizing::fit::described::Described;
@@ -103,27 +104,39 @@ impl Loaded {
             rules: stated.rules,
             requests: plan.clone(),
         };
+        // This comes first, because `describe` fills in the hit ratio of a sample.
+        let hit_ratio_warning = loaded.hit_ratio_warning();
         let patterns = match plan {
             Some(plan) if plan.loads().all(|load| load.recorded.is_none()) => {
                 loaded.describe(&plan)?
             }
             _ => loaded.read_log(traces)?,
         };
-        let replaced = loaded.replaced_hit_ratio();
         loaded.given = completed(loaded.given, &loaded.sampled, loaded.log.as_ref(), limits);
         let mut warnings = loaded.rules.check(&patterns)?;
-        warnings.extend(replaced);
+        warnings.extend(hit_ratio_warning);
         Ok((loaded, warnings))
     }
 
     /// People take `--hit-ratio` for a goal.
-    fn replaced_hit_ratio(&self) -> Option<String> {
-        let counted = self.sampled.capture.as_ref()?.sample.hit_ratio?;
-        let [given, counted] =
-            [self.given.hit_ratio?, counted].map(cachebench_model::stats::format::percent);
-        (given != counted).then(|| format!(
-            "--hit-ratio means today's hit ratio, and replaces the {counted} that the server has counted. For a goal, leave it out and \
-             give the most misses per second as `plan --database-limit`, or use `simulate --objective \"hit_ratio >= {given}\"`"
+    fn hit_ratio_warning(&self) -> Option<String> {
+        let given = percent(self.given.hit_ratio?);
+        let counted = self
+            .sampled
+            .capture
+            .as_ref()
+            .and_then(|capture| capture.sample.hit_ratio);
+        let replaced = match counted.map(percent) {
+            Some(counted) if counted != given => {
+                format!(", and replaces the {counted} that the server has counted")
+            }
+            None if self.requests.is_some() && self.sampled.capture.is_none() => String::new(),
+            // The other sources need the option, or agree with it.
+            _ => return None,
+        };
+        Some(format!(
+            "--hit-ratio means today's hit ratio{replaced}. For a goal, leave it out and give the most misses per second as \
+             `plan --database-limit`, or use `simulate --objective \"hit_ratio >= {given}\"`"
         ))
     }
 

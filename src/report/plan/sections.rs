@@ -156,6 +156,11 @@ fn tiles(answer: &Answer, details: &Details) -> Vec<Tile> {
         rate(answer.node_loss.peak_per_s),
         recovery,
     );
+    let purpose = match answer.question.goal {
+        _ if details.lacks_reads => "the sale",
+        Goal::DatabaseLimitPerS(_) => "the database limit",
+        Goal::NearBestHitRatio(_) => "nearly the best hit ratio",
+    };
     let memory = answer.needed_cache_bytes.map(|bytes| {
         if bytes == 0.0 {
             return tile(
@@ -168,7 +173,7 @@ fn tiles(answer: &Answer, details: &Details) -> Vec<Tile> {
             "keys need",
             format::redis_memory(bytes),
             format!(
-                "for the goal; {} of keys fit",
+                "for {purpose}; {} fit",
                 format::redis_memory(order.cache_bytes as f64)
             ),
         )
