@@ -143,3 +143,37 @@ fn a_benchmark_of_misses_says_so() {
         ending.stderr
     );
 }
+
+#[test]
+fn misses_of_connections_with_one_seed_lead_to_distinct_seeds() {
+    for (option, advice) in [
+        ("", "Add --distinct-client-seed"),
+        ("--distinct-client-seed", "use fewer keys"),
+    ] {
+        let line = format!("memtier embedded -t 1 -c 2 -n 100 {option}");
+        Place::with("")
+            .must_end(0, line.trim())
+            .must_be(0, &[advice]);
+    }
+}
+
+#[test]
+fn the_summary_of_redis_benchmark_is_followed_by_the_share_of_a_hot_node() {
+    Place::with("")
+        .must_end(0, "bench --target embedded-cluster -n 100 -c 1 INCR hot")
+        .must_be(0, &["the busiest of 3 nodes: 100%"]);
+}
+
+#[test]
+fn a_hit_ratio_beside_a_workload_is_said_to_be_no_goal() {
+    let place = Place::with(
+        "keys: 1000\nphases: [ read: { keys: zipfian, on_miss: set, rate: 1k/s, for: 10s } ]",
+    );
+    let ending = place.must_end(0, "plan workload.yaml --traffic 1x --hit-ratio 80%");
+    ending.must_be(0, &["--hit-ratio means today's hit ratio. For a goal"]);
+    assert!(
+        ending.stdout.contains("for nearly the best hit ratio"),
+        "{}",
+        ending.stdout
+    );
+}

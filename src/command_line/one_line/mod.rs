@@ -27,8 +27,8 @@ use anstream::adapter::strip_str;
 use cachebench_model::limits;
 use cachebench_model::plan::{Plan, Target};
 use cachebench_model::recording::records::{Outcome, Recording};
-use cachebench_report::stalls_text;
 use cachebench_report::text::wrap;
+use cachebench_report::{headline, stalls_text};
 use cachebench_runner::needs::Needs;
 use cachebench_runner::{RunError, StopFlag};
 use cachebench_support::input::BadInput;
@@ -396,7 +396,7 @@ impl OwnArgs {
                     };
                     print(text)?;
                     if !is_quiet {
-                        note_stalls(&recording);
+                        note_findings(&recording);
                         terminal::note(&format!("\n{}", describe_files(folder, files)));
                     }
                     Ok(())
@@ -425,8 +425,12 @@ impl OwnArgs {
                 .iter()
                 .flat_map(|variant| &variant.repetitions);
             let mut samples = repetitions.flat_map(|repetition| &repetition.samples);
+            let mut cycles = plan.loads().filter_map(|load| load.cycle.as_ref());
             let advice = if samples.any(|sample| sample.evicted_keys > 0) {
                 "The server was full and evicted keys; to measure hits, use fewer keys or smaller values"
+            } else if writes && cycles.any(|cycle| cycle.has_same_keys) {
+                "As in memtier_benchmark, all connections drew the same random keys. Add --distinct-client-seed, \
+                 or write all keys first"
             } else {
                 "To measure hits, use fewer keys, or write them all first"
             };
@@ -470,8 +474,11 @@ fn warn(text: &str) {
     terminal::warning(&wrap(text, "  ", width));
 }
 
-/// The summary of another tool has no place for the stalls, so they follow it on stderr.
-fn note_stalls(recording: &Recording) {
+/// The summary of another tool has no place for an uneven cluster and for stalls, so they follow it on stderr.
+fn note_findings(recording: &Recording) {
+    if let Some(imbalance) = headline::imbalance(recording) {
+        terminal::note(&format!("\n{imbalance}"));
+    }
     if let Some(stalls) = stalls_text(recording, terminal::stderr_columns()) {
         terminal::note(&format!("\n{}", strip_str(&stalls)));
     }

@@ -133,6 +133,15 @@ fn of_single(run: &Run<'_>, subjects: &[Subject<'_>]) -> Option<String> {
 
 /// Gives the share of the busiest node if it is far above an even one, in a workload that compares nothing.
 pub(super) fn add_imbalance(run: &Run<'_>, draft: &mut Draft) {
+    if let Some(sentence) = imbalance(run) {
+        subjects(run)
+            .iter()
+            .for_each(|subject| draft.cite(run, subject));
+        draft.add(Some(sentence));
+    }
+}
+
+pub(super) fn imbalance(run: &Run<'_>) -> Option<String> {
     let subjects = subjects(run);
     let is_uneven = |subject: &Subject<'_>| {
         let nodes = nodes(run, subject).unwrap_or(0) as f64;
@@ -140,8 +149,5 @@ pub(super) fn add_imbalance(run: &Run<'_>, draft: &mut Draft) {
             .iter()
             .any(|one| one.value * nodes > UNEVEN)
     };
-    if subjects.iter().any(is_uneven) {
-        subjects.iter().for_each(|one| draft.cite(run, one));
-        draft.add(of_single(run, &subjects));
-    }
+    of_single(run, &subjects).filter(|_| subjects.iter().any(is_uneven))
 }

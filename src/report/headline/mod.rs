@@ -52,6 +52,16 @@ pub fn of(recording: &Recording) -> Headline {
     with_figures(recording, &variants_of(recording))
 }
 
+/// Returns the sentence about the busiest node of a cluster, if its share is far above an even one.
+pub fn imbalance(recording: &Recording) -> Option<String> {
+    let figures = variants_of(recording);
+    let run = Run::new(recording, &figures);
+    if run.is_compared {
+        return None;
+    }
+    balance::imbalance(&run)
+}
+
 /// Like [`of`], for a caller that has the figures of the recording's variants.
 pub(super) fn with_figures(recording: &Recording, figures: &[VariantFigures]) -> Headline {
     let run = Run::new(recording, figures);
