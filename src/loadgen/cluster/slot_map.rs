@@ -435,11 +435,12 @@ pub impl Map {
 
     /// Replaces the only master after a failover.
     fn change_master(&self, master: &Peer) {
+        // Clients use the new master at once. A later time could lie after the end of their outage, and would not explain it.
+        let seen = Instant::now();
         self.set_replicas([]);
         self.set_master(0..=slot::SLOTS - 1, master);
         self.outage.end();
-        self.failovers
-            .send_modify(|times| times.push(Instant::now()));
+        self.failovers.send_modify(|times| times.push(seen));
     }
 
     /// Returns the times at which the only master was replaced.
