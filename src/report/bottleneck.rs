@@ -82,6 +82,12 @@ fn cpu(recording: &Recording, record: &PhaseRecord) -> String {
         (None, Some(cpu_s)) => format!("The server used {:.2} cores", cpu_s / record.elapsed_s),
         (None, None) => "The server's CPU time could not be measured".to_owned(),
     };
+    if record.client_spin_s > 0.0 {
+        let cores = record.client_cpu_s / record.elapsed_s;
+        return format!(
+            "{of_server}, and cachebench used {cores:.2} cores, including the time in which it polled the clock to send punctually."
+        );
+    }
     let own = record.client_busy_share().min(1.0);
     format!("{of_server}, and cachebench was {:.0}% busy.", 100.0 * own)
 }

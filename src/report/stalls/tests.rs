@@ -178,6 +178,16 @@ fn bench_shows_its_load_its_commands_and_its_limit_on_one_screen() {
 }
 
 #[test]
+fn the_cpu_time_of_a_paced_load_includes_its_polling() {
+    let mut recording = recording(20, Vec::new());
+    recording.command = vec!["cachebench".to_owned(), "bench".to_owned()];
+    let phase = &mut recording.variants[0].repetitions[0].phases[0];
+    phase.client_cpu_s = 0.7 * phase.elapsed_s;
+    phase.client_spin_s = 0.69 * phase.elapsed_s;
+    must_have(&recording, &["cachebench used 0.70 cores, including"]);
+}
+
+#[test]
 fn bench_advises_more_clients_only_if_requests_wait_nowhere() {
     let limit = |round_trip_s, queue_s| {
         let mut recording = recording(0, Vec::new());
