@@ -22,20 +22,19 @@ pub(super) fn unmet_objective(phase: &PhaseRecord) -> Option<String> {
 pub(super) fn first_failure(recording: &Recording) -> Option<String> {
     let repetitions = recording.variants.iter().flat_map(|one| &one.repetitions);
     let mut phases = repetitions.flat_map(|repetition| &repetition.phases);
-    phases.find_map(|phase| {
-        let errors = phase.errors.iter().filter(|(_, count)| **count > 0);
-        let count = errors.clone().map(|(_, count)| *count).reduce(u64::saturating_add)?;
-        let kinds = Vec::from_iter(errors.map(|(kind, _)| {
-            let text = phase.unspecific_error.as_ref().filter(|_| kind == "ERR");
-            format!("`{}`", text.unwrap_or(kind))
-        }));
-        Some(format!(
-            "{count} requests of `{}` failed with {}, so the results also measure errors; correct the command or the server, and run \
-             the test again",
-            phase.name,
-            kinds.join(" or ")
-        ))
-    })
+    let phase = phases.find(|phase| phase.errors.values().any(|count| *count > 0))?;
+    let count = phase.errors.values().copied().fold(0, u64::saturating_add);
+    let errors = phase.errors.iter().filter(|(_, count)| **count > 0);
+    let kinds = Vec::from_iter(errors.map(|(kind, _)| match &phase.unspecific_error {
+        Some(text) if kind == "ERR" => format!("`{text}`"),
+        _ => format!("`{kind}`"),
+    }));
+    Some(format!(
+        "{count} requests of `{}` failed with {}, so the results also measure errors; unless you meant to cause them, correct the \
+         command or the server, and run the test again",
+        phase.name,
+        kinds.join(" or ")
+    ))
 }
 
 /// The replies to some operations of some phases.
@@ -73,6 +72,14 @@ impl Totals {
             has_no_rate: phases.iter().any(|phase| unmet_objective(phase).is_some()),
             seconds: phases.iter().map(|phase| phase.elapsed_s).sum(),
             latencies: pool(histograms).filter(|histogram| !histogram.is_empty()),
+        }
+    }
+
+    /// Like [`Self::of`] for all operations, but the count and the rate leave out those that failed.
+    pub(super) fn of_successes(phases: &[&PhaseRecord]) -> Self {
+        Self {
+            count: phases.iter().map(|phase| phase.succeeded()).sum(),
+            ..Self::of(phases, None)
         }
     }
 
@@ -144,5 +151,17 @@ mod tests {
         let message = first_failure(&recording).unwrap();
         let expected = "926 requests of `mix` failed with `node_lost` or `node_unreachable`,";
         assert!(message.starts_with(expected), "{message}");
+    }
+
+    #[test]
+    fn failed_requests_are_not_part_of_the_successful_rate() {
+        let mut recording = fixture::zipf_read();
+        let phase = &mut recording.variants[0].repetitions[0].phases[0];
+        let errors = [("OOM", 100), ("node_unreachable", 300)];
+        phase.operations = 1000;
+        phase.elapsed_s = 2.0;
+        phase.errors = errors.map(|(kind, count)| (kind.to_owned(), count)).into();
+        let totals = Totals::of_successes(&[&*phase]);
+        assert_eq!((totals.count, totals.rate()), (600, 300.0));
     }
 }

@@ -634,9 +634,9 @@ impl AppliedRecord {
     }
 }
 
-/// The kinds of errors without a reply from the server that [`PhaseRecord::operations`] leaves out.
+/// Errors of requests that got no reply. [`PhaseRecord::operations`] does not count them.
 const ABANDONED: [&str; 2] = ["timeout", "disconnected"];
-/// The kinds of errors without a reply from the server that count like error replies.
+/// Errors that the client raises in place of a reply. [`PhaseRecord::operations`] counts them, as it does error replies.
 const FAILED_BY_CLIENT: [&str; 3] = ["node_lost", "node_unreachable", "request_timeout"];
 
 pub(super) fn is_zero(count: &u64) -> bool {

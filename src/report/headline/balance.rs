@@ -149,5 +149,8 @@ pub(super) fn imbalance(run: &Run<'_>) -> Option<String> {
             .iter()
             .any(|one| one.value * nodes > UNEVEN)
     };
-    of_single(run, &subjects).filter(|_| subjects.iter().any(is_uneven))
+    if !subjects.iter().any(is_uneven) {
+        return None;
+    }
+    of_single(run, &subjects)
 }

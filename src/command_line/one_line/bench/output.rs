@@ -17,7 +17,7 @@ fn tests<'a>(
 ) -> impl Iterator<Item = (String, Totals)> {
     titles.iter().filter_map(|(name, title)| {
         let phases = phases(recording, std::slice::from_ref(name));
-        (!phases.is_empty()).then(|| (mask::one_line(title), Totals::of(&phases, None)))
+        (!phases.is_empty()).then(|| (mask::one_line(title), Totals::of_successes(&phases)))
     })
 }
 
