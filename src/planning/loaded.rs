@@ -112,13 +112,29 @@ impl Loaded {
             }
             _ => loaded.read_log(traces)?,
         };
+        let policy_warning = loaded.default_policy_warning(&limits);
         loaded.given = completed(loaded.given, &loaded.sampled, loaded.log.as_ref(), limits);
         let mut warnings = loaded.rules.check(&patterns)?;
-        warnings.extend(hit_ratio_warning);
+        warnings.extend(hit_ratio_warning.into_iter().chain(policy_warning));
         Ok((loaded, warnings))
     }
 
-    /// People take `--hit-ratio` for a goal.
+    /// A server that cannot evict needs room for all keys, so the default policy can decide the size.
+    fn default_policy_warning(&self, limits: &Limits) -> Option<String> {
+        let is_stated = self.given.policy.is_some()
+            || self.sampled.info.is_some()
+            || common_directive(self.requests.as_ref()?, POLICY).is_some();
+        if is_stated {
+            return None;
+        }
+        Some(format!(
+            "the workload names no `policy`, so today's server is assumed to have the default, `{}`. If it has another, add for \
+             example `--maxmemory-policy allkeys-lru`",
+            limits.policy.as_ref()?
+        ))
+    }
+
+    /// Warns if `--hit-ratio` may have been meant as a goal. It describes today's cache.
     fn hit_ratio_warning(&self) -> Option<String> {
         let given = percent(self.given.hit_ratio?);
         let counted = self

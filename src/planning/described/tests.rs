@@ -218,6 +218,31 @@ fn the_memory_limit_of_a_workload_is_that_of_todays_server() {
 }
 
 #[test]
+fn a_policy_that_nobody_has_stated_is_named_as_an_assumption() {
+    let warnings = |setting: &str, option: Option<&str>| {
+        let yaml = format!(
+            "capacity: 8mb\nkeys: 2000\nphases: [ read: {{ on_miss: set, rate: 100/s, for: 1m }} ]\n{setting}"
+        );
+        let stated = Stated {
+            server: None,
+            sizes: None,
+            rules: PatternRules::default(),
+            given: Given {
+                policy: option.map(str::to_owned),
+                ..Given::default()
+            },
+        };
+        let plan = cachebench_workload::parse(&yaml).ok();
+        let read = Loaded::read(Sampled::default(), &Traces::default(), plan, stated);
+        read.unwrap().1.concat()
+    };
+
+    assert!(warnings("", None).contains("assumed to have the default, `noeviction`"));
+    assert_eq!(warnings("policy: noeviction", None), "");
+    assert_eq!(warnings("", Some("allkeys-lru")), "");
+}
+
+#[test]
 fn a_limit_without_a_policy_evicts_nothing() {
     let yaml = "capacity: 8mb\nkeys: 2000\nphases: [ read: { name: a, on_miss: set, rate: 100/s, for: 1m }, \
                 read: { name: b, on_miss: set, rate: 200/s, for: 1m } ]";

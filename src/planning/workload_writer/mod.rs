@@ -245,23 +245,43 @@ mod tests {
     use super::*;
     use crate::loaded::{Loaded, Stated};
 
-    #[test]
-    fn the_workload_of_a_fitted_model_has_the_keys_and_the_rate_of_its_source() {
-        let source = "keys: { count: 500 }\nphases: [ mix: { order: uniform, operations: { get: 1 }, on_miss: set, rate: 2k/s, count: 20k } ]";
+    fn fitted_workload(keys: &str, operation: &str) -> String {
+        let source = format!(
+            "keys: {keys}\nphases: [ mix: {{ order: uniform, {operation}, rate: 2k/s, count: 20k }} ]"
+        );
         let stated = Stated {
             server: None,
             sizes: None,
             rules: Default::default(),
             given: Default::default(),
         };
-        let requests = Some(workload::parse(source).unwrap());
+        let requests = Some(workload::parse(&source).unwrap());
         let (loaded, _) =
             Loaded::read(Default::default(), &Default::default(), requests, stated).unwrap();
         let predictor = loaded.fit(1.0, |_, predictor| predictor).unwrap();
         let model = predictor.model();
-        let text = Traffic::today(&predictor, &model, &names::of(&model, false))
+        Traffic::today(&predictor, &model, &names::of(&model, false))
             .workload()
-            .unwrap();
+            .unwrap()
+    }
+
+    #[test]
+    fn the_number_of_elements_is_marked_as_a_choice() {
+        let text = fitted_workload(
+            "{ count: 500, type: hash, elements: 7 }",
+            "operations: hset",
+        );
+        let line = text.lines().find(|line| line.contains("elements:"));
+        assert!(
+            line.unwrap().contains("# chosen to match the memory"),
+            "{text}"
+        );
+        workload::parse(&text).unwrap();
+    }
+
+    #[test]
+    fn the_workload_of_a_fitted_model_has_the_keys_and_the_rate_of_its_source() {
+        let text = fitted_workload("{ count: 500 }", "operations: { get: 1 }, on_miss: set");
         let plan = workload::parse(&text).unwrap();
         let classes = plan
             .key_traffic

@@ -187,7 +187,11 @@ fn space(space: &Space<'_>) -> Map {
         )
         .maybe(
             "elements",
-            (key_type.is_collection()).then_some(u64::from(data.elements)),
+            (key_type.is_collection()).then(|| {
+                let remark =
+                    "chosen to match the memory of your keys, which may have more or fewer";
+                Yaml::remarked(u64::from(data.elements), remark)
+            }),
         )
         .maybe("values", values)
         .maybe("ttl", ttl_s.is_finite().then(|| time(ttl_s)))
