@@ -10,7 +10,7 @@ use cachebench_support::words;
 /// Options with similar meanings in cachebench and in other tools, and a setting of workloads if that is the only way. The first that a
 /// subcommand has is suggested.
 #[rustfmt::skip]
-const ALIKE: [(&str, Option<&str>); 33] = [
+const ALIKE: [(&str, Option<&str>); 34] = [
     ("--target --to --url --uri --host --hostname --port --server --address --addr --endpoint --redis -u -p", None),
     ("--objective --assert --threshold --thresholds --expect --slo --sla --check --fail-if --goal --max-p99 --max-latency --p99 \
       --min-hit-ratio --target-hit-ratio --target-hit-rate --hit-target", None),
@@ -33,6 +33,7 @@ const ALIKE: [(&str, Option<&str>); 33] = [
     ("--quiet --silent -q", None),
     ("--verbose --debug -v", None),
     ("--keys --key-maximum --key-count --num-keys --keyspace -r", Some("keys.count=1M")),
+    ("--key-size --key-length --key-len --key-bytes", Some("\"keys.name='{i:040}'\"")),
     ("--requests --count --iterations -n", Some("phases.NAME.count=100k")),
     ("--zipf --key-zipf-exp --zipfian --alpha --skew --theta --distribution", Some("'phases.NAME.order={ zipfian: { exponent: 0.8 } }'")),
     ("--ratio --read-ratio --write-ratio --reads --writes --mix", Some("'phases.NAME.operations={ get: 90%, set: 10% }'")),
@@ -50,17 +51,31 @@ const ALIKE: [(&str, Option<&str>); 33] = [
 /// What to do where a subcommand has none of the options in a row of [`ALIKE`]: the subcommands, the first options of the rows, and the
 /// advice.
 #[rustfmt::skip]
-const DETOURS: [(&str, &str, &str); 8] = [
+const DETOURS: [(&str, &str, &str); 10] = [
     ("plan", "--masters", "`plan` chooses the number of masters; give the available nodes with --nodes, and their speed with --node-rate"),
-    ("plan", "--keys --zipf --values", "without a file, `cachebench simulate --keys 10M --print-workload > cache.yaml` writes one"),
+    ("plan", "--keys --zipf --values --key-size", "without a file, `cachebench simulate --keys 10M --print-workload > cache.yaml` writes one"),
     ("plan", "--keys --objective", "`cachebench simulate --keys 10M --objective \"hit_ratio >= 95%\"` finds the smallest size for a hit ratio, also with a file in place of --keys. \
       For more traffic than today, give `plan` the allowed misses, as in `--database-limit 500/s`"),
     ("bench", "--ratio", "without -t or a command, `bench` sends 90% GET and 10% SET"),
     ("bench", "--type", "`cachebench init leaderboard` writes a workload that fills a collection and sends commands to it"),
+    ("capture", "--target", "write the server without an option, as in `cachebench capture redis://HOST`"),
+    ("simulate", "--ratio", "with --keys, add `--set 'keys.item.operations={ read: 90%, write: 10% }'`"),
     ("simulate", "--type", "with --keys, add `--set keys.item.type=hash --set keys.item.elements=10`"),
     ("simulate", "--cold --duration", "with --keys, the answer says when an empty cache is warm. For a plot over time, add `--print-workload > cache.yaml`, then run \
       `cachebench simulate cache.yaml --set 'phases=[traffic: { name: day, for: 10m }]'`"),
     ("simulate run bench", "--flood", "`cachebench init policies` writes a workload in which a crawler reads every key once"),
+];
+
+/// Words that people try as subcommands, and the way to do that task.
+#[rustfmt::skip]
+const TASKS: [(&str, &str); 5] = [
+    ("replay play", "`cachebench run FILE --target URL` replays a trace or a log of MONITOR"),
+    ("memory analyze analyse inspect scan stats info keys bigkeys memkeys hotkeys", "`cachebench capture URL --out keys.json` samples a \
+      server, and `cachebench report keys.json` shows what fills it"),
+    ("size sizing capacity estimate predict mrc", "`cachebench simulate --keys 10M --values 1kb` predicts hit ratios and memory, and \
+      `cachebench plan` recommends nodes for more traffic"),
+    ("load loadtest stress latency test", "`cachebench bench URL` measures a server, and `cachebench run FILE` runs a workload"),
+    ("diff ab", "`cachebench bench URL_A URL_B` compares two servers, and `cachebench compare` the results of several runs"),
 ];
 
 const EXAMPLES: &str = "`cachebench examples` lists ready workloads, such as ycsb/workloadb; give the name of one in place of a file";
@@ -152,8 +167,21 @@ fn advice(program: &Command, command: &Command, guess: &str) -> Vec<String> {
     advice
 }
 
-/// Replaces clap's tips in `usage`, which go by spelling alone, if the command line `args` has an unknown option or lacks its
-/// workload.
+fn advise_task(usage: &mut clap::Error) {
+    let Some(ContextValue::String(guess)) = usage.get(ContextKind::InvalidSubcommand) else {
+        return;
+    };
+    if let Some((_, way)) = TASKS.iter().find(|(words, _)| has_word(words, guess)) {
+        usage.remove(ContextKind::SuggestedSubcommand);
+        usage.insert(
+            ContextKind::Suggested,
+            ContextValue::StyledStrs(vec![(*way).into()]),
+        );
+    }
+}
+
+/// Replaces clap's tips in `usage`, which go by spelling alone, if the command line `args` has an unknown subcommand or option, or
+/// lacks its workload.
 pub(super) fn advise(usage: &mut clap::Error, args: &[OsString], program: fn() -> Command) {
     let guess = match (usage.kind(), usage.get(ContextKind::InvalidArg)) {
         (ErrorKind::UnknownArgument, Some(ContextValue::String(word)))
@@ -164,6 +192,11 @@ pub(super) fn advise(usage: &mut clap::Error, args: &[OsString], program: fn() -
         {
             word.replace('_', "-")
         }
+        // A server without its option.
+        (ErrorKind::UnknownArgument, Some(ContextValue::String(word))) if word.contains("://") => {
+            "--target".to_owned()
+        }
+        (ErrorKind::InvalidSubcommand, _) => return advise_task(usage),
         (ErrorKind::MissingRequiredArgument, Some(ContextValue::Strings(missing)))
             if missing.iter().any(|name| name.contains("WORKLOAD")) =>
         {
@@ -197,6 +230,22 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_guessed_subcommand_or_a_stray_url_leads_to_the_right_line() {
+        for (line, expected) in [
+            ("replay app.trace", "`cachebench run FILE --target URL`"),
+            ("memory redis://host", "`cachebench capture URL"),
+            ("record redis://host", "did you mean `--to`?"),
+        ] {
+            let words = ["cachebench"].into_iter().chain(line.split(' '));
+            let args = Vec::from_iter(words.map(OsString::from));
+            let program = crate::command_line::Arguments::command;
+            let mut usage = program().try_get_matches_from(&args).unwrap_err();
+            advise(&mut usage, &args, program);
+            assert!(usage.to_string().contains(expected), "{usage}");
+        }
+    }
+
+    #[test]
     fn a_guess_leads_to_an_option_a_setting_or_a_subcommand() {
         let program = crate::command_line::Arguments::command();
         for (subcommand, guess, expected) in [
@@ -228,6 +277,9 @@ mod tests {
                 "--fields",
                 "with --keys, add `--set keys.item.type",
             ),
+            ("capture", "--url", "write the server without an option"),
+            ("simulate", "--read-ratio", "with --keys, add `--set"),
+            ("bench", "--distribution", "did you mean `--zipf`?"),
             ("record", "--target", "did you mean `--to`?"),
             ("run", "--baseline", "`--baseline` is an option of `gate`"),
             ("simulate", "--url", "`--target` is an option of `run`"),

@@ -301,15 +301,20 @@ pub(super) fn add_all(files: &mut Files, first: &Path, more: &[PathBuf]) -> anyh
     Ok(())
 }
 
+pub(super) fn refuse_server(path: &Path) -> Result<(), BadInput> {
+    if !is_server(&path.to_string_lossy()) {
+        return Ok(());
+    }
+    Err(BadInput(format!(
+        "{} is a server; sample it with `cachebench capture {} --out keys.json`, then use keys.json as the source",
+        path.display(),
+        shell::path(path)
+    )))
+}
+
 fn add(files: &mut Files, path: &Path) -> anyhow::Result<()> {
     let name = path.display();
-    if is_server(&path.to_string_lossy()) {
-        let message = format!(
-            "{name} is a server; sample it with `cachebench capture {} --out keys.json`, then use keys.json as the source",
-            shell::path(path)
-        );
-        return Err(BadInput(message).into());
-    }
+    refuse_server(path)?;
     if is_workload(path) {
         files.logs.push(path.to_owned());
         return Ok(());

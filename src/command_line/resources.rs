@@ -9,7 +9,7 @@ use cachebench_stored::read::SIZE_MAX_BYTES;
 use cachebench_support::system::{free_disk_bytes, memory_limit};
 use cachebench_workload::known_length;
 
-/// The estimate only shows whether a run fits on this machine, but people would size a server by it.
+/// The estimate is good enough to tell whether a run fits on this machine, but not to size a server.
 const ROUGH_KEYS: &str = "
             The size of the keys is a rough guess that ignores the server's version and encodings.
             To compute it, use `simulate` with `--memory-like SERVER --set answer=server.used_memory`.";

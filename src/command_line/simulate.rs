@@ -169,7 +169,10 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
             Some(sources) => return of_capture(arguments, source, &sources),
             None if is_workload(source) => (arguments.plan_of_workload(source)?, Vec::new()),
             None if arguments.trace.are_separate(source) => return of_traces(arguments, source),
-            None => (arguments.plan_of_trace(source)?, Vec::new()),
+            None => {
+                super::plan_sources::refuse_server(source)?;
+                (arguments.plan_of_trace(source)?, Vec::new())
+            }
         },
     };
     let is_whole_workload =

@@ -38,6 +38,11 @@ impl WorkloadSource {
         match examples::named(name) {
             Some(example) => Ok(Self::Example(example)),
             None if name.is_dir() => Ok(Self::File(name.to_owned())),
+            None if is_server(&name.to_string_lossy()) => Err(BadInput(
+                "a workload is expected here, not a server; write a workload or an example before `--target URL`, as in `zipf_read.yaml \
+                 --target URL`. Without a workload, use `cachebench bench URL`, which also takes --objective"
+                    .to_owned(),
+            )),
             None => Err(BadInput(format!(
                 "cannot read {}: there is no such file or example; give the path of a readable file, or one of the examples: {}",
                 name.display(),

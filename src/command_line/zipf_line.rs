@@ -33,6 +33,9 @@ pub(super) struct ZipfArgs {
     /// The size of each value of --keys [default: 1kb]
     #[arg(long, alias = "value-size", value_name = "SIZE", conflicts_with = "source", value_parser = size)]
     values: Option<String>,
+    /// The length in bytes of the name of each of --keys [default: that of item:NUMBER]
+    #[arg(long, value_name = "BYTES", conflicts_with = "source")]
+    key_size: Option<u8>,
     /// The time to live of --keys, such as 1h, or several to compare [default: none]
     #[arg(long, value_name = "TTL,...", value_delimiter = ',', conflicts_with = "source", value_parser = ttl)]
     ttl: Vec<String>,
@@ -47,7 +50,7 @@ fn keys(text: &str) -> Result<u64, String> {
         .ok_or_else(|| "write at least 1".to_owned())
 }
 
-fn exponent(text: &str) -> Result<f64, String> {
+pub(super) fn exponent(text: &str) -> Result<f64, String> {
     let valid = text
         .trim()
         .parse()
@@ -71,6 +74,7 @@ fn ttl(text: &str) -> Result<String, String> {
 #[derive(Debug, Clone)]
 pub(super) struct Question {
     keys: u64,
+    key_size: Option<u8>,
     exponents: Vec<f64>,
     values: String,
     rate: String,
@@ -85,6 +89,16 @@ pub(super) struct Question {
 impl ZipfArgs {
     pub(super) fn has_ttl(&self) -> bool {
         !self.ttl.is_empty()
+    }
+
+    fn key_size(&self) -> Result<Option<u8>, BadInput> {
+        let digits = (self.keys.unwrap_or(1) - 1).to_string().len();
+        match self.key_size {
+            Some(bytes) if usize::from(bytes) < digits => Err(BadInput(format!(
+                "--key-size: the numbers of so many keys have {digits} digits; write at least {digits}"
+            ))),
+            bytes => Ok(bytes),
+        }
     }
 
     pub(super) fn question(
@@ -104,6 +118,7 @@ impl ZipfArgs {
         };
         let mut question = Question {
             keys: self.keys.unwrap_or(1),
+            key_size: self.key_size()?,
             exponents: self.zipf.clone(),
             values: or_default(self.values.as_deref(), "--values", VALUES),
             rate: super::option_values::with_unit(
@@ -215,6 +230,10 @@ impl Question {
             "keys:\n  item:\n    count: {}\n    rate: {}\n    values: {}",
             self.keys, self.rate, self.values
         ));
+        lines.extend(
+            self.key_size
+                .map(|bytes| format!("    name: '{{i:0{bytes}}}'")),
+        );
         lines.push(format!(
             "    distribution: {}\n    ttl: {}",
             distribution(&self.exponents[0]),

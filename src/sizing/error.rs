@@ -86,8 +86,9 @@ pub enum SizingError {
     /// The sample does not say whether the server evicts keys.
     #[error(
         "the source does not say how many reads miss today and whether the server evicts keys (a dump.rdb never does); add \
-         the hit ratio and the `maxmemory` of the server, as in `--hit-ratio 93% --maxmemory 8gb` (0 without a limit). The \
-         command `INFO` shows `maxmemory`; the hit ratio is `keyspace_hits` / (`keyspace_hits` + `keyspace_misses`)"
+         the rate, the hit ratio and the `maxmemory` of the server, as in `--rate 35k/s --hit-ratio 93% --maxmemory 8gb` (0 without \
+         a limit). The command `INFO` shows `instantaneous_ops_per_sec` and `maxmemory`; the hit ratio is `keyspace_hits` / \
+         (`keyspace_hits` + `keyspace_misses`)"
     )]
     UnknownServer,
     /// The sample does not say how many reads miss.

@@ -2,10 +2,11 @@
 
 const TOP: &str = "at the top level of the file";
 const PHASE: &str = "in a phase";
+const SPACE: &str = "in a key space under `keys`";
 
 /// The guesses, the key with an example, and its place. Of the rows with a guess, the first whose key the map has applies.
 #[rustfmt::skip]
-const ROWS: [(&str, &str, &str); 23] = [
+const ROWS: [(&str, &str, &str); 25] = [
     ("duration time seconds runtime test_time", "for: 30s", PHASE),
     ("requests request_count num_requests operationcount ops total number num n", "count: 100k", PHASE),
     ("requests", "limit: 100k", PHASE),
@@ -16,6 +17,7 @@ const ROWS: [(&str, &str, &str); 23] = [
     ("maxmemory_policy eviction eviction_policy", "policy: allkeys-lru", TOP),
     ("key_count num_keys keyspace keyspaces key_space key_spaces recordcount", "keys: 50000", TOP),
     ("distribution key_distribution requestdistribution popularity zipfian zipf", "order: zipfian", PHASE),
+    ("order key_distribution requestdistribution popularity zipfian zipf", "distribution: { zipfian: 0.9 }", SPACE),
     ("fields members items", "elements: 10", "in `keys`"),
     ("data_type datatype", "type: hash", "in `keys`"),
     ("alpha skew theta s", "exponent: 0.8", "in `zipfian`"),
@@ -23,6 +25,7 @@ const ROWS: [(&str, &str, &str); 23] = [
     ("qps rps throughput", "rate: 10k/s", PHASE),
     ("ratio read_ratio reads writes get set commands", "operations: { get: 90%, set: 10% }", PHASE),
     ("expire expiry expiration", "ttl: 30s", "in a phase or a key space"),
+    ("expire expiry expiration", "ttl: 30s", SPACE),
     ("cache_aside refill", "on_miss: set", PHASE),
     ("warmup", "warm_up: true", PHASE),
     ("server host", "target: redis://localhost:6379", TOP),
@@ -48,9 +51,8 @@ pub(super) fn meant(found: &str, known: &[&str]) -> Option<(&'static str, String
         .iter()
         .any(|key| known.contains(key));
     let is_phase = known.contains(&"clients");
-    let (key, example, place) = rows.next()?;
-    let is_elsewhere = !(is_phase && place.starts_with(PHASE));
-    (is_main && is_elsewhere).then(|| (key, format!("write `{key}` {place}, as in {example}")))
+    let (key, example, place) = rows.find(|(.., place)| !(is_phase && place.starts_with(PHASE)))?;
+    is_main.then(|| (key, format!("write `{key}` {place}, as in {example}")))
 }
 
 #[cfg(test)]
@@ -66,5 +68,20 @@ mod tests {
             "write `elements` in `keys`, as in elements: 10"
         );
         assert_eq!(meant("type", &["ca", "cert"]), None);
+    }
+
+    #[test]
+    fn the_order_of_a_traffic_phase_is_sent_to_its_key_space() {
+        let phase = ["count", "clients", "rate"];
+        let space = ["count", "rate", "distribution", "ttl"];
+        for (found, known, expected) in [
+            ("order", &phase[..], "write `distribution` in a key space"),
+            ("ttl", &phase, "write `ttl` in a key space"),
+            ("order", &space, "did you mean `distribution`"),
+            ("zipf", &["phases"], "write `order` in a phase"),
+        ] {
+            let advice = meant(found, known).unwrap().1;
+            assert!(advice.starts_with(expected), "{found}: {advice}");
+        }
     }
 }

@@ -68,9 +68,7 @@ pub fn parse(option: &str, text: &str, known: &[(&str, Unit)]) -> Result<Allowan
         in_option(option, text, problem)
     };
     let Some((written, value)) = text.split_once('=') else {
-        let message =
-            format!("`{text}` needs a metric and a value; write NAME=VALUE, as in hit_ratio=0.5%");
-        return Err(problem(0, text.len(), message));
+        return Err(problem(0, text.len(), incomplete(text.trim(), known)));
     };
     // A/B tests name this metric `memory`, so other gates accept that as an alias of `used_memory`.
     let has = |name| known.iter().any(|(known, _)| *known == name);
@@ -92,6 +90,26 @@ pub fn parse(option: &str, text: &str, known: &[(&str, Unit)]) -> Result<Allowan
         name: name.to_owned(),
         amount: amount.map_err(|why| problem(written.len() + 1, value.len().max(1), why))?,
     })
+}
+
+/// A bare amount is not applied to all metrics, because 10% is noise for a latency, but a large loss for a hit ratio.
+fn incomplete(text: &str, known: &[(&str, Unit)]) -> String {
+    let takes_it = |usual: &&str| {
+        let mut all = known.iter();
+        all.any(|(name, unit)| name == usual && amount(*unit, text).is_ok())
+    };
+    let usual = ["throughput", "p99", "hit_ratio", "round_trips", "bytes"];
+    let fitting = usual.into_iter().filter(takes_it);
+    let examples = Vec::from_iter(fitting.map(|name| format!("{name}={text}")));
+    if examples.is_empty() {
+        return format!(
+            "`{text}` needs a metric and a value; write NAME=VALUE, as in hit_ratio=0.5%"
+        );
+    }
+    format!(
+        "`{text}` needs a metric, as in {}; repeat the option for several",
+        words::or_list(&examples)
+    )
 }
 
 /// Most names exist once more for each phase and key space, so only those with as many parts as `name` are listed.
@@ -207,6 +225,23 @@ mod tests {
         }
         for text in ["101%", "-1%", "", "1ms", "NaN%"] {
             assert!(amount(Unit::Share, text).is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_bare_amount_is_shown_with_the_metrics_that_take_it() {
+        let known = [
+            ("throughput", Unit::Rate),
+            ("p99", Unit::Seconds),
+            ("errors", Unit::Count),
+        ];
+        for (text, expected) in [
+            ("10%", "as in throughput=10% or p99=10%;"),
+            ("2ms", "as in p99=2ms;"),
+            ("p99", "write NAME=VALUE"),
+        ] {
+            let message = incomplete(text, &known);
+            assert!(message.contains(expected), "{message}");
         }
     }
 

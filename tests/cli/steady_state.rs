@@ -41,6 +41,18 @@ fn a_line_and_its_printed_workload_give_the_hit_ratio_of_500_million_keys() {
 }
 
 #[test]
+fn a_key_size_becomes_the_length_of_the_names() {
+    let place = Place::with("");
+    let printed = place.must_end(0, "simulate --keys 1M --key-size 40 --print-workload");
+    assert!(printed.stdout.contains("name: '{i:040}'"));
+    std::fs::write(place.workload(), &printed.stdout).unwrap();
+    place.must_end(0, "check workload.yaml");
+    place
+        .must_end(2, "simulate --keys 1M --key-size 5")
+        .must_be(2, &["write at least 6"]);
+}
+
+#[test]
 fn a_cache_with_a_ttl_gets_one_row_and_a_remark_on_waves_of_expiry() {
     let line = "simulate --keys 10k --rate 100/s --ttl 1m --capacity 8mb";
     let screen = Place::with("").must_end(0, line).stdout.replace('\n', " ");

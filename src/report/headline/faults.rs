@@ -232,7 +232,8 @@ pub(super) fn tell_absence(run: &Run<'_>, draft: &mut Draft) {
             run.with(&labels(&accepting))
         ));
     }
-    if run.is_simulated() {
+    // The simulation of memcached does not measure `used_memory`.
+    if run.is_simulated() && !run.plan.is_on_memcached() {
         draft.add("No measured phase reads. For the memory of the keys, add `--set answer=server.used_memory`.".to_owned());
     }
     speed::add_ranking(run, draft);

@@ -39,7 +39,8 @@ pub(super) fn whole(
         0..=2 => ROUNDING_OF_TWO,
         _ => ROUNDING,
     };
-    let sum: f64 = shares.sum();
+    // `sum` would give -0 for no shares.
+    let sum = shares.fold(0.0, |sum, share| sum + share);
     match (sum - 1.0).abs() {
         off if off <= EXACT => 1.0,
         off if off <= rounding + EXACT => sum,

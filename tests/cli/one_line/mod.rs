@@ -37,6 +37,31 @@ fn a_bare_target_gets_a_mix_whose_reads_find_their_keys() {
 }
 
 #[test]
+fn with_zipf_the_first_key_gets_its_share_of_the_requests() {
+    let (server, place) = start();
+    let line = format!("bench -h 127.0.0.1 -p {} -t incr --zipf 2", server.port);
+    place.must_end(2, &line).must_be(2, &["-r 1M"]);
+    place.must_end(0, &format!("{line} -r 1000 -n 2000 --seed 1 --keep-keys"));
+    let first = keys(&server).pop_first().unwrap();
+    // The first key has a share of 6 / π², and the standard deviation is 22.
+    let count: u32 = server.ask(&format!("GET {first}"));
+    assert!(count.abs_diff(1216) < 100, "{first}: {count}");
+}
+
+#[test]
+fn a_server_in_place_of_a_file_leads_to_the_right_line() {
+    let place = Place::with("");
+    for (subcommand, expected) in [
+        ("run", "--target URL"),
+        ("gate", "--target URL"),
+        ("simulate", "cachebench capture"),
+    ] {
+        let line = format!("{subcommand} redis://cache.invalid");
+        place.must_end(2, &line).must_be(2, &[expected]);
+    }
+}
+
+#[test]
 fn the_printed_workload_sends_the_same_requests() {
     let (server, place) = start();
     for line in [

@@ -16,6 +16,7 @@ use super::{OwnArgs, positive, totals};
 use crate::command_line::exit_code::Exit;
 use crate::command_line::objective_args::ObjectiveArgs;
 use crate::command_line::option_values::{self, List};
+use crate::command_line::zipf_line;
 use crate::command_line::{signals, terminal};
 use cachebench_model::limits;
 use cachebench_model::recording::records::Recording;
@@ -112,6 +113,9 @@ pub(in crate::command_line) struct Arguments {
     /// With -r, use sequential numbers instead of random ones
     #[arg(long)]
     sequential: bool,
+    /// The exponent of the popularity of the keys, such as 0.99 [default: 0, which is uniform]
+    #[arg(long, value_name = "EXPONENT", conflicts_with = "sequential", value_parser = zipf_line::exponent)]
+    zipf: Option<f64>,
     /// Random seed
     #[arg(long, value_name = "N")]
     seed: Option<u64>,

@@ -11,7 +11,7 @@ use cachebench_model::limits;
 use cachebench_model::plan::SLOTS;
 use cachebench_support::input::BadInput;
 use cachebench_support::words;
-use cachebench_support::yaml_text::Map;
+use cachebench_support::yaml_text::{Map, Yaml};
 
 const REQUESTS: u64 = 100_000;
 const VALUE_BYTES: u64 = 3;
@@ -46,6 +46,14 @@ impl Arguments {
         self.size.as_ref().map_or(default, List::first)
     }
 
+    fn distribution(&self) -> Yaml {
+        match self.zipf {
+            Some(exponent) if exponent > 0.0 => Map::of("zipfian", exponent.to_string()).into(),
+            _ if self.sequential => "sequential".into(),
+            _ => "uniform".into(),
+        }
+    }
+
     /// The options with several values, as the setting `compare`. A request has `length` commands.
     fn compared(&self, length: u64) -> Map {
         let rate = |rate: &Option<f64>| rate_setting(rate.map(|rate| rate / length as f64));
@@ -77,6 +85,10 @@ pub(super) fn translate(arguments: &Arguments) -> Result<(Translation, Titles), 
     at_most(arguments.keys.unwrap_or(0), limits::KEYS, "keys", "-r")?;
     let own = &arguments.own;
     let is_mix = arguments.is_mix();
+    if arguments.zipf.is_some() && arguments.keys.is_none() && !is_mix {
+        let message = "--zipf needs several keys to choose from; add their number, as in -r 1M";
+        return Err(BadInput(message.to_owned()));
+    }
     // Only a command of the user's can be several.
     let mut length = 1;
     let (keys, phases, titles) = if is_mix {
@@ -208,14 +220,7 @@ fn measured(
         .own
         .pipeline(arguments.pipeline.as_ref().map(List::first));
     let load = Map::of("operations", operations.clone())
-        .with(
-            "keys",
-            if arguments.sequential {
-                "sequential"
-            } else {
-                "uniform"
-            },
-        )
+        .with("keys", arguments.distribution())
         .with("clients", u64::from(arguments.clients.first()))
         .maybe("pipeline", (pipeline > 1).then_some(pipeline))
         .maybe(
