@@ -54,3 +54,13 @@ pub(super) fn whole(
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn no_valid_share_adds_up_to_zero_without_a_sign() {
+        let yaml = "keys: { item: { count: 10, rate: 5/s, operations: { get: 100% } } }\nphases: [ traffic: { for: 1s } ]";
+        let problems = crate::parse(yaml).unwrap_err().to_string();
+        assert!(problems.contains("add up to 0%"), "{problems}");
+    }
+}

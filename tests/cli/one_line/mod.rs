@@ -42,7 +42,7 @@ fn with_zipf_the_first_key_gets_its_share_of_the_requests() {
     let line = format!("bench -h 127.0.0.1 -p {} -t incr --zipf 2", server.port);
     place.must_end(2, &line).must_be(2, &["-r 1M"]);
     place.must_end(0, &format!("{line} -r 1000 -n 2000 --seed 1 --keep-keys"));
-    let first = keys(&server).pop_first().unwrap();
+    let first = "cachebench:bench:counter:000000000000";
     // The first key has a share of 6 / π², and the standard deviation is 22.
     let count: u32 = server.ask(&format!("GET {first}"));
     assert!(count.abs_diff(1216) < 100, "{first}: {count}");
