@@ -19,7 +19,8 @@ use super::records::{Latency, PhaseRecord, Recording};
 
 /// Shorter waits are common on any machine.
 pub const SLOW_MIN_NS: u64 = 20_000_000;
-const SLOW_FACTOR: f64 = 10.0;
+/// A wait is unusual if it is this many times as long as the usual one.
+pub const SLOW_FACTOR: f64 = 10.0;
 /// The usual latency. The median would be that of the stall in a short phase which is stalled most of the time.
 pub const USUAL_QUANTILE: f64 = 0.1;
 /// The limit for slow requests is [`SLOW_MIN_NS`] times one of this many powers of two. The usual latency is known only at the end of a

@@ -18,7 +18,9 @@ use cachebench_loadgen::server_address::Peer;
 use cachebench_loadgen::stalls::{Place, Span};
 use cachebench_loadgen::timeline::{Interval, IntervalExt as _};
 use cachebench_model::recording::records::{Latency, PhaseRecord};
-use cachebench_model::recording::stalls::{Cause, SlowLimit, Stall, Stalls};
+use cachebench_model::recording::stalls::{
+    Cause, SLOW_FACTOR, SlowLimit, Stall, Stalls, USUAL_QUANTILE,
+};
 
 /// Fewer requests have no p99.
 const REQUESTS_MIN: u64 = 100;
@@ -86,7 +88,9 @@ pub(crate) fn add_to(record: &mut PhaseRecord, driven: &PhaseResult, nodes: &[Pe
     if !parts.is_empty() {
         stalls.add(parts);
         outside::blame(&mut stalls.list, record);
-        stalls.latency_without = untouched(&driven.measured.intervals.list, &is_touched);
+        let intervals = &driven.measured.intervals.list;
+        touch_backlogs(&mut is_touched, &queues(record, intervals));
+        stalls.latency_without = untouched(intervals, &is_touched);
     }
     record.stalls = Some(stalls);
 }
@@ -116,6 +120,32 @@ fn touch(is_touched: &mut [bool], spans: &[Span], driven: &PhaseResult) {
     }
 }
 
+/// For each interval, whether most of its requests have waited in a queue. A closed loop has none, because it sends less instead.
+fn queues(record: &PhaseRecord, intervals: &[Interval]) -> Vec<bool> {
+    let usual_ns = match (record.offered_rate, record.latency.histogram()) {
+        (Some(_), Ok(latencies)) => latencies.value_at_quantile(USUAL_QUANTILE) as f64,
+        _ => f64::INFINITY,
+    };
+    let has_queue = |interval: &Interval| interval.latency_ns(0.5) as f64 > SLOW_FACTOR * usual_ns;
+    intervals.iter().map(has_queue).collect()
+}
+
+/// Marks the intervals after a stall until its queue has drained, because requests that are due meanwhile wait for it too. A queue that
+/// never drains is that of an overloaded server, so it is not blamed on the stall.
+fn touch_backlogs(is_touched: &mut [bool], has_queue: &[bool]) {
+    let mut first_touched = None;
+    for (index, has_queue) in has_queue.iter().enumerate() {
+        if !has_queue {
+            // This interval can have the last requests of the queue.
+            if let Some(first) = first_touched.take() {
+                is_touched[first..=index].fill(true);
+            }
+        } else if is_touched[index] {
+            first_touched.get_or_insert(index);
+        }
+    }
+}
+
 fn stall(span: &Span, place: Place, round_trip_s: f64) -> Stall {
     let (cause, way_s) = match place {
         Place::Cachebench => (Cause::Cachebench, 0.0),
@@ -141,4 +171,23 @@ fn untouched(intervals: &[Interval], is_touched: &[bool]) -> Option<Latency> {
         interval.add_latencies_to(&mut histogram);
     }
     (histogram.len() >= REQUESTS_MIN).then(|| Latency::of(&histogram))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_backlog_of_a_stall_belongs_to_it_if_it_drains() {
+        let marks = |text: &str| Vec::from_iter(text.chars().map(|mark| mark == 'x'));
+        for (touched, queues, expected) in [
+            (".xx.....", ".xxxx...", ".xxxxx.."),
+            (".xx.....", ".xxxxxxx", ".xx....."),
+            (".x......", "...xx...", ".x......"),
+        ] {
+            let mut is_touched = marks(touched);
+            touch_backlogs(&mut is_touched, &marks(queues));
+            assert_eq!(is_touched, marks(expected), "{touched} {queues}");
+        }
+    }
 }
