@@ -9,7 +9,8 @@ use super::words::{join, list};
 use super::{balance, hit_ratio, loads, objective, phases};
 use cachebench_model::plan::compared::Dimension;
 use cachebench_model::plan::metric::{PhaseMeasure, RunMeasure};
-use cachebench_model::plan::{Load, Phase};
+use cachebench_model::plan::{FollowUpCondition, Load, Phase};
+use cachebench_model::recording::metric::Scope;
 use cachebench_model::stats::format;
 
 /// The number of phases that a sentence lists.
@@ -82,6 +83,7 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
         .filter_map(|phase| of_single(run, phase, draft));
     let told: Vec<String> = told.collect();
     draft.say(format!("The server answered {}.", told.join("; ")));
+    draft.say(slowest_of_sequence(run, last));
     let is_told = |one: &Subject<'_>| {
         phases
             .iter()
@@ -96,6 +98,26 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
     let hits = hits.and_then(|one| ranking::list(run, &one, draft));
     draft.add(hits);
     balance::add_imbalance(run, draft);
+}
+
+/// The percentiles of a phase pool its commands, so those of a sequence such as SET and WAIT say little about the whole request.
+fn slowest_of_sequence(run: &Run<'_>, phase: &Phase) -> Option<String> {
+    let operations = &phase.load()?.operations;
+    let mut follow_ups = operations.iter().filter_map(|operation| operation.follow);
+    if !follow_ups.any(|follow_up| follow_up.when == FollowUpCondition::Always) {
+        return None;
+    }
+    let variant = run.variants.first()?;
+    let medians = operations.iter().filter_map(|operation| {
+        let scope = Scope::phase(&phase.name).operation(&operation.name);
+        let median_s = variant.value(scope.metric(PhaseMeasure::LatencyPercentile(50.0)))?;
+        Some((&operation.name, median_s))
+    });
+    let (name, median_s) = medians.max_by(|a, b| a.1.total_cmp(&b.1))?;
+    Some(format!(
+        "These figures are for single commands, not whole requests; the slowest command is `{name}`, with a p50 of {}.",
+        format::seconds(median_s)
+    ))
 }
 
 /// If only closed loops on one server are compared, their highest throughput is the answer, and the table has the curve.

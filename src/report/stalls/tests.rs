@@ -178,6 +178,23 @@ fn bench_shows_its_load_its_commands_and_its_limit_on_one_screen() {
 }
 
 #[test]
+fn the_slowest_command_of_a_sequence_is_named_beside_the_pooled_latency() {
+    let mut recording = recording(0, Vec::new());
+    let text = "target: redis://cache\nkeys: 9\nphases: [ mix: { for: 10s, operations: { \
+                store: { send: 'SET {key} {value}', then: 'WAIT 1 1000' } } } ]";
+    recording.plan = cachebench_workload::parse(text).unwrap();
+    let phase = &mut recording.variants[0].repetitions[0].phases[0];
+    for (name, slow) in [("store", 0), ("wait", 9000)] {
+        phase.operations_by_kind.insert(name.to_owned(), 10_000);
+        phase.latency_by_kind.insert(name.to_owned(), latency(slow));
+    }
+    must_have(
+        &recording,
+        &["slowest command is `wait`, with a p50 of 200 ms"],
+    );
+}
+
+#[test]
 fn the_cpu_time_of_a_paced_load_includes_its_polling() {
     let mut recording = recording(20, Vec::new());
     recording.command = vec!["cachebench".to_owned(), "bench".to_owned()];
