@@ -43,15 +43,15 @@ const ALIKE: [(&str, Option<&str>); 34] = [
     ("--type --data-type --fields --elements --members --items", Some("'keys={ count: 1M, type: hash, elements: 10 }'")),
     ("--ttl --expiry-range --expire --expiry", Some("'compare.ttl=[30s, 5m]'")),
     ("--multi-key-get --multiget --mget --batch-size", Some("'phases.NAME.operations={ mget: { keys: 50 } }'")),
-    ("--cold --cold-start --restart --from-empty", None),
-    ("--with-log --commands --log --trace", None),
+    ("--cold --cold-start --restart --from-empty --warmup --warm-up", None),
+    ("--with-log --commands --log --trace --file --input", None),
     ("--flood --scan --crawler", None),
 ];
 
 /// What to do where a subcommand has none of the options in a row of [`ALIKE`]: the subcommands, the first options of the rows, and the
 /// advice.
 #[rustfmt::skip]
-const DETOURS: [(&str, &str, &str); 10] = [
+const DETOURS: [(&str, &str, &str); 11] = [
     ("plan", "--masters", "`plan` chooses the number of masters; give the available nodes with --nodes, and their speed with --node-rate"),
     ("plan", "--keys --zipf --values --key-size", "without a file, `cachebench simulate --keys 10M --print-workload > cache.yaml` writes one"),
     ("plan", "--keys --objective", "`cachebench simulate --keys 10M --objective \"hit_ratio >= 95%\"` finds the smallest size for a hit ratio, also with a file in place of --keys. \
@@ -59,6 +59,7 @@ const DETOURS: [(&str, &str, &str); 10] = [
     ("bench", "--ratio", "without -t or a command, `bench` sends 90% GET and 10% SET"),
     ("bench", "--type", "`cachebench init leaderboard` writes a workload that fills a collection and sends commands to it"),
     ("capture", "--target", "write the server without an option, as in `cachebench capture redis://HOST`"),
+    ("simulate plan fit report run", "--with-log", "write the file without an option, directly after the subcommand"),
     ("simulate", "--ratio", "with --keys, add `--set 'keys.item.operations={ read: 90%, write: 10% }'`"),
     ("simulate", "--type", "with --keys, add `--set keys.item.type=hash --set keys.item.elements=10`"),
     ("simulate", "--cold --duration", "with --keys, the answer says when an empty cache is warm. For a plot over time, add `--print-workload > cache.yaml`, then run \
@@ -277,6 +278,7 @@ mod tests {
                 "--fields",
                 "with --keys, add `--set keys.item.type",
             ),
+            ("simulate", "--trace", "write the file without an option"),
             ("capture", "--url", "write the server without an option"),
             ("simulate", "--read-ratio", "with --keys, add `--set"),
             ("bench", "--distribution", "did you mean `--zipf`?"),

@@ -112,6 +112,13 @@ impl SourceArgs {
         })
     }
 
+    /// Whether neither a file nor --hit-ratio shows how today's server does with the requests.
+    pub(super) fn has_only_logs(&self) -> bool {
+        let mut paths = self.source.iter().chain(self.trace.more());
+        self.today.hit_ratio.is_none()
+            && !paths.any(|path| describes_server(path) || is_workload(path))
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         self.source.is_none() && self.today == TodayArgs::default()
     }

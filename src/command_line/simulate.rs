@@ -195,6 +195,7 @@ fn of_plan(arguments: &Arguments, plan: Plan, assumptions: Vec<String>) -> anyho
     }
     let has_one_load = !plan.has_own_plans();
     let is_as_written = variants::compares_without_sizes(&plan) && !arguments.chooses_caches();
+    let has_redis = plan.own_plans().iter().any(|own| !own.is_on_memcached());
     let mut passes = Vec::new();
     let mut recording = simulate::own_plans::for_each(plan, |mut plan| {
         if !arguments.objective.is_empty() {
@@ -204,7 +205,12 @@ fn of_plan(arguments: &Arguments, plan: Plan, assumptions: Vec<String>) -> anyho
         if arguments.fates {
             plan.imply_survival();
         }
-        let server = arguments.counted_server(&mut plan)?;
+        // In a comparison of Redis and memcached, --memory-like is meant for Redis.
+        let server = if has_redis && plan.is_on_memcached() {
+            None
+        } else {
+            arguments.counted_server(&mut plan)?
+        };
         let method = Method {
             share: arguments.sample,
             server,
@@ -346,6 +352,12 @@ fn of_traces(arguments: &Arguments, first: &Path) -> anyhow::Result<Exit> {
 
 fn of_capture(arguments: &Arguments, source: &Path, sources: &SourceArgs) -> anyhow::Result<Exit> {
     arguments.warn_of_replay_options();
+    if arguments.today.maxmemory.is_some() && sources.has_only_logs() {
+        terminal::warning(
+            "--maxmemory is the limit of the server on which the trace was recorded, so the answer is a prediction for that server. To \
+             replay the trace in a cache of this size, write --capacity instead",
+        );
+    }
     let (goals, sizes) = (
         simulate_capture::goals(&arguments.objective)?,
         simulate_capture::capacities(&arguments.sizes()?)?,

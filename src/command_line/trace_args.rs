@@ -296,7 +296,8 @@ impl ReadingArgs {
             BadInput(format!(
                 "{name} is empty, or a table whose column with the keys is unknown; give a table a first line with headings such as \
                  time,key,size,op, or write a workload file that names the columns, for example `phases: [ replay: {{ file: {name}, \
-                 format: csv, columns: {{ key: id, size: size }}, on_miss: set }} ]`. If each line is a key, add --trace-format ids"
+                 format: csv, columns: {{ key: id, size: size }}, on_miss: set }} ]`. If each line is a key, add --trace-format ids. A \
+                 workload must be YAML, with a name that ends in .yaml"
             ))
         })
     }

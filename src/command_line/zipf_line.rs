@@ -1,5 +1,6 @@
 //! `simulate --keys`: writes the commonest workload from a few options. Reads follow Zipf's law, and a miss stores its key.
 
+use super::option_values::List;
 use super::plan_sources::TodayArgs;
 use super::server_name::{modelled, server_named};
 use super::terminal;
@@ -30,9 +31,9 @@ pub(super) struct ZipfArgs {
     /// one that gives today's --hit-ratio with today's --maxmemory]
     #[arg(long, value_name = "EXPONENT,...", value_delimiter = ',', conflicts_with_all = ["source", "hit_ratio"], value_parser = exponent)]
     zipf: Vec<f64>,
-    /// The size of each value of --keys [default: 1kb]
-    #[arg(long, alias = "value-size", value_name = "SIZE", conflicts_with = "source", value_parser = size)]
-    values: Option<String>,
+    /// The size of each value of --keys, or several to compare [default: 1kb]
+    #[arg(long, alias = "value-size", value_name = "SIZE,...", conflicts_with = "source", value_parser = sizes)]
+    values: Option<List<String>>,
     /// The length in bytes of the name of each of --keys [default: that of item:NUMBER]
     #[arg(long, value_name = "BYTES", conflicts_with = "source")]
     key_size: Option<u8>,
@@ -59,8 +60,12 @@ pub(super) fn exponent(text: &str) -> Result<f64, String> {
     valid.ok_or_else(|| format!("write a number from 0 to {EXPONENT_MAX}, such as {EXPONENT}"))
 }
 
-fn size(text: &str) -> Result<String, String> {
-    workload::bytes(text).map(|_| text.trim().to_owned())
+fn sizes(text: &str) -> Result<List<String>, String> {
+    List::parse(text, |item| {
+        let tip = "for a range, add `--set 'keys.item.values={ uniform: { min: 100b, max: 4kb } }'` instead";
+        workload::bytes(item).map_err(|why| format!("{why}; {tip}"))?;
+        Ok(item.trim().to_owned())
+    })
 }
 
 fn ttl(text: &str) -> Result<String, String> {
@@ -76,7 +81,7 @@ pub(super) struct Question {
     keys: u64,
     key_size: Option<u8>,
     exponents: Vec<f64>,
-    values: String,
+    values: Vec<String>,
     rate: String,
     ttls: Vec<String>,
     policy: String,
@@ -120,7 +125,13 @@ impl ZipfArgs {
             keys: self.keys.unwrap_or(1),
             key_size: self.key_size()?,
             exponents: self.zipf.clone(),
-            values: or_default(self.values.as_deref(), "--values", VALUES),
+            values: match &self.values {
+                Some(list) => {
+                    list.warn_if_ambiguous("--values");
+                    list.values.clone()
+                }
+                None => vec![or_default(None, "--values", VALUES)],
+            },
             rate: super::option_values::with_unit(
                 &or_default(today.rate.as_deref(), "--rate", RATE),
                 "/s",
@@ -206,6 +217,9 @@ impl Question {
         if self.ttls.len() > 1 {
             compared.push(format!("ttl: [{}]", self.ttls.join(", ")));
         }
+        if self.values.len() > 1 {
+            compared.push(format!("keys.item.values: [{}]", self.values.join(", ")));
+        }
         if self.exponents.len() > 1 {
             let all: Vec<_> = self
                 .exponents
@@ -228,7 +242,7 @@ impl Question {
         }
         lines.push(format!(
             "keys:\n  item:\n    count: {}\n    rate: {}\n    values: {}",
-            self.keys, self.rate, self.values
+            self.keys, self.rate, self.values[0]
         ));
         lines.extend(
             self.key_size
@@ -294,12 +308,13 @@ impl Question {
             + &self.text(compared)
     }
 
-    /// Finds the exponent by bisection. The first of several TTLs is today's.
+    /// Finds the exponent by bisection. The first of several TTLs or sizes is today's.
     fn exponent_for(&self, hit_ratio: f64, bytes: u64) -> anyhow::Result<f64> {
         let with = |exponent: f64, effort: f64| {
             let mut plan = Self {
                 exponents: vec![exponent],
                 ttls: self.ttls[..1].to_vec(),
+                values: self.values[..1].to_vec(),
                 ..self.clone()
             }
             .plan(&Overrides::default())?;

@@ -23,7 +23,7 @@ pub fn note(recording: &Recording) -> Option<&'static str> {
     let configuration = &recording.server.configuration;
     if is_simulated(recording) {
         return match configuration.get("server").map(String::as_str) {
-            Some("embedded") => Some(OF_A_SIMULATION),
+            Some(names) if names.contains("embedded") => Some(OF_A_SIMULATION),
             Some(_) => None,
             None => has_limit_in_bytes(recording).then_some(OF_NAMES_AND_VALUES),
         };

@@ -1,6 +1,8 @@
 //! Simulates a workload whose variants differ in their load or their target. Each of their plans needs a pass of its own over the
 //! requests, and the results are put together in one recording.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use cachebench_model::plan::compared::{Dimension, Matrix, Position, SEPARATOR};
 use cachebench_model::plan::{Plan, Variant};
 use cachebench_model::recording::records::Recording;
@@ -94,10 +96,7 @@ fn join(plan: &Plan, written: Matrix, mut parts: Vec<(usize, Recording)>) -> Opt
             .extend(part.plan.variants.iter().cloned());
         whole.variants.extend(part.variants);
         whole.expectations.extend(part.expectations);
-        whole
-            .server
-            .configuration
-            .retain(|name, value| part.server.configuration.get(name) == Some(value));
+        join_configurations(&mut whole.server.configuration, &part.server.configuration);
         for warning in part.warnings {
             if !whole.warnings.contains(&warning) {
                 whole.warnings.push(warning);
@@ -119,6 +118,18 @@ fn join(plan: &Plan, written: Matrix, mut parts: Vec<(usize, Recording)>) -> Opt
     }
     whole.plan = Plan::of_matrix(matrix, plans)?.masked();
     Some(whole)
+}
+
+/// Keeps the common entries, and lists all servers whose memory was counted. Without that entry, only names and values have counted.
+fn join_configurations(whole: &mut BTreeMap<String, String>, part: &BTreeMap<String, String>) {
+    whole.retain(|name, value| match part.get(name) {
+        Some(other) if name == "server" => {
+            let names = BTreeSet::from_iter(value.split(", ").chain(other.split(", ")));
+            *value = Vec::from_iter(names).join(", ");
+            true
+        }
+        other => other == Some(value),
+    });
 }
 
 /// Puts the label of its load before that of each variant that the simulation has chosen. Returns the matrix of these variants, in

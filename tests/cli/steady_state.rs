@@ -41,6 +41,54 @@ fn a_line_and_its_printed_workload_give_the_hit_ratio_of_500_million_keys() {
 }
 
 #[test]
+fn a_list_of_value_sizes_is_compared() {
+    let line = "simulate --keys 100k --zipf 0 --values 500b,5kb --capacity 10mb";
+    let found = output(&Place::with(""), line);
+    let hit_ratio = |size: &str| {
+        found["metrics"][format!("item.values {size} / allkeys-lru")]["day.hit_ratio"].as_f64()
+    };
+    // With equally popular keys, the hit ratio is the share that fits: about 600 and 6,200 bytes each.
+    assert!(
+        (0.14..0.18).contains(&hit_ratio("500b").unwrap()),
+        "{found}"
+    );
+    assert!((0.01..0.02).contains(&hit_ratio("5kb").unwrap()), "{found}");
+}
+
+#[test]
+fn redis_and_memcached_each_count_their_own_memory_in_a_comparison() {
+    let place = Place::with(
+        "keys: { item: { count: 20k, rate: 2k/s, values: 1kb } }
+phases: [ traffic: { name: day, for: 20s } ]
+compare: { target: { redis: { spawn: { program: redis-server, maxmemory-policy: allkeys-lru } }, memcached: { spawn: memcached } } }",
+    );
+    let [plain, with_option] = ["", " --memory-like redis-7.0"].map(|option| {
+        output(
+            &place,
+            &format!("simulate workload.yaml --capacity 8mb{option}"),
+        )
+    });
+    assert!(plain["memory_note"].is_null(), "{}", plain["memory_note"]);
+    let hit_ratio = |found: &Value| found["metrics"]["memcached / lru"]["day.hit_ratio"].as_f64();
+    assert_eq!(hit_ratio(&plain).unwrap(), hit_ratio(&with_option).unwrap());
+}
+
+#[test]
+fn a_maxmemory_beside_a_trace_points_to_capacity() {
+    let place = Place::with("");
+    let rows = (0..20_000).map(|n| format!("{},k{},100,get\n", f64::from(n) / 100.0, n % 700));
+    let trace = place.workload().with_file_name("t.csv");
+    std::fs::write(
+        trace,
+        "time,key,size,op\n".to_owned() + &String::from_iter(rows),
+    )
+    .unwrap();
+    place
+        .must_end(0, "simulate t.csv --maxmemory 64mb")
+        .must_be(0, &["--capacity instead"]);
+}
+
+#[test]
 fn a_key_size_becomes_the_length_of_the_names() {
     let place = Place::with("");
     let printed = place.must_end(0, "simulate --keys 1M --key-size 40 --print-workload");
