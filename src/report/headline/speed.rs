@@ -8,9 +8,9 @@ use super::subject::Subject;
 use super::words::{join, list};
 use super::{balance, hit_ratio, loads, objective, phases};
 use cachebench_model::plan::compared::Dimension;
-use cachebench_model::plan::metric::{PhaseMeasure, RunMeasure};
+use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure, RunMeasure};
 use cachebench_model::plan::{FollowUpCondition, Load, Phase};
-use cachebench_model::recording::metric::Scope;
+use cachebench_model::recording::stalls::SLOW_FACTOR;
 use cachebench_model::stats::format;
 
 /// The number of phases that a sentence lists.
@@ -19,14 +19,11 @@ pub(super) const PHASES_MAX: usize = 3;
 /// A server that answers less than this share of the scheduled requests does not keep up with them.
 const KEEPS_UP: f64 = 0.95;
 
+const P50: PhaseMeasure = PhaseMeasure::LatencyPercentile(50.0);
 const P99: PhaseMeasure = PhaseMeasure::LatencyPercentile(99.0);
 
 /// What a table about speed always has.
-const USUAL: [PhaseMeasure; 3] = [
-    PhaseMeasure::Throughput,
-    PhaseMeasure::LatencyPercentile(50.0),
-    P99,
-];
+const USUAL: [PhaseMeasure; 3] = [PhaseMeasure::Throughput, P50, P99];
 
 /// Returns the last measured phases that have a value of `measure`.
 fn last_phases<'a>(run: &Run<'a>, measure: PhaseMeasure) -> Vec<&'a Phase> {
@@ -83,7 +80,7 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
         .filter_map(|phase| of_single(run, phase, draft));
     let told: Vec<String> = told.collect();
     draft.say(format!("The server answered {}.", told.join("; ")));
-    draft.say(slowest_of_sequence(run, last));
+    tell_slowest_of_sequence(run, last, draft);
     let is_told = |one: &Subject<'_>| {
         phases
             .iter()
@@ -100,24 +97,37 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
     balance::add_imbalance(run, draft);
 }
 
-/// The percentiles of a phase pool its commands, so those of a sequence such as SET and WAIT say little about the whole request.
-fn slowest_of_sequence(run: &Run<'_>, phase: &Phase) -> Option<String> {
+/// The percentiles of a phase pool its commands. They hide one that is far slower than the rest of its request, as WAIT is after SET.
+fn tell_slowest_of_sequence(run: &Run<'_>, phase: &Phase, draft: &mut Draft) -> Option<()> {
+    let index = run
+        .plan
+        .phases
+        .iter()
+        .position(|one| one.name == phase.name)?;
     let operations = &phase.load()?.operations;
-    let mut follow_ups = operations.iter().filter_map(|operation| operation.follow);
-    if !follow_ups.any(|follow_up| follow_up.when == FollowUpCondition::Always) {
-        return None;
-    }
-    let variant = run.variants.first()?;
-    let medians = operations.iter().filter_map(|operation| {
-        let scope = Scope::phase(&phase.name).operation(&operation.name);
-        let median_s = variant.value(scope.metric(PhaseMeasure::LatencyPercentile(50.0)))?;
-        Some((&operation.name, median_s))
-    });
-    let (name, median_s) = medians.max_by(|a, b| a.1.total_cmp(&b.1))?;
-    Some(format!(
-        "These figures are for single commands, not whole requests; the slowest command is `{name}`, with a p50 of {}.",
-        format::seconds(median_s)
-    ))
+    let median = |operation: usize| {
+        let metric = AnyMetric::Phase(index, Part::Operation(operation), P50);
+        let subject = Subject::of(run.plan, metric)?;
+        let median_s = run.variants.first()?.value(subject.selector)?;
+        Some((median_s, subject, operation))
+    };
+    let hidden = operations
+        .iter()
+        .enumerate()
+        .filter_map(|(first, operation)| {
+            let follow_up = operation.follow?;
+            let (first_s, ..) = median(first)?;
+            let next = median(follow_up.operation)?;
+            let is_always = follow_up.when == FollowUpCondition::Always;
+            (is_always && next.0 > SLOW_FACTOR * first_s).then_some(next)
+        });
+    let (_, subject, operation) = hidden.max_by(|a, b| a.0.total_cmp(&b.0))?;
+    draft.cite(run, &subject);
+    draft.say(format!(
+        "That is for single commands; a whole request mostly waits for `{}`.",
+        operations.get(operation)?.name
+    ));
+    Some(())
 }
 
 /// If only closed loops on one server are compared, their highest throughput is the answer, and the table has the curve.

@@ -188,10 +188,7 @@ fn the_slowest_command_of_a_sequence_is_named_beside_the_pooled_latency() {
         phase.operations_by_kind.insert(name.to_owned(), 10_000);
         phase.latency_by_kind.insert(name.to_owned(), latency(slow));
     }
-    must_have(
-        &recording,
-        &["slowest command is `wait`, with a p50 of 200 ms"],
-    );
+    must_have(&recording, &["mostly waits for `wait`", "200 ms"]);
 }
 
 #[test]
