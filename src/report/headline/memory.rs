@@ -43,6 +43,24 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
     {
         tell_added(run, draft);
     }
+    tell_chunks(run, draft);
+}
+
+/// memcached reports the bytes of its items, whereas the `used_memory` of Redis includes what its allocator rounds up.
+fn tell_chunks(run: &Run<'_>, draft: &mut Draft) {
+    let peak = Some(AnyMetric::Run(RunMeasure::UsedMemory));
+    if run.is_simulated() || draft.series.first().map(|series| series.metric) != Some(peak) {
+        return;
+    }
+    let is_memcached = |one: &Variant<'_>| run.plan.of_label(one.label).is_on_memcached();
+    let lack = "figure lacks its hash table and the rounding of items to chunks";
+    if run.variants.iter().all(is_memcached) {
+        draft.say(format!("memcached needs more, because its {lack}."));
+    } else if run.variants.iter().any(is_memcached) {
+        draft.begin_with(format!(
+            "This comparison favours memcached, because its {lack}; compare `server.resident_memory` too."
+        ));
+    }
 }
 
 fn tell_added(run: &Run<'_>, draft: &mut Draft) {

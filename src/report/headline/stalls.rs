@@ -111,6 +111,9 @@ fn of_servers(run: &Run<'_>, stalls: &PhaseStalls, draft: &mut Draft) -> Option<
     if lower.is_none() && share(stalls) < SHARE_MIN {
         return None;
     }
+    // The answer may be about something else, but these figures depend on the machine too.
+    let starved = run.recording.starved(variant.record, Some(&stalls.phase));
+    draft.starved = starved.into_iter().chain(draft.starved).reduce(f64::max);
     let place = format!(
         "{}{}",
         run.in_phase(&stalls.phase),

@@ -192,6 +192,31 @@ fn the_slowest_command_of_a_sequence_is_named_beside_the_pooled_latency() {
 }
 
 #[test]
+fn stalls_beside_a_hit_ratio_come_with_the_word_that_the_machine_was_busy() {
+    let mut recording = recording(400, vec![keys(1.0), keys(5.0)]);
+    let text = "target: redis://cache\nkeys: 9\nphases: [ mix: { operations: get, on_miss: set, rate: 1k/s, for: 10s } ]";
+    recording.plan = cachebench_workload::parse(text).unwrap();
+    let phase = phase(&mut recording);
+    phase.hits = 6000;
+    phase.misses = 4000;
+    phase.client_delayed_s = 8.0;
+    must_have(
+        &recording,
+        &["Without 2 stalls", "too busy to measure speed"],
+    );
+}
+
+#[test]
+fn the_memory_of_memcached_is_said_to_lack_its_chunks() {
+    let mut recording = fixture::zipf_read();
+    recording.variants.truncate(1);
+    let text =
+        "target: memcached://cache\nkeys: 9\nphases: [ save, read ]\nanswer: server.used_memory";
+    recording.plan = cachebench_workload::parse(text).unwrap();
+    must_have(&recording, &["memcached needs more"]);
+}
+
+#[test]
 fn the_cpu_time_of_a_paced_load_includes_its_polling() {
     let mut recording = recording(20, Vec::new());
     recording.command = vec!["cachebench".to_owned(), "bench".to_owned()];
