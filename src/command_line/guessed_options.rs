@@ -10,7 +10,7 @@ use cachebench_support::words;
 /// Options with similar meanings in cachebench and in other tools, and a setting of workloads if that is the only way. The first that a
 /// subcommand has is suggested.
 #[rustfmt::skip]
-const ALIKE: [(&str, Option<&str>); 34] = [
+const ALIKE: [(&str, Option<&str>); 39] = [
     ("--target --to --url --uri --host --hostname --port --server --address --addr --endpoint --redis -u -p", None),
     ("--objective --assert --threshold --thresholds --expect --slo --sla --check --fail-if --goal --max-p99 --max-latency --p99 \
       --min-hit-ratio --target-hit-ratio --target-hit-rate --hit-target", None),
@@ -27,7 +27,7 @@ const ALIKE: [(&str, Option<&str>); 34] = [
     ("--repeat --run-count --runs --rounds --repetitions", None),
     ("--password-env --password --pass --auth -a", None),
     ("--traffic --scale --factor --multiplier --peak --load", None),
-    ("--database-limit --db-limit --max-db-rate --max-db-qps --db-qps --db-capacity", None),
+    ("--database-limit --db-limit --max-db-rate --max-db-qps --db-qps --db-capacity --max-misses", None),
     ("--baseline --base --old --before --against", None),
     ("--candidate --new --after --head", None),
     ("--quiet --silent -q", None),
@@ -41,7 +41,12 @@ const ALIKE: [(&str, Option<&str>); 34] = [
     ("--nodes --node-size --node-memory --instance-memory", None),
     ("--masters --shards", Some("'target={ embedded-cluster: { masters: 6 } }'")),
     ("--type --data-type --fields --elements --members --items", Some("'keys={ count: 1M, type: hash, elements: 10 }'")),
-    ("--ttl --expiry-range --expire --expiry", Some("'compare.ttl=[30s, 5m]'")),
+    ("--ttl --expiry-range --expire --expiry", Some("keys.ttl=1h")),
+    ("--sliding --sliding-ttl --refresh-ttl --touch", None),
+    ("--on-miss --cache-aside --read-through --look-aside --refill --set-on-miss", Some("phases.NAME.on_miss=set")),
+    ("--highest-rate --find-max-rate --max-rate --max-throughput --find-max --saturate", None),
+    ("--command --cmd --send", Some("'phases.NAME.operations={ top: { send: \"ZRANGE board 0 99\" } }'")),
+    ("--read-from --replica --replicas --read-replicas --from-replicas", Some("phases.NAME.read_from=replicas")),
     ("--multi-key-get --multiget --mget --batch-size", Some("'phases.NAME.operations={ mget: { keys: 50 } }'")),
     ("--cold --cold-start --restart --from-empty --warmup --warm-up", None),
     ("--with-log --commands --log --trace --file --input", None),
@@ -51,15 +56,17 @@ const ALIKE: [(&str, Option<&str>); 34] = [
 /// What to do where a subcommand has none of the options in a row of [`ALIKE`]: the subcommands, the first options of the rows, and the
 /// advice.
 #[rustfmt::skip]
-const DETOURS: [(&str, &str, &str); 11] = [
+const DETOURS: [(&str, &str, &str); 13] = [
     ("plan", "--masters", "`plan` chooses the number of masters; give the available nodes with --nodes, and their speed with --node-rate"),
     ("plan", "--keys --zipf --values --key-size", "without a file, `cachebench simulate --keys 10M --print-workload > cache.yaml` writes one"),
     ("plan", "--keys --objective", "`cachebench simulate --keys 10M --objective \"hit_ratio >= 95%\"` finds the smallest size for a hit ratio, also with a file in place of --keys. \
-      For more traffic than today, give `plan` the allowed misses, as in `--database-limit 500/s`"),
+      For more traffic than today, give `plan` the allowed misses, as in `--traffic 3x --database-limit 500/s`"),
     ("bench", "--ratio", "without -t or a command, `bench` sends 90% GET and 10% SET"),
     ("bench", "--type", "`cachebench init leaderboard` writes a workload that fills a collection and sends commands to it"),
     ("capture", "--target", "write the server without an option, as in `cachebench capture redis://HOST`"),
     ("simulate plan fit report run", "--with-log", "write the file without an option, directly after the subcommand"),
+    ("simulate", "--sliding", "with --keys, add `--set keys.item.sliding=true`, so that each read restarts the TTL"),
+    ("bench", "--command", "write one command after the options, as in `cachebench bench URL zrange board 0 99`"),
     ("simulate", "--ratio", "with --keys, add `--set 'keys.item.operations={ read: 90%, write: 10% }'`"),
     ("simulate", "--type", "with --keys, add `--set keys.item.type=hash --set keys.item.elements=10`"),
     ("simulate", "--cold --duration", "with --keys, the answer says when an empty cache is warm. For a plot over time, add `--print-workload > cache.yaml`, then run \
@@ -72,7 +79,7 @@ const DETOURS: [(&str, &str, &str); 11] = [
 const TASKS: [(&str, &str); 5] = [
     ("replay play", "`cachebench run FILE --target URL` replays a trace or a log of MONITOR"),
     ("memory analyze analyse inspect scan stats info keys bigkeys memkeys hotkeys", "`cachebench capture URL --out keys.json` samples a \
-      server, and `cachebench report keys.json` shows what fills it"),
+      server, and `cachebench report FILE` shows what fills it, or what a trace does"),
     ("size sizing capacity estimate predict mrc", "`cachebench simulate --keys 10M --values 1kb` predicts hit ratios and memory, and \
       `cachebench plan` recommends nodes for more traffic"),
     ("load loadtest stress latency test", "`cachebench bench URL` measures a server, and `cachebench run FILE` runs a workload"),
@@ -91,9 +98,17 @@ fn detours(command: &Command, option: &str, setting: Option<&str>) -> Vec<String
         has_word(commands, command.get_name()) && has_word(options, option)
     });
     let by_setting = setting.and_then(|setting| match command.get_name() {
-        "bench" => Some(format!("add `--print-workload > bench.yaml`, then run for example `cachebench run bench.yaml --set {}`", setting.replace("NAME", "mix"))),
+        "bench" => Some(format!(
+            "add for example --set {}",
+            setting.replace("NAME", "mix")
+        )),
+        "memtier" => Some(format!(
+            "add for example --set {}",
+            setting.replace("NAME", "test")
+        )),
         "plan" if setting.contains("target=") => None,
-        _ => find(command, "--set").map(|_| format!("with a workload file, write for example --set {setting}")),
+        _ => find(command, "--set")
+            .map(|_| format!("with a workload file, write for example --set {setting}")),
     });
     known
         .map(|(.., advice)| (*advice).to_owned())
@@ -113,6 +128,13 @@ fn find<'a>(command: &'a Command, name: &str) -> Option<&'a Arg> {
     command
         .get_arguments()
         .find(|option| !option.is_hide_set() && names(option).any(|known| known == name))
+}
+
+/// The `options` that share a word with `guess`, in backticks.
+fn with_common_word(guess: &str, options: &[String]) -> Vec<String> {
+    let is_shared = |word: &str| !word.is_empty() && guess.split('-').any(|one| one == word);
+    let similar = options.iter().filter(|name| name.split('-').any(is_shared));
+    similar.map(|name| format!("`{name}`")).collect()
 }
 
 fn advice(program: &Command, command: &Command, guess: &str) -> Vec<String> {
@@ -158,11 +180,19 @@ fn advice(program: &Command, command: &Command, guess: &str) -> Vec<String> {
             words::or_list(&owners(name))
         ));
     }
+    let similar = with_common_word(guess, &own);
+    if !is_known && !similar.is_empty() {
+        advice.push(format!(
+            "options with a similar name: {}",
+            words::or_list(&similar)
+        ));
+    }
     advice.push(format!(
         "`cachebench {} -h` lists the options",
         command.get_name()
     ));
-    if !is_known && find(command, "--set").is_some() {
+    let takes_files = !["bench", "memtier"].contains(&command.get_name());
+    if !is_known && takes_files && find(command, "--set").is_some() {
         advice.push(EXAMPLES.to_owned());
     }
     advice
@@ -272,7 +302,28 @@ mod tests {
                 "--target-hit-ratio",
                 "`cachebench simulate --keys 10M --objective",
             ),
-            ("bench", "--multiget", "add `--print-workload > bench.yaml`"),
+            (
+                "bench",
+                "--multiget",
+                "add for example --set 'phases.mix.op",
+            ),
+            (
+                "bench",
+                "--cache-aside",
+                "add for example --set phases.mix.on_miss=set",
+            ),
+            ("bench", "--find-max-rate", "did you mean `--highest-rate`?"),
+            (
+                "simulate",
+                "--sliding-ttl",
+                "with --keys, add `--set keys.item.sliding",
+            ),
+            ("plan", "--max-misses", "did you mean `--database-limit`?"),
+            (
+                "simulate",
+                "--cache-policy",
+                "options with a similar name: `--maxmemory-policy` or `--policy`",
+            ),
             (
                 "simulate",
                 "--fields",

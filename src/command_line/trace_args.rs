@@ -291,13 +291,19 @@ impl ReadingArgs {
                 "cannot read the trace {name}: {error}; check the path"
             ))
         })?;
-        let format = recognize(&name, bytes).map_err(|error| BadInput(error.to_string()))?;
+        let format = recognize(&name, bytes);
+        if !matches!(format, Ok(Some(_))) && name.ends_with(".toml") {
+            return Err(BadInput(format!(
+                "{name}: workloads are written in YAML, not TOML; `cachebench simulate --keys 10M --print-workload > cache.yaml` gives \
+                 you one to edit"
+            )));
+        }
+        let format = format.map_err(|error| BadInput(error.to_string()))?;
         format.ok_or_else(|| {
             BadInput(format!(
                 "{name} is empty, or a table whose column with the keys is unknown; give a table a first line with headings such as \
                  time,key,size,op, or write a workload file that names the columns, for example `phases: [ replay: {{ file: {name}, \
-                 format: csv, columns: {{ key: id, size: size }}, on_miss: set }} ]`. If each line is a key, add --trace-format ids. A \
-                 workload must be YAML, with a name that ends in .yaml"
+                 format: csv, columns: {{ key: id, size: size }}, on_miss: set }} ]`. If each line is a key, add --trace-format ids"
             ))
         })
     }

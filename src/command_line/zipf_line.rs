@@ -46,7 +46,8 @@ pub(super) struct ZipfArgs {
 }
 
 fn keys(text: &str) -> Result<u64, String> {
-    Some(workload::count(text)?)
+    let tip = "for keys that are new all the time, add --print-workload, and replace `count` and `rate` there by `new: 5k/s`";
+    Some(workload::count(text).map_err(|why| format!("{why}; {tip}"))?)
         .filter(|count| *count > 0)
         .ok_or_else(|| "write at least 1".to_owned())
 }
@@ -162,18 +163,7 @@ impl ZipfArgs {
             question.memory_like = None;
         }
         if let Some(hit_ratio) = today.hit_ratio {
-            let bytes = today.maxmemory.ok_or_else(|| BadInput("--hit-ratio needs the memory that gives it today; add --maxmemory, as in --maxmemory 8gb".to_owned()))?;
-            question.exponents = vec![question.exponent_for(hit_ratio, bytes)?];
-            let ttl = if self.ttl.len() > 1 {
-                format!(" and a TTL of {}", self.ttl[0])
-            } else {
-                String::new()
-            };
-            question.assumptions.push(format!(
-                "This assumes a Zipf distribution, with the exponent that gives today's {} hits with {}{ttl}.",
-                format::percent(hit_ratio),
-                if bytes > 0 { format::bytes(bytes as f64) } else { "no limit".to_owned() }
-            ));
+            question.fit_exponent(hit_ratio, today.maxmemory)?;
         } else if self.zipf.is_empty() {
             question.exponents = vec![EXPONENT];
             defaults.insert(0, format!("--zipf {EXPONENT}"));
@@ -186,6 +176,23 @@ impl ZipfArgs {
 }
 
 impl Question {
+    /// Chooses the exponent that gives today's `hit_ratio`, and notes that assumption.
+    fn fit_exponent(&mut self, hit_ratio: f64, maxmemory: Option<u64>) -> anyhow::Result<()> {
+        let bytes = maxmemory.ok_or_else(|| BadInput("--hit-ratio needs the memory that gives it today; add --maxmemory, as in --maxmemory 8gb".to_owned()))?;
+        self.exponents = vec![self.exponent_for(hit_ratio, bytes)?];
+        let ttl = if self.ttls.len() > 1 {
+            format!(" and a TTL of {}", self.ttls[0])
+        } else {
+            String::new()
+        };
+        self.assumptions.push(format!(
+            "This assumes a Zipf distribution, with the exponent that gives today's {} hits with {}{ttl}.",
+            format::percent(hit_ratio),
+            if bytes > 0 { format::bytes(bytes as f64) } else { "no limit".to_owned() }
+        ));
+        Ok(())
+    }
+
     fn popularity(&self) -> String {
         let top = self.keys.div_ceil(100);
         let share = |exponent: &f64| {

@@ -61,6 +61,9 @@ struct OwnArgs {
     /// Print the equivalent workload for `cachebench run`, and exit
     #[arg(long)]
     print_workload: bool,
+    /// Change a setting of the workload that --print-workload shows, for example keys.ttl=1h or phases.mix.on_miss=set; may be repeated
+    #[arg(long, value_name = "PATH=VALUE", conflicts_with = "print_workload")]
+    set: Vec<String>,
     /// Leave the written keys on the server. The next run finds them, and deletes them at its end unless it has this option too
     #[arg(long)]
     keep_keys: bool,
@@ -239,6 +242,7 @@ impl OwnArgs {
                     .collect()
             }
         }
+        overrides.set.extend(self.set.iter().cloned());
         let read = |name: &str| {
             read_text(
                 Path::new(name),

@@ -49,6 +49,30 @@ fn with_zipf_the_first_key_gets_its_share_of_the_requests() {
 }
 
 #[test]
+fn set_changes_the_workload_of_bench() {
+    let (server, place) = start();
+    let line = format!("bench -p {} -t set -r 1 -n 1 --keep-keys", server.port);
+    place.must_end(0, &format!("{line} --set phases.set.count=7"));
+    assert!(server.calls("set") >= 7);
+    place
+        .must_end(2, &format!("{line} --set keys.colour=red"))
+        .must_be(2, &["colour"]);
+}
+
+#[test]
+fn a_workload_in_toml_is_told_to_be_yaml() {
+    let place = Place::with("");
+    std::fs::write(
+        place.workload().with_extension("toml"),
+        "[[keys]]\ncount = 5\n",
+    )
+    .unwrap();
+    place
+        .must_end(2, "simulate workload.toml")
+        .must_be(2, &["YAML, not TOML"]);
+}
+
+#[test]
 fn a_server_in_place_of_a_file_leads_to_the_right_line() {
     let place = Place::with("");
     for (subcommand, expected) in [
