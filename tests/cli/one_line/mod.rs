@@ -54,6 +54,11 @@ fn set_changes_the_workload_of_bench() {
     let line = format!("bench -p {} -t set -r 1 -n 1 --keep-keys", server.port);
     place.must_end(0, &format!("{line} --set phases.set.count=7"));
     assert!(server.calls("set") >= 7);
+    let mix = place.must_end(
+        0,
+        "bench embedded -r 9 -n 9 -q --set phases.mix.operations=get",
+    );
+    assert!(mix.stdout.starts_with("MIX: "), "{}", mix.stdout);
     place
         .must_end(2, &format!("{line} --set keys.colour=red"))
         .must_be(2, &["colour"]);

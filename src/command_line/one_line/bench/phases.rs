@@ -138,11 +138,13 @@ fn mix(arguments: &Arguments) -> (Map, Vec<Map>, Titles) {
         arguments,
     ));
     let keys = Map::of("name", format!("key:{{i{PADDING}}}")).with("count", count);
-    (
-        keys,
-        phases,
-        vec![("mix".to_owned(), "MIX (90% GET, 10% SET)".to_owned())],
-    )
+    // --set may have replaced the operations.
+    let title = if arguments.own.set.is_empty() {
+        "MIX (90% GET, 10% SET)"
+    } else {
+        "MIX"
+    };
+    (keys, phases, vec![("mix".to_owned(), title.to_owned())])
 }
 
 fn tests(mut tests: Vec<Test>, arguments: &Arguments) -> Result<(Map, Vec<Map>, Titles), BadInput> {
