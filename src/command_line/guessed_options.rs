@@ -223,7 +223,7 @@ pub(super) fn advise(usage: &mut clap::Error, args: &[OsString], program: fn() -
         {
             word.replace('_', "-")
         }
-        // A server without its option.
+        // A stray URL was probably meant as the value of --target or --to.
         (ErrorKind::UnknownArgument, Some(ContextValue::String(word))) if word.contains("://") => {
             "--target".to_owned()
         }

@@ -112,7 +112,7 @@ impl SourceArgs {
         })
     }
 
-    /// Whether neither a file nor --hit-ratio shows how today's server does with the requests.
+    /// Whether all sources are traces or logs, and --hit-ratio is not given.
     pub(super) fn has_only_logs(&self) -> bool {
         let mut paths = self.source.iter().chain(self.trace.more());
         self.today.hit_ratio.is_none()

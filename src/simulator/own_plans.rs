@@ -120,7 +120,8 @@ fn join(plan: &Plan, written: Matrix, mut parts: Vec<(usize, Recording)>) -> Opt
     Some(whole)
 }
 
-/// Keeps the common entries, and lists all servers whose memory was counted. Without that entry, only names and values have counted.
+/// Keeps the entries that both have in common. `server` lists the memory models of both instead, because reports take its absence to
+/// mean that only names and values were counted.
 fn join_configurations(whole: &mut BTreeMap<String, String>, part: &BTreeMap<String, String>) {
     whole.retain(|name, value| match part.get(name) {
         Some(other) if name == "server" => {

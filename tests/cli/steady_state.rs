@@ -47,7 +47,7 @@ fn a_list_of_value_sizes_is_compared() {
     let hit_ratio = |size: &str| {
         found["metrics"][format!("item.values {size} / allkeys-lru")]["day.hit_ratio"].as_f64()
     };
-    // With equally popular keys, the hit ratio is the share that fits: about 600 and 6,200 bytes each.
+    // With equally popular keys, the hit ratio is the share of keys that fit. A key takes about 600 or 6,200 bytes.
     assert!(
         (0.14..0.18).contains(&hit_ratio("500b").unwrap()),
         "{found}"

@@ -111,7 +111,7 @@ fn of_servers(run: &Run<'_>, stalls: &PhaseStalls, draft: &mut Draft) -> Option<
     if lower.is_none() && share(stalls) < SHARE_MIN {
         return None;
     }
-    // The answer may be about something else, but these figures depend on the machine too.
+    // A busy machine can cause stalls, so it must be named even if the answer is about a hit ratio.
     let starved = run.recording.starved(variant.record, Some(&stalls.phase));
     draft.starved = starved.into_iter().chain(draft.starved).reduce(f64::max);
     let place = format!(

@@ -120,7 +120,7 @@ fn touch(is_touched: &mut [bool], spans: &[Span], driven: &PhaseResult) {
     }
 }
 
-/// For each interval, whether most of its requests have waited in a queue. A closed loop has none, because it sends less instead.
+/// For each interval, whether most of its requests have waited in a queue. A closed loop builds no backlog during a stall.
 fn queues(record: &PhaseRecord, intervals: &[Interval]) -> Vec<bool> {
     let usual_ns = match (record.offered_rate, record.latency.histogram()) {
         (Some(_), Ok(latencies)) => latencies.value_at_quantile(USUAL_QUANTILE) as f64,
