@@ -10,7 +10,7 @@ use cachebench_support::words;
 /// Options with similar meanings in cachebench and in other tools, and a setting of workloads if that is the only way. The first that a
 /// subcommand has is suggested.
 #[rustfmt::skip]
-const ALIKE: [(&str, Option<&str>); 39] = [
+const ALIKE: [(&str, Option<&str>); 40] = [
     ("--target --to --url --uri --host --hostname --port --server --address --addr --endpoint --redis -u -p", None),
     ("--objective --assert --threshold --thresholds --expect --slo --sla --check --fail-if --goal --max-p99 --max-latency --p99 \
       --min-hit-ratio --target-hit-ratio --target-hit-rate --hit-target", None),
@@ -49,22 +49,24 @@ const ALIKE: [(&str, Option<&str>); 39] = [
     ("--read-from --replica --replicas --read-replicas --from-replicas", Some("phases.NAME.read_from=replicas")),
     ("--multi-key-get --multiget --mget --batch-size", Some("'phases.NAME.operations={ mget: { keys: 50 } }'")),
     ("--cold --cold-start --restart --from-empty --warmup --warm-up", None),
-    ("--with-log --commands --log --trace --file --input", None),
+    ("--with-log --commands", None),
+    ("--trace --log --file --input", None),
     ("--flood --scan --crawler", None),
 ];
 
 /// What to do where a subcommand has none of the options in a row of [`ALIKE`]: the subcommands, the first options of the rows, and the
 /// advice.
 #[rustfmt::skip]
-const DETOURS: [(&str, &str, &str); 13] = [
+const DETOURS: [(&str, &str, &str); 14] = [
     ("plan", "--masters", "`plan` chooses the number of masters; give the available nodes with --nodes, and their speed with --node-rate"),
     ("plan", "--keys --zipf --values --key-size", "without a file, `cachebench simulate --keys 10M --print-workload > cache.yaml` writes one"),
     ("plan", "--keys --objective", "`cachebench simulate --keys 10M --objective \"hit_ratio >= 95%\"` finds the smallest size for a hit ratio, also with a file in place of --keys. \
       For more traffic than today, give `plan` the allowed misses, as in `--traffic 3x --database-limit 500/s`"),
     ("bench", "--ratio", "without -t or a command, `bench` sends 90% GET and 10% SET"),
     ("bench", "--type", "`cachebench init leaderboard` writes a workload that fills a collection and sends commands to it"),
+    ("capture", "--trace", "add --with-log to log the commands beside the sample, or --monitor to write only a log"),
     ("capture", "--target", "write the server without an option, as in `cachebench capture redis://HOST`"),
-    ("simulate plan fit report run", "--with-log", "write the file without an option, directly after the subcommand"),
+    ("simulate plan fit report run", "--trace", "write the file without an option, directly after the subcommand"),
     ("simulate", "--sliding", "with --keys, add `--set keys.item.sliding=true`, so that each read restarts the TTL"),
     ("bench", "--command", "write one command after the options, as in `cachebench bench URL zrange board 0 99`"),
     ("simulate", "--ratio", "with --keys, add `--set 'keys.item.operations={ read: 90%, write: 10% }'`"),
@@ -92,22 +94,27 @@ fn has_word(words: &str, word: &str) -> bool {
     words.split(' ').any(|one| one == word)
 }
 
+/// The name of the measured phase, if the `command` writes its own workload instead of reading a file.
+fn built_in_phase(command: &Command) -> Option<&'static str> {
+    match command.get_name() {
+        "bench" => Some("mix"),
+        "memtier" => Some("test"),
+        _ => None,
+    }
+}
+
 /// Ways to get the effect of an `option` that the `command` lacks.
 fn detours(command: &Command, option: &str, setting: Option<&str>) -> Vec<String> {
     let known = DETOURS.iter().filter(|(commands, options, _)| {
         has_word(commands, command.get_name()) && has_word(options, option)
     });
-    let by_setting = setting.and_then(|setting| match command.get_name() {
-        "bench" => Some(format!(
+    let by_setting = setting.and_then(|setting| match built_in_phase(command) {
+        Some(phase) => Some(format!(
             "add for example --set {}",
-            setting.replace("NAME", "mix")
+            setting.replace("NAME", phase)
         )),
-        "memtier" => Some(format!(
-            "add for example --set {}",
-            setting.replace("NAME", "test")
-        )),
-        "plan" if setting.contains("target=") => None,
-        _ => find(command, "--set")
+        None if command.get_name() == "plan" && setting.contains("target=") => None,
+        None => find(command, "--set")
             .map(|_| format!("with a workload file, write for example --set {setting}")),
     });
     known
@@ -132,7 +139,7 @@ fn find<'a>(command: &'a Command, name: &str) -> Option<&'a Arg> {
 
 /// The `options` that share a word with `guess`, in backticks.
 fn with_common_word(guess: &str, options: &[String]) -> Vec<String> {
-    let is_shared = |word: &str| !word.is_empty() && guess.split('-').any(|one| one == word);
+    let is_shared = |word: &str| !word.is_empty() && guess.split('-').any(|part| part == word);
     let similar = options.iter().filter(|name| name.split('-').any(is_shared));
     similar.map(|name| format!("`{name}`")).collect()
 }
@@ -191,7 +198,7 @@ fn advice(program: &Command, command: &Command, guess: &str) -> Vec<String> {
         "`cachebench {} -h` lists the options",
         command.get_name()
     ));
-    let takes_files = !["bench", "memtier"].contains(&command.get_name());
+    let takes_files = built_in_phase(command).is_none();
     if !is_known && takes_files && find(command, "--set").is_some() {
         advice.push(EXAMPLES.to_owned());
     }
@@ -268,7 +275,7 @@ mod tests {
             ("record redis://host", "did you mean `--to`?"),
         ] {
             let words = ["cachebench"].into_iter().chain(line.split(' '));
-            let args = Vec::from_iter(words.map(OsString::from));
+            let args: Vec<_> = words.map(OsString::from).collect();
             let program = crate::command_line::Arguments::command;
             let mut usage = program().try_get_matches_from(&args).unwrap_err();
             advise(&mut usage, &args, program);
@@ -330,6 +337,12 @@ mod tests {
                 "with --keys, add `--set keys.item.type",
             ),
             ("simulate", "--trace", "write the file without an option"),
+            (
+                "simulate",
+                "--with-log",
+                "`--with-log` is an option of `capture`",
+            ),
+            ("capture", "--log", "add --with-log"),
             ("capture", "--url", "write the server without an option"),
             ("simulate", "--read-ratio", "with --keys, add `--set"),
             ("bench", "--distribution", "did you mean `--zipf`?"),

@@ -34,7 +34,7 @@ pub(super) struct ZipfArgs {
     /// The size of each value of --keys, or several to compare [default: 1kb]
     #[arg(long, alias = "value-size", value_name = "SIZE,...", conflicts_with = "source", value_parser = sizes)]
     values: Option<List<String>>,
-    /// The length in bytes of the name of each of --keys [default: that of item:NUMBER]
+    /// With --keys: the length of each key name in bytes [default: names such as item:123]
     #[arg(long, value_name = "BYTES", conflicts_with = "source")]
     key_size: Option<u8>,
     /// The time to live of --keys, such as 1h, or several to compare [default: none]

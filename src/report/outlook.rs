@@ -655,6 +655,7 @@ mod tests {
             turnover: Some(Turnover {
                 seconds: 280.0,
                 watched_s: 0.0,
+                reach: 1.0,
                 memcached: None,
             }),
             ..outlook(0.03)
@@ -705,6 +706,7 @@ mod tests {
             turnover: Some(Turnover {
                 seconds: 280.0,
                 watched_s: 0.0,
+                reach: 1.0,
                 memcached: None,
             }),
             ..outlook(0.0)

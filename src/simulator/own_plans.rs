@@ -125,8 +125,8 @@ fn join(plan: &Plan, written: Matrix, mut parts: Vec<(usize, Recording)>) -> Opt
 fn join_configurations(whole: &mut BTreeMap<String, String>, part: &BTreeMap<String, String>) {
     whole.retain(|name, value| match part.get(name) {
         Some(other) if name == "server" => {
-            let names = BTreeSet::from_iter(value.split(", ").chain(other.split(", ")));
-            *value = Vec::from_iter(names).join(", ");
+            let names: BTreeSet<_> = value.split(", ").chain(other.split(", ")).collect();
+            *value = names.into_iter().collect::<Vec<_>>().join(", ");
             true
         }
         other => other == Some(value),

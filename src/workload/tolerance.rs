@@ -100,7 +100,7 @@ fn incomplete(text: &str, known: &[(&str, Unit)]) -> String {
     };
     let usual = ["throughput", "p99", "hit_ratio", "round_trips", "bytes"];
     let fitting = usual.into_iter().filter(takes_it);
-    let examples = Vec::from_iter(fitting.map(|name| format!("{name}={text}")));
+    let examples: Vec<String> = fitting.map(|name| format!("{name}={text}")).collect();
     if examples.is_empty() {
         return format!(
             "`{text}` needs a metric and a value; write NAME=VALUE, as in hit_ratio=0.5%"

@@ -80,7 +80,7 @@ fn a_maxmemory_beside_a_trace_points_to_capacity() {
     let trace = place.workload().with_file_name("t.csv");
     std::fs::write(
         trace,
-        "time,key,size,op\n".to_owned() + &String::from_iter(rows),
+        "time,key,size,op\n".to_owned() + &rows.collect::<String>(),
     )
     .unwrap();
     place

@@ -11,7 +11,7 @@ use cachebench_model::limits;
 use cachebench_model::stats::format;
 use cachebench_runner::StopFlag;
 use cachebench_sizing::sample::capture::Capture;
-use cachebench_sizing::sample::watch::length::length_for;
+use cachebench_sizing::sample::watch::length::{MULTIPLE_MAX, length_for};
 use cachebench_sizing::sample::watch::record::Lookups;
 use cachebench_sizing::watch::census::Census;
 use cachebench_support::words;
@@ -38,10 +38,12 @@ impl End {
     pub(super) fn parse(text: &str) -> Result<Self, String> {
         match workload::factor(text).filter(|_| !text.ends_with(|last: char| last.is_ascii_digit()))
         {
-            Some(multiple) if multiple > 1.0 && multiple <= 64.0 => Ok(Self::Observed(multiple)),
-            Some(_) => Err(
-                "write a multiple of today's memory above 1x and up to 64x, such as 2x".to_owned(),
-            ),
+            Some(multiple) if multiple > 1.0 && multiple <= MULTIPLE_MAX => {
+                Ok(Self::Observed(multiple))
+            }
+            Some(_) => Err(format!(
+                "write a multiple of today's memory above 1x and up to {MULTIPLE_MAX}x, such as 2x"
+            )),
             None => objectives::length(text).map(Self::After),
         }
     }

@@ -25,10 +25,12 @@ pub(super) fn first_failure(recording: &Recording) -> Option<String> {
     let phase = phases.find(|phase| phase.errors.values().any(|count| *count > 0))?;
     let count = phase.errors.values().copied().fold(0, u64::saturating_add);
     let errors = phase.errors.iter().filter(|(_, count)| **count > 0);
-    let kinds = Vec::from_iter(errors.map(|(kind, _)| match &phase.unspecific_error {
-        Some(text) if kind == "ERR" => format!("`{text}`"),
-        _ => format!("`{kind}`"),
-    }));
+    let kinds: Vec<String> = errors
+        .map(|(kind, _)| match &phase.unspecific_error {
+            Some(text) if kind == "ERR" => format!("`{text}`"),
+            _ => format!("`{kind}`"),
+        })
+        .collect();
     Some(format!(
         "{count} requests of `{}` failed with {}, so the results also measure errors; unless you meant to cause them, correct the \
          command or the server, and run the test again",

@@ -4,11 +4,11 @@ use super::draft::Draft;
 use super::model::Topic;
 use super::ranking::{self, note, values};
 use super::run::Run;
-use super::subject::Subject;
+use super::subject::{Subject, metric_of};
 use super::words::{join, list};
 use super::{balance, hit_ratio, loads, objective, phases};
 use cachebench_model::plan::compared::Dimension;
-use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure, RunMeasure};
+use cachebench_model::plan::metric::{Part, PhaseMeasure, RunMeasure};
 use cachebench_model::plan::{FollowUpCondition, Load, Phase};
 use cachebench_model::recording::stalls::SLOW_FACTOR;
 use cachebench_model::stats::format;
@@ -99,14 +99,9 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
 
 /// The percentiles of a phase pool its commands. They hide one that is far slower than the rest of its request, as WAIT is after SET.
 fn tell_slowest_of_sequence(run: &Run<'_>, phase: &Phase, draft: &mut Draft) -> Option<()> {
-    let index = run
-        .plan
-        .phases
-        .iter()
-        .position(|one| one.name == phase.name)?;
     let operations = &phase.load()?.operations;
     let median = |operation: usize| {
-        let metric = AnyMetric::Phase(index, Part::Operation(operation), P50);
+        let metric = metric_of(run.plan, &phase.name, Part::Operation(operation), P50)?;
         let subject = Subject::of(run.plan, metric)?;
         let median_s = run.variants.first()?.value(subject.selector)?;
         Some((median_s, subject, operation))

@@ -298,7 +298,12 @@ impl<'a> Subject<'a> {
     }
 }
 
-fn metric_of(plan: &Plan, phase: &str, part: Part, measure: PhaseMeasure) -> Option<AnyMetric> {
+pub(super) fn metric_of(
+    plan: &Plan,
+    phase: &str,
+    part: Part,
+    measure: PhaseMeasure,
+) -> Option<AnyMetric> {
     let index = plan.phases.iter().position(|one| one.name == phase)?;
     Some(AnyMetric::Phase(index, part, measure))
 }

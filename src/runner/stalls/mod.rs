@@ -179,7 +179,7 @@ mod tests {
 
     #[test]
     fn the_backlog_of_a_stall_belongs_to_it_if_it_drains() {
-        let marks = |text: &str| Vec::from_iter(text.chars().map(|mark| mark == 'x'));
+        let marks = |text: &str| text.chars().map(|mark| mark == 'x').collect::<Vec<_>>();
         for (touched, queues, expected) in [
             (".xx.....", ".xxxx...", ".xxxxx.."),
             (".xx.....", ".xxxxxxx", ".xx....."),

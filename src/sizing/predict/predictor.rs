@@ -162,6 +162,7 @@ impl Predictor {
             predictor.turnover = predictor.fitted.reading.evicts.then_some(Turnover {
                 seconds: counted_s.unwrap_or(predictor.fitted.age_s),
                 watched_s: 0.0,
+                reach: 1.0,
                 memcached: predictor.full_memcached(sources),
             });
             predictor = predictor.with_watch(sources);

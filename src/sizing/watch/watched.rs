@@ -106,6 +106,7 @@ impl Watched {
         self.evicts.then(|| Turnover {
             seconds: self.observed.turnover_s(),
             watched_s: self.seconds,
+            reach: self.reach,
             memcached: None,
         })
     }

@@ -8,8 +8,11 @@ use cachebench_model::stats::format;
 /// On production traces, twice the memory is observed after 2 to 4 turnovers, and four times after 5 to 10.
 const TURNOVERS_PER_MULTIPLE: f64 = 3.0;
 
-/// A watch for a larger multiple is advised only after one that has seen this much.
+/// A watch for a larger multiple is advised only after one that has seen half of it.
 const ADVISED_MAX: f64 = 8.0;
+
+/// The largest multiple of today's memory that a watch can be asked to observe.
+pub const MULTIPLE_MAX: f64 = 64.0;
 
 /// The time to judge a `multiple` of the memory of a server that evicts as many keys as it has in `turnover_s`.
 pub fn length_for(multiple: f64, turnover_s: f64) -> Duration {
@@ -23,6 +26,8 @@ pub struct Turnover {
     pub seconds: f64,
     /// The length of the watch so far.
     pub watched_s: f64,
+    /// The multiple of today's memory that has been observed so far.
+    pub reach: f64,
     pub memcached: Option<FullMemcached>,
 }
 
@@ -36,7 +41,8 @@ impl Turnover {
                 ADVISED_MAX
             });
         }
-        let multiple = multiple.ceil().clamp(2.0, ADVISED_MAX);
+        let most = (2.0 * self.reach).floor().clamp(ADVISED_MAX, MULTIPLE_MAX);
+        let multiple = multiple.ceil().clamp(2.0, most);
         let length = length_for(multiple, self.seconds).max(rounded_up(2.0 * self.watched_s));
         format!(
             "`cachebench capture redis://HOST --watch {multiple}x --out keys.json`, which takes about {}",
@@ -55,6 +61,7 @@ mod tests {
             Turnover {
                 seconds,
                 watched_s,
+                reach: 1.0,
                 memcached: None,
             }
             .command(2.0)
@@ -62,5 +69,23 @@ mod tests {
         assert!(advice(280.0, 0.0).ends_with("about 20 min"));
         assert!(advice(5.0, 0.0).ends_with("about 1 min"));
         assert!(advice(280.0, 1800.0).ends_with("about 60 min"));
+    }
+
+    #[test]
+    fn the_advice_goes_beyond_the_memory_that_a_watch_has_observed() {
+        for (reach, expected) in [
+            (1.0, "--watch 8x"),
+            (8.2, "--watch 16x"),
+            (40.0, "--watch 64x"),
+        ] {
+            let turnover = Turnover {
+                seconds: 280.0,
+                watched_s: 0.0,
+                reach,
+                memcached: None,
+            };
+            let advice = turnover.command(f64::INFINITY);
+            assert!(advice.contains(expected), "{advice}");
+        }
     }
 }
