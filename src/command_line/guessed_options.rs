@@ -57,13 +57,14 @@ const ALIKE: [(&str, Option<&str>); 40] = [
 /// What to do where a subcommand has none of the options in a row of [`ALIKE`]: the subcommands, the first options of the rows, and the
 /// advice.
 #[rustfmt::skip]
-const DETOURS: [(&str, &str, &str); 14] = [
+const DETOURS: [(&str, &str, &str); 15] = [
     ("plan", "--masters", "`plan` chooses the number of masters; give the available nodes with --nodes, and their speed with --node-rate"),
     ("plan", "--keys --zipf --values --key-size", "without a file, `cachebench simulate --keys 10M --print-workload > cache.yaml` writes one"),
     ("plan", "--keys --objective", "`cachebench simulate --keys 10M --objective \"hit_ratio >= 95%\"` finds the smallest size for a hit ratio, also with a file in place of --keys. \
       For more traffic than today, give `plan` the allowed misses, as in `--traffic 3x --database-limit 500/s`"),
     ("bench", "--ratio", "without -t or a command, `bench` sends 90% GET and 10% SET"),
     ("bench", "--type", "`cachebench init leaderboard` writes a workload that fills a collection and sends commands to it"),
+    ("compare", "--keys --zipf --values --duration --rate --clients", "`compare` reads finished runs; `cachebench bench URL_A URL_B` measures two servers"),
     ("capture", "--trace", "add --with-log to log the commands beside the sample, or --monitor to write only a log"),
     ("capture", "--target", "write the server without an option, as in `cachebench capture redis://HOST`"),
     ("simulate plan fit report run", "--trace", "write the file without an option, directly after the subcommand"),
@@ -342,6 +343,7 @@ mod tests {
                 "--with-log",
                 "`--with-log` is an option of `capture`",
             ),
+            ("compare", "--keys", "`compare` reads finished runs"),
             ("capture", "--log", "add --with-log"),
             ("capture", "--url", "write the server without an option"),
             ("simulate", "--read-ratio", "with --keys, add `--set"),

@@ -78,7 +78,7 @@ pub enum ReadError {
     },
     /// The file is JSON, but not a recording.
     #[error(
-        "{path} is not a recording: its `schema` must be {SCHEMA}, but is {found}; give a recording.json that cachebench wrote"
+        "{path} is not a recording: its `schema` must be {SCHEMA}, but is {found}; give the recording.json from the folder of a run (--out)"
     )]
     NotARecording {
         /// The path of the file.

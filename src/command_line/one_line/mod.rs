@@ -364,6 +364,10 @@ impl OwnArgs {
             Err(error) => return Err(error.into()),
         };
         self.names.apply_to_clients(&mut recording);
+        let has_report = !is_quiet || self.out.is_some();
+        if has_report {
+            super::steadiness::judge_run(&mut recording, plan);
+        }
         let print = |text: &str| {
             warn_about(&recording);
             anyhow::Ok(terminal::result(text)?)
@@ -373,7 +377,7 @@ impl OwnArgs {
             Ok(text) => (text, Ok(())),
             Err(error) => (None, Err(error)),
         };
-        let exit = if is_quiet && self.out.is_none() {
+        let exit = if !has_report {
             self.output
                 .png
                 .ignore("a quiet run writes no files; add --out DIR");

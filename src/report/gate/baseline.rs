@@ -6,7 +6,7 @@ use super::{Check, Kind, Passage, in_variant};
 use crate::document::{self, Block, Cell, Column, MISSING, Mark, Section, TableOf, Text, brief};
 use cachebench_model::plan::Better;
 use cachebench_model::plan::Unit;
-use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure};
+use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
 use cachebench_model::recording::metric::Selector;
 use cachebench_model::recording::records::Recording;
 use cachebench_model::recording::search::Found;
@@ -14,7 +14,7 @@ use cachebench_model::stats::format;
 use cachebench_plot::{Svg, baseline_changes};
 use cachebench_verdicts::gate::ab::whole::WholeRuns;
 use cachebench_verdicts::gate::behaviour::{self, Measured};
-use cachebench_verdicts::gate::exact::ExactGate;
+use cachebench_verdicts::gate::exact::{self, ExactGate};
 use cachebench_verdicts::gate::figures::{self, Figure};
 use cachebench_workload::AmountExt as _;
 use cachebench_workload::tolerance::{Allowance, Amount};
@@ -38,6 +38,8 @@ pub(super) struct Row {
     is_never: bool,
     /// Whether the row is a hit ratio of another trace with as many misses, so that a higher one is no gain.
     has_no_fewer_misses: bool,
+    /// Whether the row is a stored hit ratio that depends on random evictions, and whose variation between runs is unknown.
+    may_be_chance: bool,
 }
 
 /// What else than a regression can have made a figure worse.
@@ -90,6 +92,11 @@ pub(super) fn rows(
     let figures = figures::of(&baseline.plan);
     let mut rows = Vec::new();
     for variant in &baseline.variants {
+        let has_unknown_scatter = matches!(excuses, Excuses::Stored(..))
+            && !exact::is_simulated(baseline)
+            && exact::nondeterminism_reason(baseline).is_some()
+            && variant.repetitions.len() == 1
+            && Selector::Run(RunMeasure::EvictedKeys).value(variant) > Some(0.0);
         let gate_of = |figure: &Figure| {
             let mut gates = gates.iter();
             gates.find(|gate| gate.variant == variant.label && gate.figure == figure.name)
@@ -123,6 +130,7 @@ pub(super) fn rows(
                 rank: Rank::of(figure.metric),
                 outcome,
                 is_spoilt,
+                may_be_chance: has_unknown_scatter && Rank::of(figure.metric) == Rank::HitRatio,
                 is_never: is_never(figure, &variant.label, candidate),
                 has_no_fewer_misses: measure == Some(PhaseMeasure::HitRatio)
                     && !compared.iter().any(|(one, misses)| {
@@ -192,12 +200,13 @@ impl Row {
     pub(super) fn change_in_words(&self, many: bool) -> Change {
         let check = self.check(many);
         match self.gate.candidate.map(|now| [self.gate.baseline, now]) {
-            Some(values) => Change::of(
-                check.name,
-                values,
-                values.map(|value| self.say(value)),
-                self.rank,
-            ),
+            Some(values) => {
+                let [before, mut now] = values.map(|value| self.say(value));
+                if self.may_be_chance {
+                    now += ", but single runs with evictions also differ by chance";
+                }
+                Change::of(check.name, values, [before, now], self.rank)
+            }
             None => Change::of_check(&check, [0.0; 2], Rank::SideEffect),
         }
     }
@@ -286,7 +295,7 @@ impl Row {
             _ if gate.worse_by > 0.0 => "tolerated",
             // The catalogue calls the value worse, but it is the price of a gain elsewhere.
             (_, Some(by)) if by > 0.0 => "accepted",
-            _ if self.has_no_fewer_misses => "not worse",
+            _ if self.has_no_fewer_misses || self.may_be_chance => "not worse",
             _ => "better",
         }
     }
@@ -298,6 +307,16 @@ impl Row {
             .mark(Some(sign))
             .remarks((gate.tolerance > 0.0).then(|| self.accepted()))
     }
+}
+
+/// Explains how to tell a regression from chance, if a failed row needs that.
+pub(super) fn note_on_chance(rows: &[Row]) -> Option<String> {
+    let is_doubtful = |row: &Row| row.may_be_chance && row.outcome == Passage::Failed;
+    rows.iter().any(is_doubtful).then(|| {
+        "The baseline is a single run in which the server evicted keys, so identical runs can differ by many points. Record both with \
+         `--repeat 5`, and the gate allows for their variation."
+            .to_owned()
+    })
 }
 
 fn table(rows: Vec<&Row>, many: bool) -> TableOf<&Row> {

@@ -175,6 +175,7 @@ impl Explained {
         checks.extend(unused_tolerances(parts, basis));
         let outcome = parts.outcome();
         let mut notes: Vec<String> = context.configuration_note().into_iter().collect();
+        notes.extend(baseline::note_on_chance(&context.rows));
         notes.extend(inherited.iter().map(|one| failures::inherited(one, many)));
         notes.extend(context.suite.iter().flat_map(ab_notes::notes));
         notes.extend(other_notes(parts, basis));

@@ -299,6 +299,8 @@ fn outlook(entry: &Entry<'_>, measured: f64, state: &SteadyState, steady: &str) 
 fn advice(run: &Run<'_>, has_waves: bool) -> &'static str {
     if has_waves {
         "Measure for several TTLs, or compute the steady state with `simulate --steady`."
+    } else if run.recording.is_plain_bench() {
+        "Add a longer `--warmup`."
     } else if run.plan.phases.iter().any(|phase| phase.lasts_until_steady) {
         "Measure for longer, or compute the steady state with `simulate --steady`."
     } else {
