@@ -287,7 +287,8 @@ mod tests {
     #[test]
     fn a_guess_leads_to_an_option_a_setting_or_a_subcommand() {
         let program = crate::command_line::Arguments::command();
-        for (subcommand, guess, expected) in [
+        #[rustfmt::skip]
+        let cases = [
             ("run", "--url", "did you mean `--target`?"),
             ("run", "--assert", "did you mean `--objective`?"),
             ("gate", "--threshold", "did you mean `--objective`?"),
@@ -295,54 +296,18 @@ mod tests {
             ("plan", "--capacity", "did you mean `--maxmemory`?"),
             ("plan", "--shards", "`plan` chooses the number of masters"),
             ("run", "--pipline", "did you mean `--pipeline`?"),
-            (
-                "run",
-                "--keys",
-                "with a workload file, write for example --set keys.count=1M",
-            ),
-            (
-                "plan",
-                "--keys",
-                "without a file, `cachebench simulate --keys",
-            ),
-            (
-                "plan",
-                "--target-hit-ratio",
-                "`cachebench simulate --keys 10M --objective",
-            ),
-            (
-                "bench",
-                "--multiget",
-                "add for example --set 'phases.mix.op",
-            ),
-            (
-                "bench",
-                "--cache-aside",
-                "add for example --set phases.mix.on_miss=set",
-            ),
+            ("run", "--keys", "with a workload file, write for example --set keys.count=1M"),
+            ("plan", "--keys", "without a file, `cachebench simulate --keys"),
+            ("plan", "--target-hit-ratio", "`cachebench simulate --keys 10M --objective"),
+            ("bench", "--multiget", "add for example --set 'phases.mix.op"),
+            ("bench", "--cache-aside", "add for example --set phases.mix.on_miss=set"),
             ("bench", "--find-max-rate", "did you mean `--highest-rate`?"),
-            (
-                "simulate",
-                "--sliding-ttl",
-                "with --keys, add `--set keys.item.sliding",
-            ),
+            ("simulate", "--sliding-ttl", "with --keys, add `--set keys.item.sliding"),
             ("plan", "--max-misses", "did you mean `--database-limit`?"),
-            (
-                "simulate",
-                "--cache-policy",
-                "options with a similar name: `--maxmemory-policy` or `--policy`",
-            ),
-            (
-                "simulate",
-                "--fields",
-                "with --keys, add `--set keys.item.type",
-            ),
+            ("simulate", "--cache-policy", "options with a similar name: `--maxmemory-policy` or `--policy`"),
+            ("simulate", "--fields", "with --keys, add `--set keys.item.type"),
             ("simulate", "--trace", "write the file without an option"),
-            (
-                "simulate",
-                "--with-log",
-                "`--with-log` is an option of `capture`",
-            ),
+            ("simulate", "--with-log", "`--with-log` is an option of `capture`"),
             ("compare", "--keys", "`compare` reads finished runs"),
             ("capture", "--log", "add --with-log"),
             ("capture", "--url", "write the server without an option"),
@@ -352,7 +317,8 @@ mod tests {
             ("run", "--baseline", "`--baseline` is an option of `gate`"),
             ("simulate", "--url", "`--target` is an option of `run`"),
             ("run", "--xyzzy", "`cachebench run -h`"),
-        ] {
+        ];
+        for (subcommand, guess, expected) in cases {
             let found = advice(
                 &program,
                 program.find_subcommand(subcommand).unwrap(),

@@ -378,14 +378,7 @@ impl OwnArgs {
             Err(error) => (None, Err(error)),
         };
         let exit = if !has_report {
-            self.output
-                .png
-                .ignore("a quiet run writes no files; add --out DIR");
-            exit_code::unless_reader_left(print(&text.unwrap_or_default()))?;
-            if let Outcome::Failed(why) = &recording.outcome {
-                anyhow::bail!("{why}");
-            }
-            runs::exit_of(&recording)
+            self.end_without_report(&recording, || print(&text.unwrap_or_default()))?
         } else {
             if !is_quiet {
                 terminal::note("");
@@ -413,6 +406,21 @@ impl OwnArgs {
         };
         self.explain_keys(&recording, is_quiet);
         failure.map(|()| (exit, Some(recording)))
+    }
+
+    fn end_without_report(
+        &self,
+        recording: &Recording,
+        print: impl FnOnce() -> anyhow::Result<()>,
+    ) -> anyhow::Result<Exit> {
+        self.output
+            .png
+            .ignore("a quiet run writes no files; add --out DIR");
+        exit_code::unless_reader_left(print())?;
+        if let Outcome::Failed(why) = &recording.outcome {
+            anyhow::bail!("{why}");
+        }
+        Ok(runs::exit_of(recording))
     }
 
     /// Explains the key prefix and the cleanup, which redis-benchmark and memtier_benchmark do not have.
