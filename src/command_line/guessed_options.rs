@@ -10,7 +10,7 @@ use cachebench_support::words;
 /// Options with similar meanings in cachebench and in other tools, and a setting of workloads if that is the only way. The first that a
 /// subcommand has is suggested.
 #[rustfmt::skip]
-const ALIKE: [(&str, Option<&str>); 40] = [
+const ALIKE: [(&str, Option<&str>); 41] = [
     ("--target --to --url --uri --host --hostname --port --server --address --addr --endpoint --redis -u -p", None),
     ("--objective --assert --threshold --thresholds --expect --slo --sla --check --fail-if --goal --max-p99 --max-latency --p99 \
       --min-hit-ratio --target-hit-ratio --target-hit-rate --hit-target", None),
@@ -27,7 +27,7 @@ const ALIKE: [(&str, Option<&str>); 40] = [
     ("--repeat --run-count --runs --rounds --repetitions", None),
     ("--password-env --password --pass --auth -a", None),
     ("--traffic --scale --factor --multiplier --peak --load", None),
-    ("--database-limit --db-limit --max-db-rate --max-db-qps --db-qps --db-capacity --max-misses", None),
+    ("--database-limit --db-limit --max-db-load --max-db-rate --max-db-qps --db-qps --db-capacity --max-misses", None),
     ("--baseline --base --old --before --against", None),
     ("--candidate --new --after --head", None),
     ("--quiet --silent -q", None),
@@ -36,7 +36,7 @@ const ALIKE: [(&str, Option<&str>); 40] = [
     ("--key-size --key-length --key-len --key-bytes", Some("\"keys.name='{i:040}'\"")),
     ("--requests --count --iterations -n", Some("phases.NAME.count=100k")),
     ("--zipf --key-zipf-exp --zipfian --alpha --skew --theta --distribution", Some("'phases.NAME.order={ zipfian: { exponent: 0.8 } }'")),
-    ("--ratio --read-ratio --write-ratio --reads --writes --mix", Some("'phases.NAME.operations={ get: 90%, set: 10% }'")),
+    ("--ratio --read-ratio --write-ratio --get-ratio --set-ratio --reads --writes --mix", Some("'phases.NAME.operations={ get: 90%, set: 10% }'")),
     ("--memory-like --engine --flavor", None),
     ("--nodes --node-size --node-memory --instance-memory", None),
     ("--masters --shards", Some("'target={ embedded-cluster: { masters: 6 } }'")),
@@ -50,6 +50,7 @@ const ALIKE: [(&str, Option<&str>); 40] = [
     ("--multi-key-get --multiget --mget --batch-size", Some("'phases.NAME.operations={ mget: { keys: 50 } }'")),
     ("--cold --cold-start --restart --from-empty --warmup --warm-up", None),
     ("--with-log --commands", None),
+    ("--by-prefix --prefixes --group-by --top", None),
     ("--trace --log --file --input", None),
     ("--flood --scan --crawler", None),
 ];
@@ -57,7 +58,7 @@ const ALIKE: [(&str, Option<&str>); 40] = [
 /// What to do where a subcommand has none of the options in a row of [`ALIKE`]: the subcommands, the first options of the rows, and the
 /// advice.
 #[rustfmt::skip]
-const DETOURS: [(&str, &str, &str); 15] = [
+const DETOURS: [(&str, &str, &str); 16] = [
     ("plan", "--masters", "`plan` chooses the number of masters; give the available nodes with --nodes, and their speed with --node-rate"),
     ("plan", "--keys --zipf --values --key-size", "without a file, `cachebench simulate --keys 10M --print-workload > cache.yaml` writes one"),
     ("plan", "--keys --objective", "`cachebench simulate --keys 10M --objective \"hit_ratio >= 95%\"` finds the smallest size for a hit ratio, also with a file in place of --keys. \
@@ -65,6 +66,7 @@ const DETOURS: [(&str, &str, &str); 15] = [
     ("bench", "--ratio", "without -t or a command, `bench` sends 90% GET and 10% SET"),
     ("bench", "--type", "`cachebench init leaderboard` writes a workload that fills a collection and sends commands to it"),
     ("compare", "--keys --zipf --values --duration --rate --clients", "`compare` reads finished runs; `cachebench bench URL_A URL_B` measures two servers"),
+    ("capture report", "--by-prefix", "leave the option out; `cachebench report FILE` groups the keys by the patterns of their names"),
     ("capture", "--trace", "add --with-log to log the commands beside the sample, or --monitor to write only a log"),
     ("capture", "--target", "write the server without an option, as in `cachebench capture redis://HOST`"),
     ("simulate plan fit report run", "--trace", "write the file without an option, directly after the subcommand"),

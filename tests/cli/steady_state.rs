@@ -188,3 +188,24 @@ fn a_gate_says_that_single_runs_with_evictions_differ_by_chance() {
         "{screen}"
     );
 }
+
+#[test]
+fn warm_figures_rank_no_variants_if_one_of_them_has_none() {
+    let place = Place::with(
+        "keys: 20k\nvalues: 100b\nphases: [ read: { keys: zipfian, on_miss: set, count: 3k } ]",
+    );
+    place.must_end(0, "init policy.lua");
+    let answer = |options: &str| {
+        output(&place, &format!("simulate workload.yaml {options}"))["answer"].to_string()
+    };
+    let unknown = answer("--capacity 10000 --policy allkeys-lru,./policy.lua");
+    assert!(
+        unknown.contains("are unknown, so lengthen the warm-up"),
+        "{unknown}"
+    );
+    let refusing = answer("--capacity 2mb --policy allkeys-lru,noeviction");
+    assert!(
+        refusing.contains("Choose by the warm figures"),
+        "{refusing}"
+    );
+}

@@ -37,7 +37,9 @@ pub(super) fn tell<'a>(run: &Run<'a>, draft: &mut Draft) -> Option<Subject<'a>> 
     }));
     if !chosen.is_empty() {
         tell_needs(run, &goal, &chosen, draft);
-        draft.say(are_given.then(|| "Only the given sizes were tried.".to_owned()));
+        draft.say(
+            are_given.then(|| "Only the given sizes were tried, so less may be enough.".to_owned()),
+        );
     } else if let Some(open) = too_short(run, &subjects, &goal) {
         draft.say(open);
     } else {

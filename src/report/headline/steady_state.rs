@@ -1,15 +1,13 @@
 //! What an answer says about the warm cache: that a run has not reached it, or its figures if they were computed.
 
 use super::draft::Draft;
-use super::ranking::{Entry, listing};
+use super::ranking::{Entry, is_optimal, listing};
 use super::run::{Run, Variant};
 use cachebench_model::plan::Operation;
 use cachebench_model::plan::metric::{PhaseMeasure, RunMeasure};
 use cachebench_model::recording::metric::{Scope, Selector};
 use cachebench_model::recording::steady_state::{Relation, SteadyState};
 use cachebench_model::stats::format;
-use cachebench_workload::POLICY;
-use cachebench_workload::simulated_policy::is_script;
 
 /// Returns whether the answer needs no other word on how warm the caches were.
 pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) -> bool {
@@ -266,14 +264,23 @@ fn tell_unsteady(run: &Run<'_>, draft: &mut Draft) -> Option<()> {
 }
 
 fn how_to_choose(run: &Run<'_>, mut warm: Vec<Entry<'_>>, say_figure: fn(f64) -> String) -> String {
-    let mut compared = run
-        .plan
-        .variants
-        .iter()
-        .flat_map(|variant| &variant.directives);
-    if compared.any(|directive| directive.name == POLICY && is_script(&directive.value)) {
-        return "A script has no warm figures, so lengthen the warm-up before you choose."
-            .to_owned();
+    // There are none for a policy in a script or for memcached, and a ranking without them could hide the winner.
+    let is_unknown = |variant: &&Variant<'_>| {
+        let will_refuse = variant
+            .record
+            .steady_state()
+            .is_some_and(|(_, state)| state.relation == Relation::RefusesWritesLater);
+        let is_candidate = !will_refuse && variant.refused() == 0.0 && !is_optimal(**variant);
+        is_candidate
+            && warm
+                .iter()
+                .all(|entry| entry.variant.index != variant.index)
+    };
+    if let Some(unknown) = run.variants.iter().find(is_unknown) {
+        return format!(
+            "The warm figures of {} are unknown, so lengthen the warm-up before you choose.",
+            unknown.label
+        );
     }
     warm.sort_by(|a, b| b.value.total_cmp(&a.value));
     format!(

@@ -131,7 +131,7 @@ pub(super) fn detailed_sentence(answer: &Answer, details: &Details) -> String {
                 words::order(&open.answers[1].order)
             ))
         }
-        _ => least_certain(answer).filter(|_| !details.lacks_reads),
+        _ => least_certain(answer, details).filter(|_| !details.lacks_reads),
     };
     let change = super::explanations::cheapest_change(answer, details)
         .filter(|_| !answer.order.satisfies_goal);
@@ -242,7 +242,7 @@ pub(super) fn duration(seconds: f64) -> String {
 
 /// Returns the assumption that changes the answer most if it is wrong, and what to order then. Returns `None` if no
 /// order is enough anyway.
-fn least_certain(answer: &Answer) -> Option<String> {
+fn least_certain(answer: &Answer, details: &Details) -> Option<String> {
     if !answer.order.satisfies_goal {
         return None;
     }
@@ -259,6 +259,12 @@ fn least_certain(answer: &Answer) -> Option<String> {
         .find(|one| !is_worst(one) && !is_certain(one))?;
     let then = match (&answer.if_visitors, assumption.kind) {
         (Some(case), AssumptionKind::VisitorShare) => if_visitors(case, answer),
+        (_, AssumptionKind::TrafficFactor) if overloads_start(answer, details, assumption) => {
+            format!(
+                "{} The start of the sale would then overload the database.",
+                if_wrong(assumption, &answer.order)
+            )
+        }
         _ => if_wrong(assumption, &answer.order),
     };
     Some(format!(
@@ -317,6 +323,16 @@ fn if_visitors(case: &VisitorCase, answer: &Answer) -> String {
 
 /// Returns how much memory a node needs if the true value of the assumption is the plausible one that needs the most
 /// memory.
+/// Whether the start keeps the database's limit with the planned traffic, but not with the higher one. At first the cache has today's
+/// keys, so its misses grow in proportion to the traffic.
+fn overloads_start(answer: &Answer, details: &Details, traffic: &Assumption) -> bool {
+    let (Goal::DatabaseLimitPerS(limit), Some(start)) = (answer.question.goal, &details.start)
+    else {
+        return false;
+    };
+    start.overloads.is_empty() && start.peak_per_s * traffic.high.value / traffic.assumed > limit
+}
+
 fn if_wrong(assumption: &Assumption, order: &Order) -> String {
     let (kind, case) = (assumption.kind, &assumption.high);
     let value = kind.value(case.value);

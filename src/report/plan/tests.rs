@@ -1,12 +1,12 @@
 //! Tests of the sentence in all its variants, of the width of the text, and of the parts of the page.
 
 use super::page::page;
-use super::sentence::sentence;
+use super::sentence::{detailed_sentence, sentence};
 use super::text::summary;
 use cachebench_plot as plot;
 use cachebench_plot::svg_checks::elements;
-use cachebench_sizing::answer::{Answer, AssumptionKind, SourceKind};
-use cachebench_sizing::details::{Details, Verdict};
+use cachebench_sizing::answer::{Answer, AssumptionKind, Goal, SourceKind};
+use cachebench_sizing::details::{Details, Start, Verdict};
 use cachebench_sizing::fixture;
 use cachebench_sizing::words;
 
@@ -80,6 +80,30 @@ fn the_sentence_names_any_other_assumption() {
         end(AssumptionKind::KeyBytes, Some(26)),
         "how much memory a key needs. This size is enough even if a key needs 1.27 KB."
     );
+}
+
+#[test]
+fn a_margin_for_more_traffic_does_not_hide_an_overloaded_start() {
+    let mut answer = fixture::answer();
+    answer
+        .assumptions
+        .retain(|one| one.kind == AssumptionKind::TrafficFactor);
+    answer.question.goal = Goal::DatabaseLimitPerS(3000.0);
+    let warns = |peak_per_s| {
+        let start = Some(Start {
+            peak_per_s,
+            ..Start::default()
+        });
+        detailed_sentence(
+            &answer,
+            &Details {
+                start,
+                ..Details::default()
+            },
+        )
+        .ends_with("would then overload the database.")
+    };
+    assert_eq!([2000.0, 2900.0].map(warns), [false, true]);
 }
 
 #[test]
