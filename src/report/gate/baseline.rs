@@ -38,7 +38,7 @@ pub(super) struct Row {
     is_never: bool,
     /// Whether the row is a hit ratio of another trace with as many misses, so that a higher one is no gain.
     has_no_fewer_misses: bool,
-    /// Whether the row is a stored hit ratio that depends on random evictions, and whose variation between runs is unknown.
+    /// Whether this is a hit ratio whose baseline is a single run with evictions. Those are random, so identical runs can differ.
     may_be_chance: bool,
 }
 
@@ -309,7 +309,7 @@ impl Row {
     }
 }
 
-/// Explains how to tell a regression from chance, if a failed row needs that.
+/// Advises repeated runs if a hit ratio failed against a single run with evictions.
 pub(super) fn note_on_chance(rows: &[Row]) -> Option<String> {
     let is_doubtful = |row: &Row| row.may_be_chance && row.outcome == Passage::Failed;
     rows.iter().any(is_doubtful).then(|| {

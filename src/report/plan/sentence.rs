@@ -323,8 +323,8 @@ fn if_visitors(case: &VisitorCase, answer: &Answer) -> String {
 
 /// Returns how much memory a node needs if the true value of the assumption is the plausible one that needs the most
 /// memory.
-/// Whether the start keeps the database's limit with the planned traffic, but not with the higher one. At first the cache has today's
-/// keys, so its misses grow in proportion to the traffic.
+/// Whether more traffic than planned would overload the database at the start of the sale, although the planned traffic does not.
+/// At first the cache holds only today's keys, so its misses grow in proportion to the traffic.
 fn overloads_start(answer: &Answer, details: &Details, traffic: &Assumption) -> bool {
     let (Goal::DatabaseLimitPerS(limit), Some(start)) = (answer.question.goal, &details.start)
     else {

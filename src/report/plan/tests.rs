@@ -87,7 +87,7 @@ fn a_margin_for_more_traffic_does_not_hide_an_overloaded_start() {
     let mut answer = fixture::answer();
     answer
         .assumptions
-        .retain(|one| one.kind == AssumptionKind::TrafficFactor);
+        .retain(|assumption| assumption.kind == AssumptionKind::TrafficFactor);
     answer.question.goal = Goal::DatabaseLimitPerS(3000.0);
     let warns = |peak_per_s| {
         let start = Some(Start {

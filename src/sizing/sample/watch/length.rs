@@ -8,10 +8,10 @@ use cachebench_model::stats::format;
 /// On production traces, twice the memory is observed after 2 to 4 turnovers, and four times after 5 to 10.
 const TURNOVERS_PER_MULTIPLE: f64 = 3.0;
 
-/// A watch for a larger multiple is advised only after one that has seen half of it.
+/// The largest factor to advise for a first `capture --watch`. Later advice can go up to twice the factor that was already observed.
 const ADVISED_MAX: f64 = 8.0;
 
-/// The largest multiple of today's memory that a watch can be asked to observe.
+/// The largest factor that `capture --watch` accepts, as a multiple of today's memory.
 pub const MULTIPLE_MAX: f64 = 64.0;
 
 /// The time to judge a `multiple` of the memory of a server that evicts as many keys as it has in `turnover_s`.
