@@ -5,12 +5,14 @@ set -euo pipefail
 compiler=("$1")
 shift
 release_profile=$(grep -E "^${CARGO_PKG_NAME-} = [{] (opt-level|codegen-units)" "$(dirname "$0")/../Cargo.toml" || true)
+# A release optimizes these libraries, but the tests spend less time in them than it takes to optimize them.
+lightly_used='^cachebench-(application|capture|files|planning|proxy)$'
 if [[ " $* " != *" --crate-type lib "* || " $* " == *" --print"* ]]; then
     # Clippy's compiler also produces the programs, so the code is not compiled again for the lints. It sees the code of the libraries in
     # their test programs.
     if [ -n "${CACHEBENCH_LINTS-}" ]; then compiler=(clippy-driver "${compiler[@]}"); fi
-elif [[ $release_profile != *"opt-level = 0"* ]]; then
-    # Optimizing pays for the libraries that a release optimizes, in which most tests spend their time, but not for their test programs. A
+elif [[ $release_profile != *"opt-level = 0"* && ! ${CARGO_PKG_NAME-} =~ $lightly_used ]]; then
+    # Optimizing pays for the other libraries that a release optimizes, in which most tests spend their time, but not for test programs. A
     # profile cannot tell them apart. Level 1 reuses the generic code of unoptimized crates, which is too slow for the hottest paths.
     case $release_profile in
         *'{ codegen-units = 1 }') level=2 ;;
