@@ -71,19 +71,72 @@ runs:
     # The folder has a fixed name, because the cache refuses paths with `.` or `..`. An earlier step may have used it for another workload.
     - name: Remove an earlier baseline
       shell: bash
-      run: rm -rf cachebench-baseline "$RUNNER_TEMP/cachebench-new-workload"
+      run: rm -rf cachebench-baseline "$RUNNER_TEMP/cachebench-new-workload" "$RUNNER_TEMP/cachebench-other-job"
 
-    # GitHub lets pull requests, also from forks, and merge queues read what runs on the default branch have saved.
+    # An entry of the cache cannot be replaced, so jobs with other results, such as the shards of a folder, need other keys. The key has a
+    # checksum of the arguments that can change results, and one of the job's place in a matrix, which may choose another server.
+    - name: Name the baseline
+      id: names
+      shell: bash
+      env:
+        WORKLOAD: ${{ inputs.workload || inputs.trace }}
+        ARGUMENTS: ${{ inputs.arguments }}
+        MATRIX: ${{ toJSON(matrix) }}
+      run: |
+        of_verdict='objective|tolerance|accept|junit|markdown|report-url|output-format'
+        words() {
+            xargs -r printf '%s\n' <<< "$ARGUMENTS" | sed -E "/^--($of_verdict)\$/{N;d;}; /^--($of_verdict)=/d; /^--(strict|quiet|verbose)\$/d" |
+                sed -E 's|://[^/@]*@|://|'
+        }
+        checksum() { cksum | cut -d ' ' -f 1; }
+        # A key must have no comma. Earlier versions of this action went on with the commit after the name of the workload.
+        any=cachebench-${WORKLOAD//,/-}-
+        same_arguments=${any}arguments-$(words | checksum)-
+        {
+            echo "any=$any"
+            echo "same-arguments=$same_arguments"
+            echo "same-job=${same_arguments}job-$(checksum <<< "$MATRIX")-"
+            # The port of a service container can change in each run, which must not add another comment.
+            echo "comment=$({ words | sed -E 's|(://[^/]*):[0-9]+|\1|'; echo "$MATRIX"; } | checksum)"
+        } >> "$GITHUB_OUTPUT"
+
+    # GitHub lets pull requests, also from forks, and merge queues read what runs on the default branch have saved. Each key is a prefix,
+    # and gives the newest entry that begins with it. The last two also find the entries of earlier versions of this action.
     - name: Restore the baseline
+      id: restore
       if: ${{ (github.event.pull_request || github.event.merge_group) && !inputs.baseline }}
       uses: actions/cache/restore@v5
       with:
         path: cachebench-baseline
-        key: cachebench-${{ inputs.workload || inputs.trace }}-${{ github.event.pull_request.base.sha || github.event.merge_group.base_sha }}
-        restore-keys: cachebench-${{ inputs.workload || inputs.trace }}-
+        key: ${{ steps.names.outputs.same-job }}${{ github.event.pull_request.base.sha || github.event.merge_group.base_sha }}
+        restore-keys: |
+          ${{ steps.names.outputs.same-job }}
+          ${{ steps.names.outputs.same-arguments }}
+          ${{ steps.names.outputs.any }}${{ github.event.pull_request.base.sha || github.event.merge_group.base_sha }}
+          ${{ steps.names.outputs.any }}
+
+    # The prefix of the workload `tests` also fits the entries of `tests-slow`.
+    - name: Check the restored baseline
+      if: steps.restore.outputs.cache-matched-key
+      shell: bash
+      env:
+        KEY: ${{ steps.restore.outputs.cache-matched-key }}
+        ANY: ${{ steps.names.outputs.any }}
+        SAME_JOB: ${{ steps.names.outputs.same-job }}
+        ARGUMENTS: ${{ inputs.arguments }}
+        MATRIX: ${{ toJSON(matrix) }}
+      run: |
+        rest=${KEY#"$ANY"} earlier='^[0-9a-f]{40,64}(-|$)' current='^arguments-[0-9]+-job-'
+        if [[ $KEY = "$SAME_JOB"* ]] || [[ $rest =~ $earlier && -z $ARGUMENTS && $MATRIX = null ]]; then
+            exit 0
+        elif [[ $rest =~ $earlier || $rest =~ $current ]]; then
+            touch "$RUNNER_TEMP/cachebench-other-job"
+        else
+            rm -rf cachebench-baseline
+        fi
 
     # GitHub deletes what nobody has read for seven days. The results of the embedded server follow from the files alone, so they can be
-    # measured again. Any other server of this job may already contain the change.
+    # measured again, also in the place of those of another job. Any other server of this job may already contain the change.
     - name: Record a missing baseline
       if: ${{ (github.event.pull_request || github.event.merge_group) && !inputs.baseline && inputs.workload }}
       shell: bash
@@ -92,7 +145,10 @@ runs:
         ARGUMENTS: ${{ inputs.arguments }}
         BASE: ${{ github.event.pull_request.base.sha || github.event.merge_group.base_sha }}
       run: |
-        if [ -e cachebench-baseline/recording.json ] || [ -e cachebench-baseline/tests.json ]; then exit 0; fi
+        of_other_servers() { find "$1" -name recording.json -exec grep -LF '"server":{"target":"embedded' {} \;; }
+        if [ -e cachebench-baseline/recording.json ] || [ -e cachebench-baseline/tests.json ]; then
+            if [ ! -e "$RUNNER_TEMP/cachebench-other-job" ] || [ -n "$(of_other_servers cachebench-baseline)" ]; then exit 0; fi
+        fi
         repository() { git -C "$(dirname "$WORKLOAD")" "$@"; }
         name=$(basename "$WORKLOAD")
         repository ls-files --error-unmatch -- "$name" > /dev/null || exit 0
@@ -107,15 +163,18 @@ runs:
             exit 0
         fi
         tree=$(mktemp -d "$RUNNER_TEMP/cachebench-base.XXXXXX")
+        results=$(mktemp -d "$RUNNER_TEMP/cachebench-results.XXXXXX")
         repository worktree add --quiet --detach "$tree" "$BASE" || exit 0
-        arguments=(--objective "operations >= 0" --out cachebench-baseline)
+        arguments=(--objective "operations >= 0" --out "$results")
         words() { xargs -r printf '%s\n' <<< "$ARGUMENTS" | sed '/^--tolerance$/{N;d;}; /^--tolerance=/d'; }
         while IFS= read -r word; do arguments+=("$word"); done < <(words)
+        status=0
         CACHEBENCH_COMMIT=$BASE CACHEBENCH_BRANCH=${GITHUB_BASE_REF:-base} GITHUB_STEP_SUMMARY=/dev/null \
-            cachebench gate "$tree/$file" "${arguments[@]}" > /dev/null || [[ $? = [34] ]] || rm -rf cachebench-baseline
-        mkdir -p cachebench-baseline
-        others=$(find cachebench-baseline -name recording.json -exec grep -LF '"server":{"target":"embedded' {} \;)
-        if [ -n "$others" ]; then rm -rf cachebench-baseline; fi
+            cachebench gate "$tree/$file" "${arguments[@]}" > /dev/null || status=$?
+        if [[ $status = [034] && -z $(of_other_servers "$results") ]]; then
+            rm -rf cachebench-baseline "$RUNNER_TEMP/cachebench-other-job"
+            mv "$results" cachebench-baseline
+        fi
         repository worktree remove --force "$tree"
 
     - name: Gate
@@ -128,6 +187,7 @@ runs:
         BASELINE: ${{ inputs.baseline }}
         MISSING: ${{ inputs.missing-baseline }}
         IS_TRACE: ${{ !inputs.workload }}
+        MATRIX: ${{ toJSON(matrix) }}
       run: |
         verdict=$RUNNER_TEMP/verdict.md report=cachebench-report/$WORKLOAD caveat=
         tell() { printf '%s\n\n' "$1" | tee -a "${GITHUB_STEP_SUMMARY:-/dev/null}" > "$RUNNER_TEMP/caveat.md"; }
@@ -142,6 +202,11 @@ runs:
         fi
         if [ -n "$BASELINE" ] || [ -e cachebench-baseline/recording.json ] || [ -e cachebench-baseline/tests.json ]; then
             arguments+=(--baseline "${BASELINE:-cachebench-baseline}")
+            if [ -e "$RUNNER_TEMP/cachebench-other-job" ]; then
+                caveat="The default branch has no baseline for this job and its arguments yet, so its newest baseline of $WORKLOAD was used."
+                echo "::warning::$caveat"
+                tell "> ⚠️ $caveat"
+            fi
             while IFS= read -r word; do arguments+=("$word"); done < <(words)
         else
             if [ -e "$RUNNER_TEMP/cachebench-new-workload" ]; then
@@ -164,7 +229,7 @@ runs:
         mkdir -p "$report"
         {
             echo "report=$(cd "$report" && pwd -P)"
-            echo "name=cachebench-${WORKLOAD//[^A-Za-z0-9_]/-}-$(cksum <<< "$GITHUB_JOB $RUNNER_OS $RUNNER_ARCH $ARGUMENTS" | cut -d ' ' -f 1)"
+            echo "name=cachebench-${WORKLOAD//[^A-Za-z0-9_]/-}-$(cksum <<< "$GITHUB_JOB $RUNNER_OS $RUNNER_ARCH $ARGUMENTS $MATRIX" | cut -d ' ' -f 1)"
         } >> "${GITHUB_OUTPUT:-/dev/null}"
         cachebench gate "$WORKLOAD" "${arguments[@]}"
 
@@ -187,7 +252,7 @@ runs:
         COMMENTS: repos/${{ github.repository }}/issues/${{ github.event.number }}/comments
         LOG: ${{ github.server_url }}/${{ github.repository }}/actions/runs/${{ github.run_id }}
         WORKLOAD: ${{ inputs.workload || inputs.trace }}
-        MARK: <!-- cachebench ${{ inputs.workload || inputs.trace }} -->
+        MARK: <!-- cachebench ${{ inputs.workload || inputs.trace }} ${{ steps.names.outputs.comment }} -->
         IS_FORK: ${{ github.event.pull_request.head.repo.full_name != github.repository }}
       run: |
         verdict=$RUNNER_TEMP/verdict.md
@@ -232,10 +297,10 @@ runs:
         while IFS= read -r word; do arguments+=("$word"); done < <(words)
         cachebench gate "$WORKLOAD" "${arguments[@]}" || [[ $? = [34] ]]
 
-    # An entry cannot be replaced. With the number of the run in its key, a scheduled run saves a fresh one for the same commit.
+    # With the number of the run in its key, a scheduled run saves a fresh one for the same commit.
     - name: Keep the baseline
       if: ${{ !github.event.pull_request && !github.event.merge_group && !inputs.baseline }}
       uses: actions/cache/save@v5
       with:
         path: cachebench-baseline
-        key: cachebench-${{ inputs.workload || inputs.trace }}-${{ github.sha }}-${{ github.run_id }}-${{ github.run_attempt }}
+        key: ${{ steps.names.outputs.same-job }}${{ github.sha }}-${{ github.run_id }}-${{ github.run_attempt }}

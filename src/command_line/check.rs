@@ -79,7 +79,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     if is_brief {
         files = arguments
             .selection
-            .choose(&files)?
+            .choose(&files, &[])?
             .files
             .into_iter()
             .map(|file| file.path)

@@ -1,16 +1,19 @@
 //! `cachebench merge`: adds the recordings of load generators that ran at the same time, or joins the results of shards.
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::fs::File;
+use std::io;
+use std::path::{Component, Path, PathBuf};
 
 use super::gate::CiFiles;
 use super::key_patterns::NameArgs;
 use super::report_output::Output;
-use super::{Exit, exit_code, runs, test_runs};
+use super::{Exit, exit_code, runs, terminal, test_runs};
+use cachebench_files::write::{RECORDING_FILE, WriteError, write_file};
 use cachebench_model::recording::merge::{add_recording, have_common_run};
 use cachebench_model::recording::records::{MergedRecord, PartRecord, Recording};
 use cachebench_model::stats::format::seconds;
-use cachebench_report::gate::many::{RESULTS_FILE, TestResults};
+use cachebench_report::gate::many::{Ending, RESULTS_FILE, TestResult, TestResults};
 use cachebench_stored::read;
 use cachebench_support::input::BadInput;
 use cachebench_traces::Traces;
@@ -60,18 +63,54 @@ fn join_shards(arguments: &Arguments) -> anyhow::Result<Exit> {
         let file = shard_file(path).ok_or_else(|| wrong(format!("there is no {RESULTS_FILE}")))?;
         test_runs::read(&file).map_err(wrong)
     };
-    let shards = arguments
+    let shards: Vec<TestResults> = arguments
         .recordings
         .iter()
         .map(read)
         .collect::<Result<_, _>>()?;
-    let results = TestResults::join(shards).map_err(BadInput)?;
+    let results = TestResults::join(shards.clone()).map_err(BadInput)?;
     let folder = runs::folder(arguments.out.as_deref(), &results.name);
+    for (shard, file) in shards.iter().zip(
+        arguments
+            .recordings
+            .iter()
+            .filter_map(|path| shard_file(path)),
+    ) {
+        copy_recordings(shard, file.parent().unwrap_or(Path::new("")), &folder)?;
+    }
     let written = results.write(&folder, arguments.output.png.wanted());
     let for_ci = arguments.for_ci.write_tests(&results, &folder);
     exit_code::unless_reader_left(arguments.output.print_tests(&results, &folder))?;
     written?;
     for_ci.map(|()| test_runs::exit(&results))
+}
+
+/// Copies the recording of each finished test of `shard`, so that the joined results can be a baseline.
+fn copy_recordings(shard: &TestResults, from: &Path, to: &Path) -> Result<(), WriteError> {
+    let is_finished = |test: &&TestResult| {
+        matches!(
+            test.ending,
+            Ending::Passed | Ending::Failed | Ending::CannotTell
+        )
+    };
+    for test in shard.tests.iter().filter(is_finished) {
+        // The list can come from anyone, and a name in it must not lead out of the folders.
+        let is_within = Path::new(&test.name)
+            .components()
+            .all(|part| matches!(part, Component::Normal(_)));
+        let [source, copy] = [from, to].map(|folder| folder.join(&test.name).join(RECORDING_FILE));
+        if is_within && source.is_file() {
+            write_file(&copy, |out| {
+                io::copy(&mut File::open(&source)?, out).map(drop)
+            })?;
+        } else if shard.subcommand.as_deref() == Some("run") {
+            terminal::warning(&format!(
+                "{} is missing, so the joined results are no baseline for that test; give `merge` the whole folder of each job",
+                source.display()
+            ));
+        }
+    }
+    Ok(())
 }
 
 /// Adds the recordings, and writes the sum and its report. The exit code is that of a run with these results.

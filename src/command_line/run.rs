@@ -11,7 +11,7 @@ use super::report_output::Output;
 use super::runs::{
     Observers, REPORTS_FOLDER, drive, folder, own_command, save_and_print, save_and_report,
 };
-use super::test_files::{Chosen, Selection};
+use super::test_files::Selection;
 use super::workload_args::WorkloadArgs;
 use super::workload_source::example_note;
 use super::{
@@ -130,17 +130,14 @@ fn run_all(arguments: &Arguments, paths: &[PathBuf]) -> anyhow::Result<Exit> {
     if arguments.parts.is_given() || arguments.metrics.is_some() {
         return Err(BadInput("--part and --metrics are for a single workload; to divide several among jobs, use --shard".to_owned()).into());
     }
-    let Chosen {
-        files,
-        of_all_shards,
-    } = arguments.selection.choose(paths)?;
+    let chosen = arguments.selection.choose(paths, &[])?;
     let mut results = TestResults::new(&arguments.workload, arguments.selection.shard, true);
-    results.describe_shard("run", of_all_shards);
     let out = folder(arguments.out.as_deref(), &results.name);
+    test_runs::begin(&mut results, "run", &chosen, &out);
     let interrupt = signals::on_signals();
     let provenance = super::provenance::here();
     let traces = arguments.changes.traces();
-    results.tests = test_runs::each(&files, ("", arguments.quiet), &interrupt, |file| {
+    results.tests = test_runs::each(&chosen.files, ("", arguments.quiet), &interrupt, |file| {
         let mut plan = arguments.changes.load(&file.path)?;
         arguments.goals.add_to(&mut plan)?;
         password::fill(&mut plan)?;

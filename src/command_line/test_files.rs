@@ -152,8 +152,10 @@ fn files_of(paths: &[PathBuf]) -> Result<Vec<TestFile>, BadInput> {
 #[derive(Debug)]
 pub(super) struct Chosen {
     pub(super) files: Vec<TestFile>,
-    /// The names of these files and those of the other shards.
+    /// The names of these files and those of the other shards, in the order in which they were dealt out.
     pub(super) of_all_shards: Vec<String>,
+    /// All workloads that the paths stand for.
+    pub(super) existing: Vec<TestFile>,
 }
 
 impl Selection {
@@ -165,8 +167,11 @@ impl Selection {
     }
 
     /// The chosen workloads. A shard can have none.
-    pub(super) fn choose(&self, paths: &[PathBuf]) -> Result<Chosen, BadInput> {
-        let mut files = files_of(paths)?;
+    ///
+    /// The tests that were `dealt` out to the shards of a baseline stay in these, however many tests have been added or removed since.
+    pub(super) fn choose(&self, paths: &[PathBuf], dealt: &[String]) -> Result<Chosen, BadInput> {
+        let existing = files_of(paths)?;
+        let mut files = existing.clone();
         let all = files.len();
         if let Some(unused) = self
             .filter
@@ -185,9 +190,19 @@ impl Selection {
             number: 1,
             count: 1,
         });
+        let mut of_all_shards = dealt.to_vec();
+        let names = files.iter().map(|file| file.name.clone());
+        of_all_shards.extend(names.filter(|name| !dealt.contains(name)));
+        let own: BTreeSet<&String> = of_all_shards
+            .iter()
+            .skip(number - 1)
+            .step_by(count)
+            .collect();
+        files.retain(|file| own.contains(&file.name));
         Ok(Chosen {
-            of_all_shards: files.iter().map(|file| file.name.clone()).collect(),
-            files: files.into_iter().skip(number - 1).step_by(count).collect(),
+            files,
+            of_all_shards,
+            existing,
         })
     }
 }
@@ -212,6 +227,14 @@ mod tests {
     use super::*;
 
     fn chosen(filter: &[&str], shard: Option<Shard>) -> Result<Vec<String>, BadInput> {
+        chosen_after(&[], filter, shard)
+    }
+
+    fn chosen_after(
+        dealt: &[String],
+        filter: &[&str],
+        shard: Option<Shard>,
+    ) -> Result<Vec<String>, BadInput> {
         let folder = tempfile::tempdir().unwrap();
         let grouped = "tested-groups: [ hash ]\nclientconfig: { tool: memtier_benchmark }";
         for (name, text) in [
@@ -228,7 +251,7 @@ mod tests {
             std::fs::write(path, text).unwrap();
         }
         let filter = filter.iter().map(|text| (*text).to_owned()).collect();
-        let files = Selection { filter, shard }.choose(&[folder.path().to_owned()])?;
+        let files = Selection { filter, shard }.choose(&[folder.path().to_owned()], dealt)?;
         Ok(files.files.into_iter().map(|file| file.name).collect())
     }
 
@@ -262,6 +285,14 @@ mod tests {
                 .0
                 .contains("`a` is already taken")
         );
+    }
+
+    #[test]
+    fn a_test_stays_in_the_shard_that_has_its_baseline() {
+        let dealt = ["removed", "c", "a"].map(str::to_owned);
+        let shards = [1, 2]
+            .map(|number| chosen_after(&dealt, &[], Some(Shard { number, count: 2 })).unwrap());
+        assert_eq!(shards, [["a", "more/hashes"], ["b", "c"]]);
     }
 
     #[test]

@@ -7,7 +7,7 @@ use super::exit_code::Exit;
 use super::long_step::LongStep;
 use super::one_line::memtier::redis_test::Skipped;
 use super::terminal;
-use super::test_files::TestFile;
+use super::test_files::{Chosen, TestFile};
 use cachebench_files::write::RECORDING_FILE;
 use cachebench_model::stats::format;
 use cachebench_report::gate::many::{Ending, RESULTS_FILE, TestResult, TestResults};
@@ -27,6 +27,25 @@ pub(super) fn read(file: &Path) -> Result<TestResults, String> {
 /// Whether `folder` has the results of several workloads, and no single run has been written over them.
 pub(super) fn are_in(folder: &Path) -> bool {
     folder.join(RESULTS_FILE).exists() && !folder.join(RECORDING_FILE).exists()
+}
+
+/// Notes in `results` which tests exist. If `folder` has no list of tests yet, writes one in which none has run, so that the results of a
+/// process that is killed do not look like a complete baseline.
+pub(super) fn begin(results: &mut TestResults, subcommand: &str, chosen: &Chosen, folder: &Path) {
+    results.describe_shard(subcommand, chosen.of_all_shards.clone());
+    results.existing_tests = chosen
+        .existing
+        .iter()
+        .map(|file| file.name.clone())
+        .collect();
+    if !folder.join(RESULTS_FILE).exists() {
+        let not_run = |file: &TestFile| {
+            TestResult::new(&file.name, Ending::NotRun, "The command did not finish.")
+        };
+        results.tests = chosen.files.iter().map(not_run).collect();
+        // A folder that cannot be written is reported with the results.
+        let _ = results.write_json(folder);
+    }
 }
 
 /// Why the test that ended with `error` was skipped, if it was.

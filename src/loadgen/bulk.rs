@@ -23,6 +23,10 @@ use cachebench_traffic::value_checksum::Verifier;
 
 /// Number of requests that are sent together. Their replies fit into the buffer that a server has for each connection anyway.
 pub(super) const WINDOW: u64 = 500;
+/// A server parses so many requests in less memory than the connections of the load have freed.
+const SMALL_WINDOW: u64 = 32;
+/// With more keys than small windows can take in so many round trips, a larger window takes the room of less than a thousandth of them.
+const ROUND_TRIPS_MAX: u64 = 1000;
 /// Across a network, the window grows up to so many bytes of requests. A link of 1 Mbit/s carries them within the default timeout.
 pub const IN_FLIGHT_BYTES: u64 = 512 << 10;
 /// Number of bytes of a value that are kept. It is larger than the number of digits of any integer, so that a longer value is not
@@ -56,7 +60,31 @@ pub fn run_for_keys(
     limit: Duration,
     interrupt: &StopFlag,
 ) -> Result<Vec<bool>, LoadError> {
-    run_for_any_keys(access, encoder, &mut keys, limit, interrupt)
+    run_for_any_keys(
+        access,
+        encoder,
+        &mut keys,
+        Window::default(),
+        limit,
+        interrupt,
+    )
+}
+
+/// Like [`run_for_each_key`], for a server that may be full. It would evict keys to make room for the buffers of a long pipeline.
+pub fn run_for_each_key_of_full_server(
+    access: &Access,
+    encoder: &Encoder,
+    mut keys: Range<u64>,
+    limit: Duration,
+    interrupt: &StopFlag,
+) -> Result<Vec<bool>, LoadError> {
+    let window = Window::up_to(window_of_full_server(keys.end - keys.start));
+    run_for_any_keys(access, encoder, &mut keys, window, limit, interrupt)
+}
+
+/// The number of requests that a full server gets together, if there is one for each of so many `keys`.
+pub fn window_of_full_server(keys: u64) -> u64 {
+    SMALL_WINDOW.max(keys / ROUND_TRIPS_MAX)
 }
 
 /// A generic function would be compiled in its caller's crate, without optimization.
@@ -64,12 +92,13 @@ fn run_for_any_keys(
     access: &Access,
     encoder: &Encoder,
     keys: &mut dyn Iterator<Item = u64>,
+    window: Window,
     limit: Duration,
     interrupt: &StopFlag,
 ) -> Result<Vec<bool>, LoadError> {
     let mut draws = traffic::Stream::new(0, 0, 0, 0);
     let append = |key, out: &mut Vec<u8>| encoder.append_of(key, &mut draws, out);
-    run_for_all(access, keys, append, limit, interrupt)
+    run_for_all(access, keys, append, window, limit, interrupt)
 }
 
 /// Sends DEL for each of `names`.
@@ -80,7 +109,15 @@ pub fn delete_named(
     interrupt: &StopFlag,
 ) -> Result<(), LoadError> {
     let append = |name: &Vec<u8>, out: &mut Vec<u8>| append_command(&[b"DEL", name], out);
-    run_for_all(access, names.iter(), append, limit, interrupt).map(drop)
+    run_for_all(
+        access,
+        names.iter(),
+        append,
+        Window::default(),
+        limit,
+        interrupt,
+    )
+    .map(drop)
 }
 
 /// Sends MEMORY USAGE for each of `names`, which is no access to a key. The allowance of its node learns from the reply.
@@ -92,7 +129,7 @@ pub fn ask_for_sizes(
 ) -> Result<(), LoadError> {
     let append =
         |name: Vec<u8>, out: &mut Vec<u8>| append_command(&[b"MEMORY", b"USAGE", &name], out);
-    run_for_all(access, names, append, limit, interrupt).map(drop)
+    run_for_all(access, names, append, Window::default(), limit, interrupt).map(drop)
 }
 
 /// Sends the request that `append` encodes for each of `keys`.
@@ -100,6 +137,7 @@ fn run_for_all<K>(
     access: &Access,
     keys: impl Iterator<Item = K>,
     mut append: impl FnMut(K, &mut Vec<u8>),
+    mut window: Window,
     limit: Duration,
     interrupt: &StopFlag,
 ) -> Result<Vec<bool>, LoadError> {
@@ -108,7 +146,6 @@ fn run_for_all<K>(
         let mut pipe = PipelinedConnection::open(access).await?;
         let (mut found, mut requests) = (Vec::new(), Vec::new());
         let mut keys = keys.peekable();
-        let mut window = Window::default();
         while keys.peek().is_some() {
             if interrupt.is_stopped() {
                 return Err(LoadError::Cancelled);
@@ -142,23 +179,29 @@ fn run_for_all<K>(
 /// takes most of the time.
 struct Window {
     requests: u64,
+    most: u64,
     quickest: Duration,
 }
 
 impl Default for Window {
     fn default() -> Self {
-        Self {
-            requests: WINDOW,
-            quickest: Duration::MAX,
-        }
+        Self::up_to(u64::MAX)
     }
 }
 
 impl Window {
+    fn up_to(most: u64) -> Self {
+        Self {
+            requests: WINDOW.min(most),
+            most,
+            quickest: Duration::MAX,
+        }
+    }
+
     fn adapt(&mut self, sent_bytes: u64, took: Duration) {
         self.quickest = self.quickest.min(took);
         if took < self.quickest.mul_f64(1.5) && 2 * sent_bytes <= IN_FLIGHT_BYTES {
-            self.requests *= 2;
+            self.requests = self.most.min(2 * self.requests);
         }
     }
 }

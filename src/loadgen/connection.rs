@@ -21,6 +21,7 @@ use super::resp::scan::Scanner;
 use super::server_address::Access;
 use super::stalls::{Place, StallWatch};
 use super::transport::Stream;
+use super::virtual_clock::Round;
 use cachebench_traffic::value_checksum::Verifier;
 
 /// The operation of a command that is sent only for the sake of a request, and is in no count.
@@ -66,6 +67,7 @@ pub(super) struct Connection {
     pub(super) database: u32,
     /// The last message that was published on this connection, by its number.
     pub(super) publication: Publication,
+    pub(super) round: Round,
     /// Received bytes of an incomplete reply. They are scanned again together with the next bytes.
     kept: Vec<u8>,
     /// Encoded requests that the socket has not accepted yet.
@@ -105,6 +107,7 @@ impl Connection {
             number: 0,
             database: 0,
             publication: Publication::default(),
+            round: Round::default(),
             kept: Vec::new(),
             unsent: Vec::new(),
             taken: 0,

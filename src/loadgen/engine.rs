@@ -103,6 +103,8 @@ pub(super) struct Engine {
     pub(super) closing: bool,
     /// Number of batches of replies that have been processed. While it stays the same, no reply has arrived.
     pub(super) batches: u64,
+    /// The size of these batches.
+    pub(super) reply_bytes: u64,
 }
 
 impl Engine {
@@ -116,6 +118,7 @@ impl Engine {
         out: &mut Vec<u8>,
     ) -> Result<(), LoadError> {
         self.batches += 1;
+        self.reply_bytes += bytes.len() as u64;
         self.tally.begin_batch(now_ns);
         let result = match self.sequences {
             Some(_) => self.handle_replies_to_sequences(connection, bytes, now_ns, out),

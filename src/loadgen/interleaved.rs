@@ -316,6 +316,12 @@ where
         std::mem::take(&mut self.replies)
     }
 
+    /// Returns the size of the first server's replies since this method was last called.
+    fn take_reply_bytes(&mut self) -> u64 {
+        let first = self.sides.first_mut();
+        first.map_or(0, |side| std::mem::take(&mut side.engine.reply_bytes))
+    }
+
     /// Returns for each server the operations in the results that were last taken.
     fn take_operations(&mut self) -> Vec<Vec<MeasuredKind>> {
         std::mem::take(&mut self.by_operation)

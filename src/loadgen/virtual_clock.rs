@@ -41,6 +41,37 @@ pub(super) fn declared_pipeline(load: &Load) -> LoginCommand {
     LoginCommand::optional(&["DEBUG", "PIPELINE", &requests.to_string()])
 }
 
+/// Makes a closed loop wait for all replies to the requests that it has sent together, before it sends more.
+///
+/// Otherwise the order of refills and new requests would depend on how the socket has split the replies, and so would the evictions.
+#[derive(Debug, Default)]
+pub(super) struct Round {
+    /// When the requests of this round were encoded.
+    began_ns: u64,
+    /// The requests that follow the replies so far, such as refills.
+    held: Vec<u8>,
+}
+
+impl Round {
+    pub(super) fn begin(&mut self, now_ns: u64) {
+        self.began_ns = now_ns;
+    }
+
+    /// Keeps the requests in `out` until the round has ended, then returns all of them there and begins the next round. `oldest_ns` is the
+    /// time at which the oldest request without a reply was encoded. Returns whether the round has ended.
+    pub(super) fn end(&mut self, oldest_ns: Option<u64>, now_ns: u64, out: &mut Vec<u8>) -> bool {
+        if oldest_ns.is_some_and(|sent_ns| sent_ns <= self.began_ns) {
+            self.held.append(out);
+            return false;
+        }
+        if !self.held.is_empty() {
+            out.splice(..0, self.held.drain(..));
+        }
+        self.begin(now_ns);
+        true
+    }
+}
+
 /// Advances the server's virtual clock with the requests of one worker.
 #[derive(Debug, Clone)]
 pub(super) struct TimeTeller {
@@ -125,6 +156,18 @@ mod tests {
         out.clear();
         teller.pass_to(1_000_000_000, &mut out);
         assert!(out.is_empty(), "time does not run backwards");
+    }
+
+    #[test]
+    fn refills_wait_for_the_last_reply_of_their_round() {
+        let mut round = Round::default();
+        round.begin(10);
+        let mut out = b"first ".to_vec();
+        assert!(!round.end(Some(10), 20, &mut out) && out.is_empty());
+        out.extend(b"second");
+        assert!(round.end(Some(20), 30, &mut out));
+        assert_eq!(out, b"first second");
+        assert!(!round.end(Some(30), 40, &mut out));
     }
 
     #[test]

@@ -295,8 +295,10 @@ impl State {
             return Ok(());
         };
         connection.poll_flush(cx).map_err(LoadError::Disconnected)?;
-        if !self.engine.schedule.is_open_loop() && connection.pending.is_empty() {
+        let is_closed_loop = !self.engine.schedule.is_open_loop();
+        if is_closed_loop && connection.pending.is_empty() {
             let now_ns = nanoseconds(self.origin.elapsed());
+            connection.round.begin(now_ns);
             self.engine.fill_pipeline(
                 connection,
                 connection.accepted(usize::MAX),
@@ -340,6 +342,12 @@ impl State {
             {
                 let latency = Duration::from_nanos(now_ns.saturating_sub(next.sent_ns));
                 coalescing::note(self.origin + Duration::from_nanos(now_ns), latency);
+            }
+            if is_closed_loop && self.engine.time.is_some() {
+                let oldest_ns = connection.pending.front().map(|sent| sent.sent_ns);
+                if !connection.round.end(oldest_ns, now_ns, &mut self.output) {
+                    continue;
+                }
             }
             self.engine.fill_pipeline(
                 connection,
@@ -734,6 +742,7 @@ fn engine(
         ended: false,
         closing: false,
         batches: 0,
+        reply_bytes: 0,
     })
 }
 

@@ -3,7 +3,7 @@
 use crate::limits;
 use crate::plan::following::{Following, SurvivalSource};
 use crate::plan::metric::{FigureKind, Topic};
-use crate::plan::{Group, Load, Phase, Plan, Survival};
+use crate::plan::{Capacity, Group, Load, Phase, Plan, Survival};
 use crate::stats::format;
 
 impl Plan {
@@ -43,12 +43,27 @@ impl Plan {
         self.survival.probe || self.asks_for_fates()
     }
 
-    /// Whether keys may be polled to date their evictions. Polls add load, so a workload that names a latency or a throughput gets
-    /// them only if it also names a metric of fates.
-    pub fn may_poll_keys(&self) -> bool {
+    /// Why the keys of a real server are not polled to date their evictions, as the end of a sentence.
+    ///
+    /// Polls add load, and their connection takes memory from the keys. Unless the workload names a metric of fates, it gets them only
+    /// where they change none of its results: it judges no speed, and the calibration of its `capacity` makes room for them.
+    pub fn obstacle_to_polls(&self) -> Option<&'static str> {
         let mut named = self.named_metrics();
-        let names_speed = named.any(|metric| metric.definition().kind == FigureKind::Speed);
-        self.survival.probe && !self.is_on_memcached() && (self.asks_for_fates() || !names_speed)
+        if self.is_on_memcached() {
+            Some("memcached cannot be asked for a key without a trace in its counters")
+        } else if self.asks_for_fates() {
+            None
+        } else if named.any(|metric| metric.definition().kind == FigureKind::Speed) {
+            Some(
+                "polls would disturb the speed that the workload judges; name `eviction_age` in `answer` to poll anyway",
+            )
+        } else if matches!(self.capacity, Capacity::Keys(_)) {
+            None
+        } else {
+            Some(
+                "polls would take about 50 KB of `maxmemory` from the keys; name `eviction_age` in `answer` to poll anyway",
+            )
+        }
     }
 
     pub fn has_trace(&self) -> bool {

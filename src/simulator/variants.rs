@@ -17,6 +17,7 @@ use super::to_recording::directives;
 use cachebench_model::ServerMemoryExt as _;
 use cachebench_model::plan::metric::{AnyMetric, RunMeasure};
 use cachebench_model::plan::{Capacity, Directive, MEMORY_LIKE, Plan, Variant};
+use cachebench_model::recording::records::{Recording, Repetition};
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_model::stats::format;
 use cachebench_traces::Traces;
@@ -199,6 +200,60 @@ pub fn of_workload(
     variants
         .map(|variant| of_variant(plan, variant, server))
         .collect()
+}
+
+/// Returns the caches that the simulation in `recording` has had for the variants of `plan`, which is its plan or one of its own plans.
+/// Gives `plan` the rate that this release assumes for them.
+///
+/// # Errors
+///
+/// When a variant has a policy that this release does not know.
+pub fn of_recording(
+    plan: &mut Plan,
+    recording: &Recording,
+) -> Result<Vec<CacheSetting>, SimulateError> {
+    let names = recording
+        .server
+        .configuration
+        .get("server")
+        .filter(|_| !plan.is_on_memcached());
+    let server = names.and_then(|names| names.split(", ").find_map(ServerMemory::named));
+    let limits = plan.variants.iter().map(|variant| {
+        let record = recording
+            .variants
+            .iter()
+            .find(|record| record.label == variant.label);
+        match record.and_then(|record| record.repetitions.first()) {
+            Some(Repetition {
+                capacity_keys: Some(keys),
+                ..
+            }) => Capacity::Keys(*keys),
+            Some(Repetition {
+                maxmemory_bytes: bytes @ 1..,
+                ..
+            }) => Capacity::Bytes(*bytes),
+            _ => Capacity::AsConfigured,
+        }
+    });
+    let mut limits: Vec<Capacity> = limits.collect();
+    if server.is_some()
+        && asks_for_memory(plan)
+        && limits.iter().all(|limit| *limit == Capacity::AsConfigured)
+    {
+        limits.fill(Capacity::Bytes(UNLIMITED_BYTES));
+    }
+    let mut settings = of_workload(plan, server)?;
+    for ((setting, variant), limit) in settings.iter_mut().zip(&plan.variants).zip(limits) {
+        setting.size = size(limit, server_of(plan, variant, server));
+    }
+    assume_rate(
+        plan,
+        &settings
+            .iter()
+            .map(|setting| setting.size)
+            .collect::<Vec<_>>(),
+    );
+    Ok(settings)
 }
 
 fn of_variant(
@@ -385,6 +440,25 @@ expect:
         choose(&mut plan, &Traces::default(), None, &[], &sizes, 1.0).unwrap();
         let labels = Vec::from_iter(plan.variants.into_iter().map(|variant| variant.label));
         assert_eq!(labels, ["1 GiB", "1048576 bytes", "1048577 bytes"]);
+    }
+
+    #[test]
+    fn a_recording_tells_its_caches() {
+        let server = Some(ServerMemory::Valkey91);
+        let policies = ["allkeys-lfu", "slru"].map(|name| Policy::named(name).unwrap());
+        let sizes = [Capacity::Keys(50), Capacity::Bytes(2 << 20)].map(|limit| size(limit, server));
+        for (yaml, sizes) in [("", &sizes[..]), ("answer: [server.used_memory]", &[])] {
+            let mut plan =
+                workload::parse(&format!("keys: 99\nphases: [ save, read ]\n{yaml}")).unwrap();
+            let settings =
+                choose(&mut plan, &Traces::default(), server, &policies, sizes, 1.0).unwrap();
+            let recording =
+                simulate(&plan, &Traces::default(), &settings, 1.0, Vec::new()).unwrap();
+            assert_eq!(
+                of_recording(&mut recording.plan.clone(), &recording).unwrap(),
+                settings
+            );
+        }
     }
 
     #[test]

@@ -297,7 +297,9 @@ impl Trial<'_> {
         let mut server = self.start(limit)?;
         // The run will have a connection for sampling INFO, which needs memory, so the trial has one too.
         let watch = server.watch(Instant::now(), Duration::ZERO)?;
-        let has_polls = self.plan.may_poll_keys() && !server.reports_keys();
+        let has_polls = self.plan.survival.probe
+            && self.plan.obstacle_to_polls().is_none()
+            && !server.reports_keys();
         if has_polls {
             // A server that rejects polls gets none in the run either.
             self.poller

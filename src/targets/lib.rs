@@ -124,16 +124,14 @@ pub use spawned::take_unstopped;
 use cachebench_loadgen::AccessExt as _;
 use cachebench_loadgen::AccessWireExt as _;
 use cachebench_loadgen::cluster::RedirectCounts;
-use cachebench_loadgen::{Access, Limits, StopFlag, VirtualTime, run_for_each_key};
+use cachebench_loadgen::{Access, Limits, StopFlag, VirtualTime};
 use cachebench_model::ClockKindExt as _;
 use cachebench_model::plan::clean_up::CleanUp;
 use cachebench_model::plan::{
-    Capacity, ClockKind, Directive, Endpoint, KeySpace, MEMORY_LIKE, Operation, Plan, Servers,
-    Target,
+    Capacity, ClockKind, Directive, Endpoint, KeySpace, MEMORY_LIKE, Plan, Servers, Target,
 };
 use cachebench_model::recording::records::Server;
 use cachebench_support::system::{CpuQuota, ProcessTree};
-use cachebench_traffic::phase::encode::Encoder;
 use cachebench_workload::permission::{GivenIn, leaves_server_as_it_is, refusal_message};
 pub use cpu_times::CpuTimes;
 use delete_keys::Clearing;
@@ -572,24 +570,23 @@ impl RunningTarget {
     }
 
     /// Raises a memory limit set by this run before keys are looked up. Otherwise the buffers of the connection for the
-    /// lookup could cause evictions.
-    fn raise_limit_for_lookup(&mut self) -> Result<(), TargetError> {
+    /// lookup could cause evictions. Returns whether all servers have room for them now.
+    fn raise_limit_for_lookup(&mut self) -> Result<bool, TargetError> {
         let is_ours = match &self.kind {
             Kind::Embedded(_) | Kind::Spawned(_) => true,
-            Kind::Cluster(_) if self.access.is_cluster() => false,
+            Kind::Cluster(_) if self.access.is_cluster() => return Ok(false),
             Kind::Cluster(_) => {
                 self.access
                     .nodes()
                     .iter()
                     .for_each(local_servers::raise_limit);
-                false
+                return Ok(true);
             }
             Kind::External(..) if !self.shards.servers.is_empty() => {
-                return self
-                    .shards
-                    .servers
-                    .iter_mut()
-                    .try_for_each(Self::raise_limit_for_lookup);
+                let mut servers = self.shards.servers.iter_mut();
+                return servers.try_fold(true, |have_room, server| {
+                    Ok(server.raise_limit_for_lookup()? && have_room)
+                });
             }
             // The master after a failover has its own limit.
             Kind::External(..)
@@ -598,42 +595,28 @@ impl RunningTarget {
                     .master()
                     .is_some_and(|master| master != self.access.peer) =>
             {
-                false
+                return Ok(false);
             }
             Kind::External(..) => restore_config::has_changed(&self.access, MAXMEMORY),
         };
-        let limit = if is_ours && !self.access.wire().is_memcached() {
-            self.maxmemory()?.unwrap_or(0)
-        } else {
-            0
-        };
-        if limit == 0 {
-            return Ok(());
+        // The connections of memcached do not count against its limit.
+        if self.access.wire().is_memcached() {
+            return Ok(true);
         }
+        let limit = match self.maxmemory()? {
+            Some(0) => return Ok(true),
+            Some(limit) if is_ours => limit,
+            _ => return Ok(false),
+        };
         let more = Directive {
             name: MAXMEMORY.to_owned(),
             value: limit.saturating_add(LOOKING_BYTES).to_string(),
         };
         match self.kind {
-            Kind::External(..) => restore_config::change(&self.access, &mut self.control, &more),
-            _ => self.control.configure(&more.name, &more.value),
+            Kind::External(..) => restore_config::change(&self.access, &mut self.control, &more)?,
+            _ => self.control.configure(&more.name, &more.value)?,
         }
-    }
-
-    fn run_for_each_key(
-        &self,
-        operation: &Operation,
-        interrupt: &StopFlag,
-    ) -> Result<Vec<bool>, TargetError> {
-        let encoder = Encoder::without_values(&self.keys, operation);
-        let (keys, limit) = (0..self.keys.count, self.limits.reply);
-        Ok(run_for_each_key(
-            &self.access,
-            &encoder,
-            keys,
-            limit,
-            interrupt,
-        )?)
+        Ok(true)
     }
 
     fn configuration(&mut self) -> Result<BTreeMap<String, String>, TargetError> {

@@ -5,8 +5,13 @@ use std::time::{Duration, Instant};
 use super::memcached::extstore::remove_dead_keys;
 use super::{Control, Kind, RunningTarget, TargetError};
 use cachebench_loadgen::AccessWireExt as _;
+use cachebench_loadgen::resp::value::Value;
 use cachebench_loadgen::{Access, Held, LoadError, StopFlag, StoredValue, read_back, read_cells};
+use cachebench_loadgen::{
+    run_for_each_key, run_for_each_key_of_full_server, window_of_full_server,
+};
 use cachebench_model::plan::Operation;
+use cachebench_traffic::KeyNames;
 use cachebench_traffic::phase::encode::Encoder;
 
 /// Error replies of a cluster in which some nodes are down or starting.
@@ -31,10 +36,23 @@ impl RunningTarget {
     ///
     /// When the server does not reply, or when the user stops the run.
     pub fn present(&mut self, interrupt: &StopFlag) -> Result<Vec<Option<bool>>, TargetError> {
-        self.raise_limit_for_lookup()?;
+        let look_up = if self.raise_limit_for_lookup()? {
+            run_for_each_key
+        } else if self.access.cluster.is_none() {
+            return self.present_without_new_connection(interrupt);
+        } else {
+            run_for_each_key_of_full_server
+        };
         let lookup = self.lookup(interrupt);
-        match self.run_for_each_key(&lookup, interrupt) {
-            Err(TargetError::Drive(LoadError::KeyCommand(why)))
+        let encoder = Encoder::without_values(&self.keys, &lookup);
+        match look_up(
+            &self.access,
+            &encoder,
+            0..self.keys.count,
+            self.limits.reply,
+            interrupt,
+        ) {
+            Err(LoadError::KeyCommand(why))
                 if NODE_DOWN_ERRORS.iter().any(|sign| why.starts_with(sign)) =>
             {
                 let keys: Vec<u64> = (0..self.keys.count).collect();
@@ -47,6 +65,38 @@ impl RunningTarget {
             }
             found => Ok(found?.into_iter().map(Some).collect()),
         }
+    }
+
+    /// Looks the keys up on the connection that is open anyway, because a full server would evict keys for the buffers of another one.
+    fn present_without_new_connection(
+        &mut self,
+        interrupt: &StopFlag,
+    ) -> Result<Vec<Option<bool>>, TargetError> {
+        let (names, count) = (KeyNames::new(&self.keys), self.keys.count);
+        let window = window_of_full_server(count);
+        let mut present = Vec::new();
+        let mut batch = vec![Vec::new(); window as usize];
+        for first in (0..count).step_by(window as usize) {
+            if interrupt.is_stopped() {
+                return Err(LoadError::Cancelled.into());
+            }
+            batch.truncate((count - first) as usize);
+            for (key, name) in (first..).zip(&mut batch) {
+                name.clear();
+                names.append(key, name);
+            }
+            let commands: Vec<_> = batch
+                .iter()
+                .map(|name| vec![&b"EXISTS"[..], name])
+                .collect();
+            for reply in self.control.pipeline(&commands, "EXISTS")? {
+                if let Value::Error(text) = reply {
+                    return Err(LoadError::KeyCommand(text).into());
+                }
+                present.push(Some(reply != Value::Integer(0)));
+            }
+        }
+        Ok(present)
     }
 
     /// Prepares a lookup of the keys, and returns the operation that finds exactly those that can be read.

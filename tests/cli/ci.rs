@@ -172,6 +172,7 @@ struct Job {
 
 /// A path that GitHub's cache would refuse as a part of its own.
 const WORKLOAD: &str = "./bench/cache.yaml";
+const COMMIT: &str = "0123456789abcdef0123456789abcdef01234567";
 
 impl Job {
     fn new() -> Self {
@@ -219,6 +220,41 @@ impl Job {
 
     fn write_workload(&self, text: &str) {
         std::fs::write(self.folder.path().join(WORKLOAD), text).unwrap();
+    }
+
+    /// The inputs `key` and `restore-keys` of the step `name`, for a job with these `arguments` and values of its matrix.
+    fn keys(&self, name: &str, arguments: &str, matrix: &str) -> Vec<String> {
+        let outputs = tempfile::NamedTempFile::new().unwrap();
+        let file = outputs.path().to_str().unwrap();
+        self.step(
+            "Name the baseline",
+            &[
+                ("ARGUMENTS", arguments),
+                ("MATRIX", matrix),
+                ("GITHUB_OUTPUT", file),
+            ],
+        )
+        .must_be(0, &[]);
+        let action = yaml(Path::new("action.yml"));
+        let steps = action["runs"]["steps"].as_array().unwrap();
+        let inputs = &steps.iter().find(|step| step["name"] == name).unwrap()["with"];
+        let mut keys = ["key", "restore-keys"]
+            .map(|input| inputs[input].as_str().unwrap_or_default())
+            .join("\n");
+        for (output, value) in std::fs::read_to_string(file)
+            .unwrap()
+            .lines()
+            .filter_map(|line| line.split_once('='))
+        {
+            keys = keys.replace(&format!("${{{{ steps.names.outputs.{output} }}}}"), value);
+        }
+        for commit in [
+            "github.sha",
+            "github.event.pull_request.base.sha || github.event.merge_group.base_sha",
+        ] {
+            keys = keys.replace(&format!("${{{{ {commit} }}}}"), COMMIT);
+        }
+        keys.lines().map(str::to_owned).collect()
     }
 
     /// The steps of a pull request onto the commit `base` that finds nothing in the cache.
@@ -303,6 +339,75 @@ fn the_path_in_the_cache_does_not_depend_on_the_workload() {
     });
     let paths: Vec<&Value> = caches.map(|step| &step["with"]["path"]).collect();
     assert_eq!(paths, ["cachebench-baseline"; 2]);
+}
+
+/// GitHub takes each key as a prefix, and gives the newest entry for the first key that fits any.
+#[test]
+fn each_job_of_a_matrix_restores_its_own_baseline() {
+    let job = Job::new();
+    let jobs = [
+        ("--shard 1/2", "null"),
+        ("--shard 2/2", "null"),
+        ("--set capacity=1mb", "null"),
+        ("", r#"{ "image": "redis" }"#),
+        ("", r#"{ "image": "valkey" }"#),
+    ];
+    let mut entries = vec![format!("cachebench-{WORKLOAD}-{COMMIT}-1-1")];
+    let restored = |entries: &[String], arguments: &str, matrix: &str| {
+        let keys = job.keys("Restore the baseline", arguments, matrix);
+        keys.iter()
+            .find_map(|key| entries.iter().rposition(|entry| entry.starts_with(key)))
+    };
+    assert_eq!(
+        restored(&entries, "--shard 2/2", "null"),
+        Some(0),
+        "the entry of an earlier version"
+    );
+    entries.extend(
+        jobs.map(|(arguments, matrix)| job.keys("Keep the baseline", arguments, matrix).remove(0)),
+    );
+    for (entry, (arguments, matrix)) in (1..).zip(jobs) {
+        let judged =
+            format!("{arguments} --tolerance hit_ratio=1% --objective='p99 < 2ms' --strict");
+        assert_eq!(
+            restored(&entries, &judged, matrix),
+            Some(entry),
+            "{arguments} {matrix}"
+        );
+    }
+}
+
+#[test]
+fn a_baseline_of_another_job_is_named_and_one_of_another_workload_is_dropped() {
+    let job = Job::new();
+    let any = format!("cachebench-{WORKLOAD}-");
+    let restored = |rest: &str| {
+        job.step("Remove an earlier baseline", &[]).must_be(0, &[]);
+        job.step("Record the baseline", &[]).must_be(0, &[]);
+        let (key, same_job) = (format!("{any}{rest}"), format!("{any}arguments-1-job-2-"));
+        let environment = [
+            ("KEY", key.as_str()),
+            ("ANY", &any),
+            ("SAME_JOB", &same_job),
+            ("MATRIX", "null"),
+        ];
+        job.step("Check the restored baseline", &environment)
+            .must_be(0, &[]);
+        (
+            job.step("Gate", &[]).code,
+            job.comment().contains("no baseline for this job"),
+        )
+    };
+    assert_eq!(
+        restored(&format!("arguments-1-job-2-{COMMIT}-1-1")),
+        (Some(0), false)
+    );
+    assert_eq!(restored(&format!("{COMMIT}-1-1")), (Some(0), false));
+    assert_eq!(
+        restored(&format!("arguments-7-job-2-{COMMIT}-1-1")),
+        (Some(0), true)
+    );
+    assert_eq!(restored(&format!("slow-{COMMIT}-1-1")), (Some(1), false));
 }
 
 #[test]

@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 
 use serde_json::Value;
 
+use crate::common::{Kind, Server};
 use crate::tool::Place;
 
 const COMMANDS: [&str; 2] = ["run", "simulate"];
@@ -298,5 +299,41 @@ fn an_answer_about_survivors_tells_deletes_and_expiry_from_evictions() {
         "leave out the keys that the workload has deleted",
     ] {
         assert!(report.contains(sentence), "{report}");
+    }
+}
+
+/// The truth is what the server itself counts. Its limit is not ours, so the lookup cannot raise it. Without latency tracking, the server
+/// allocates no histogram for EXISTS.
+#[test]
+fn the_check_of_survivors_neither_polls_nor_evicts_on_a_full_server() {
+    let place = Place::with("keys: 6000\nvalues: 500b\nphases: [ flood: { pipeline: 16 } ]");
+    for kind in [Kind::Redis, Kind::Valkey] {
+        let Some(server) = Server::start(
+            kind,
+            &[
+                "--maxmemory",
+                "3mb",
+                "--maxmemory-policy",
+                "allkeys-lru",
+                "--latency-tracking",
+                "no",
+            ],
+        ) else {
+            continue;
+        };
+        let output = output(
+            &place,
+            &format!("run workload.yaml --target {} --allow evict", server.url()),
+        );
+        let evicted = metric(&output, "server.evicted_keys");
+        assert!(evicted > 0.0);
+        // The evicted keys can include the one that marks the run on the server.
+        let survivors = metric(&output, "survivors");
+        assert!(
+            survivors >= 6000.0 - evicted,
+            "{}: {survivors}, {evicted}",
+            kind.name()
+        );
+        assert_eq!(server.calls("memory|usage"), 0, "{}", kind.name());
     }
 }

@@ -91,6 +91,21 @@ fn junit_is_red_exactly_if_the_exit_code_is_not_zero() {
     }
 }
 
+/// GitLab shows the text of the element, and not its attribute `message`.
+#[test]
+fn a_junit_failure_has_its_reason_as_text() {
+    let place = Place::with("keys: 9\nphases: [ read ]");
+    place.must_end(
+        3,
+        "gate workload.yaml --objective hit_ratio>=60% --junit gate.xml --out out",
+    );
+    let xml = place.text("gate.xml");
+    assert!(
+        xml.contains(">0%, but must be &gt;= 60%</failure>"),
+        "{xml}"
+    );
+}
+
 #[test]
 fn junit_is_red_if_the_server_stops_answering() {
     let server = Server::start(Options::for_tests()).unwrap();

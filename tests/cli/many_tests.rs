@@ -93,13 +93,41 @@ fn a_test_without_a_baseline_can_still_fail() {
 }
 
 #[test]
-fn results_of_an_earlier_run_are_no_baseline() {
+fn a_failed_run_leaves_the_baseline_usable() {
     let place = with_tests(&[("a.yaml", WORKLOAD)]);
     place.must_end(0, "run tests --out base");
     write(&place, &[("a.yaml", "keys: {")]);
     place.must_end(1, "run tests --out base");
-    write(&place, &[("a.yaml", WORKLOAD)]);
-    place.must_end(4, "gate tests --baseline base --strict --out out");
+    write(&place, &[("a.yaml", WORSE)]);
+    let said = place
+        .must_end(3, "gate tests --baseline base --out out")
+        .stdout;
+    assert!(
+        said.contains("latest run for the baseline did not finish"),
+        "{said}"
+    );
+}
+
+#[test]
+fn shards_are_a_baseline_for_their_own_jobs_and_together_for_all() {
+    let place = with_tests(&[("b.yaml", WORKLOAD), ("c.yaml", WORKLOAD)]);
+    place.must_end(0, "run tests --shard 1/2 --out first");
+    place.must_end(0, "run tests --shard 2/2 --out second");
+    place.must_end(0, "merge first second --out base");
+    write(&place, &[("a.yaml", WORKLOAD), ("c.yaml", WORSE)]);
+    place.must_end(3, "gate tests --baseline base --out whole");
+    assert_eq!(
+        endings(&place, "whole"),
+        ["a cannot_tell", "b passed", "c failed"]
+    );
+
+    place.must_end(0, "gate tests --shard 1/2 --baseline first --out odd");
+    place.must_end(3, "gate tests --shard 2/2 --baseline second --out even");
+    place.must_end(3, "merge odd even --out joined");
+    assert_eq!(endings(&place, "joined"), endings(&place, "whole"));
+    place
+        .must_end(2, "gate tests --baseline first")
+        .must_be(2, &["no results for `c`", "only shard 1/2"]);
 }
 
 #[test]

@@ -328,44 +328,6 @@ fn every_exact_metric_is_compared_and_the_verdict_names_the_setting() {
         .must_be(2, &["has no unit"]);
 }
 
-/// The results of the earlier releases are imitated by another policy.
-#[test]
-fn what_another_release_has_changed_by_design_is_inconclusive() {
-    let place = Place::with_baseline(EVICTING, "");
-    place.must_end(
-        0,
-        "run workload.yaml --quiet --out new --set target.embedded.maxmemory-policy=allkeys-random",
-    );
-    let verdict = |change: fn(&mut Value)| {
-        let mut baseline = place.json("base/recording.json");
-        baseline = serde_json::from_str(
-            &baseline
-                .to_string()
-                .replace("allkeys-lru", "allkeys-random"),
-        )
-        .unwrap();
-        change(&mut baseline);
-        std::fs::write(place.folder().join("old.json"), baseline.to_string()).unwrap();
-        let result = gate(&place, "new --baseline old.json");
-        (
-            result["verdict"].clone(),
-            result["other_release"].to_string(),
-        )
-    };
-    let (same_results, note) = verdict(|all| all["behaviour"] = Value::Null);
-    assert_eq!((same_results, note.as_str()), ("failed".into(), "null"));
-    let (older_clock, note) =
-        verdict(|all| (all["behaviour"], all["plan"]["nominal_rate"]) = (Value::Null, Value::Null));
-    assert!(
-        older_clock == "cannot_tell" && note.contains("clock stood still"),
-        "{note}"
-    );
-    assert_eq!(
-        verdict(|all| all["behaviour"] = 1000.into()).0,
-        "cannot_tell"
-    );
-}
-
 #[test]
 fn what_a_run_could_not_check_is_inconclusive() {
     for (values, phases, objective, name) in [

@@ -3,6 +3,8 @@
 
 use cachebench::recording::model::{Recording, Repetition};
 use cachebench::workload;
+use proptest::prelude::*;
+use proptest::sample::select;
 
 use crate::run;
 
@@ -70,6 +72,38 @@ fn the_same_seed_repeats_operations_survivors_and_hits_bit_by_bit() {
         panic!("two repetitions")
     };
     assert_ne!(one.survival, two.survival, "repetitions draw anew");
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig { cases: 12, max_shrink_iters: 0, ..ProptestConfig::default() })]
+
+    /// A socket splits large batches at other places in each run.
+    #[test]
+    fn results_do_not_depend_on_how_requests_and_replies_are_split(
+        kilobytes in select(&[1_u32, 8, 20, 32, 70, 150]),
+        pipeline in select(&[1, 7, 32, 64, 128]),
+        policy in select(&["allkeys-lru", "allkeys-lfu", "allkeys-random", "volatile-ttl", "noeviction"]),
+        memory_like in select(&["none", "redis-8.2"]),
+        counts_keys: bool,
+        seed in 1..1000,
+    ) {
+        let capacity = if counts_keys && memory_like == "none" { "{ keys: 40 }".to_owned() } else { format!("{}kb", 1500 + 40 * kilobytes) };
+        let plan = workload::parse(&format!(
+            "seed: {seed}
+target: {{ embedded: {{ maxmemory-policy: {policy}, memory-like: {memory_like} }} }}
+keys: 200
+values: {kilobytes}kb
+capacity: {capacity}
+key_statistics: false
+survival: true
+phases: [ mix: {{ operations: {{ get: 80%, set: 20% }}, keys: zipfian, on_miss: set, ttl: 1s, count: 500, pipeline: {pipeline} }} ]"
+        ))
+        .expect("a workload without flaws");
+        let [first, second, third] = [(); 3].map(|()| run(&plan, |_| ()).expect("a recording"));
+        let figures = |recording| repetitions(recording).map(figures).collect::<Vec<_>>();
+        prop_assert_eq!(figures(&first), figures(&second));
+        prop_assert_eq!(figures(&first), figures(&third));
+    }
 }
 
 #[test]

@@ -1,7 +1,8 @@
 //! With `memory-like`: follows the batches of each client, so that its buffers count as those of a real server.
 //!
 //! On a real clock, a batch is what has arrived together. On a virtual clock, evictions must not depend on that. There a client
-//! declares its pipeline with DEBUG PIPELINE, and holds the replies of a batch until it begins the next one.
+//! declares its pipeline with DEBUG PIPELINE, and holds the replies of a batch until it begins the next one. This server's own buffers
+//! do not count there, with or without `memory-like`.
 
 use super::Server;
 use super::client::Client;
@@ -76,12 +77,15 @@ impl ModelledClients {
     }
 }
 
+/// Whether `client` gets nothing but the replies to its commands.
+fn only_asks(client: &Client) -> bool {
+    client.class() == ClientClass::Normal && !client.monitor && !client.is_master
+}
+
 impl Server {
     pub(crate) fn declare_pipeline(&mut self, client: &Client, requests: u64) {
         if self.clock.is_virtual() {
             self.blocked.clock_drivers.insert(client.slot);
-        }
-        if self.clock.is_virtual() && (requests == 0 || self.keyspace.memory_model().is_some()) {
             self.overhead
                 .clients
                 .change(client.slot, |one| one.pipeline = Some(requests));
@@ -94,9 +98,7 @@ impl Server {
         let model = self.keyspace.memory_model()?;
         let is_declared = (self.overhead.clients.by_slot.get(client.slot))
             .is_some_and(|one| one.pipeline.is_some());
-        let only_asks =
-            client.class() == ClientClass::Normal && !client.monitor && !client.is_master;
-        (only_asks && (is_declared || !self.clock.is_virtual())).then_some(model)
+        (only_asks(client) && (is_declared || !self.clock.is_virtual())).then_some(model)
     }
 
     /// Counts the buffers as the next command of `client` meets them.
@@ -193,22 +195,25 @@ impl Server {
         }
     }
 
-    /// Notes how much of the memory that was just measured for a client does not count, because the model stands for it, or because the
-    /// client only bundles requests that a real server would get one by one.
+    /// Notes how much of the memory that was just measured for a client does not count. On a virtual clock that is all of it, because it
+    /// depends on how the socket has split requests and replies. On a real clock, the model stands for the buffers.
     #[inline]
     pub(super) fn replace_own_buffers(&mut self, client: &Client) {
-        if let Some(modelled) = self.overhead.clients.by_slot.get(client.slot) {
-            let only_bundles =
-                modelled.pipeline == Some(0) && client.class() == ClientClass::Normal;
-            let own = match only_bundles || self.model_of_buffers(client).is_some() {
-                true => client.input_capacity + client.output().capacity(),
-                false => 0,
-            };
-            let counted = ClientMemory::of(client.counted_bytes).counted_bytes;
-            self.overhead
-                .clients
-                .change(client.slot, |one| one.replaced_bytes = own.min(counted));
+        let is_virtual = self.clock.is_virtual();
+        if !is_virtual && client.slot >= self.overhead.clients.by_slot.len() {
+            return;
         }
+        let replaced = if is_virtual && only_asks(client) {
+            usize::MAX
+        } else if self.model_of_buffers(client).is_some() {
+            client.input_capacity + client.output().capacity()
+        } else {
+            0
+        };
+        let counted = ClientMemory::of(client.counted_bytes).counted_bytes;
+        self.overhead.clients.change(client.slot, |one| {
+            one.replaced_bytes = replaced.min(counted)
+        });
     }
 
     /// The real memory of clients that counts against `maxmemory`.

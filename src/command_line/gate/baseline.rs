@@ -1,120 +1,141 @@
 //! Compares a run with a stored baseline. Where chance or another release may be the cause of a difference, further runs on the embedded
 //! server find out.
 
+use super::old_baseline;
 use crate::command_line::long_step::LongStep;
 use cachebench_model::plan::Plan;
+use cachebench_model::recording::provenance::BEHAVIOUR;
 use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_report::gate::Basis;
 use cachebench_runner::{self as runner, NoObserver, StopFlag};
 use cachebench_traces::Traces;
 use cachebench_verdicts::gate::exact::{self, ExactGate};
-use cachebench_verdicts::gate::{behaviour, changes, same_templates, settings};
+use cachebench_verdicts::gate::settings;
 
 /// Number of repetitions that show the scatter between seeds if the baseline has only one.
 const SEEDS: u32 = 5;
 
-/// How the gate has made the candidate's recording.
+/// What further runs need.
+#[derive(Default)]
 pub(super) struct Rerun {
-    pub(super) plan: Box<Plan>,
+    /// The plan with which the gate has made the candidate's recording; `None` for stored results.
+    pub(super) plan: Option<Box<Plan>>,
     pub(super) traces: Traces,
     pub(super) interrupt: StopFlag,
     pub(super) is_quiet: bool,
 }
 
-/// Returns the compared figures, and notes on how they were compared. Without `rerun` there are no further runs.
+#[derive(Default)]
+pub(super) struct Compared {
+    pub(super) gates: Vec<ExactGate>,
+    /// The results that take the place of a baseline from an earlier release.
+    pub(super) measured_again: Option<Recording>,
+    /// They name the further runs that have failed.
+    pub(super) notes: Vec<String>,
+}
+
 pub(super) fn compare(
     [baseline, candidate]: [&Recording; 2],
     basis: &Basis<'_>,
-    rerun: Option<&Rerun>,
-) -> (Vec<ExactGate>, Vec<String>) {
-    let variants = behaviour::pairs((baseline, &basis.baseline), (candidate, &basis.candidate));
-    let computed = behaviour::computed_differently(&variants);
-    let is_left_out = |one: &ExactGate| !one.held && computed.contains(&one.figure);
-    let all = |baseline, seeds| exact::compare(baseline, candidate, basis.allowances, seeds);
-    let with = |baseline, seeds| {
-        let mut gates = all(baseline, seeds);
-        gates.retain(|one| !is_left_out(one));
-        gates
+    rerun: &Rerun,
+) -> Compared {
+    let with = |baseline: &Recording, seeds: Option<&Recording>| {
+        exact::compare(baseline, candidate, basis.allowances, seeds)
     };
-    let mut notes = Vec::new();
-    if !computed.is_empty() && all(baseline, None).iter().any(is_left_out) {
-        let note = "The optimal hit ratio is not compared, because the baseline's release of cachebench computed it in another way.";
-        notes.push(note.to_owned());
+    let mut compared = Compared {
+        gates: with(baseline, None),
+        ..Compared::default()
+    };
+    if candidate.outcome != Outcome::Complete {
+        return compared;
     }
-    let repeats = exact::nondeterminism_reason_of_pair(baseline, candidate).is_none()
-        && candidate.outcome == Outcome::Complete;
-    let Some(rerun) = rerun.filter(|_| repeats) else {
-        return (with(baseline, None), notes);
-    };
-    let is_outdated = variants
-        .iter()
-        .any(|[before, now]| !behaviour::reasons(*before, *now).is_empty())
-        && settings::are_changed(baseline, candidate)
-        && changes::phases_with_other_trace(baseline, candidate).is_empty();
-    let what = "running the baseline's settings with this release";
-    let renewed = is_outdated
-        .then(|| rerun.run(&renewed(&baseline.plan, &rerun.plan), what, &mut notes))
-        .flatten();
-    let has_failed = with(renewed.as_ref().unwrap_or(baseline), None)
-        .iter()
-        .any(|one| !one.held);
-    let mut plan = rerun.plan.clone();
-    plan.change_all(|own| own.repeat = SEEDS);
-    let what = "measuring the variation between seeds";
-    let seeds = (has_failed && baseline.plan.repeat < 2)
-        .then(|| rerun.run(&plan, what, &mut notes))
-        .flatten();
-    let mut gates = with(baseline, seeds.as_ref());
-    // The stored figures are the ones that users know, so they stay unless the releases' own difference would decide a verdict.
-    if let Some(renewed) = renewed.as_ref().map(|one| with(one, seeds.as_ref()))
-        && !failed(&gates).eq(failed(&renewed))
-    {
-        gates = renewed;
-        notes.push(
-            "The baseline's figures were measured again with this release, using its original settings.".to_owned(),
+    let is_outdated = basis.baseline.behaviour_of(baseline) < BEHAVIOUR
+        && basis.candidate.behaviour_of(candidate) == BEHAVIOUR
+        && old_baseline::is_of_own_server(baseline);
+    // What this release has gained could make up for what a changed setting loses.
+    if is_outdated && (compared.has_failed() || settings::are_changed(baseline, candidate)) {
+        compared.measured_again = compared.attempt(
+            "running the baseline's workload with this release",
+            rerun,
+            || old_baseline::measure_again(baseline, candidate, rerun),
         );
     }
-    (gates, notes)
+    if let Some(again) = &compared.measured_again {
+        compared.gates = with(again, None);
+    }
+    let lacks_scatter = baseline.plan.repeat < 2
+        && exact::nondeterminism_reason_of_pair(baseline, candidate).is_none();
+    if let Some(plan) = &rerun.plan
+        && lacks_scatter
+        && compared.has_failed()
+    {
+        let mut plan = plan.clone();
+        plan.change_all(|own| own.repeat = SEEDS);
+        let seeds = compared.attempt("measuring the variation between seeds", rerun, || {
+            rerun.run(&plan)
+        });
+        compared.gates = with(
+            compared.measured_again.as_ref().unwrap_or(baseline),
+            seeds.as_ref(),
+        );
+    }
+    compared
+}
+
+impl Compared {
+    fn has_failed(&self) -> bool {
+        self.gates.iter().any(|gate| !gate.held)
+    }
+
+    fn attempt(
+        &mut self,
+        what: &str,
+        rerun: &Rerun,
+        run: impl FnOnce() -> Result<Recording, String>,
+    ) -> Option<Recording> {
+        let _step = LongStep::begin(what, rerun.is_quiet);
+        let result = run().inspect_err(|why| {
+            self.notes
+                .push(format!("The verdict was made without {what}: {why}."))
+        });
+        result.ok()
+    }
 }
 
 impl Rerun {
-    fn run(&self, plan: &Plan, what: &'static str, notes: &mut Vec<String>) -> Option<Recording> {
-        let _step = LongStep::begin(what, self.is_quiet);
-        let why = match runner::run(
+    /// Returns the results of a complete run, or why there are none.
+    pub(super) fn run(&self, plan: &Plan) -> Result<Recording, String> {
+        let recording = runner::run(
             plan,
             &self.traces,
             Vec::new(),
             &mut NoObserver,
             &self.interrupt,
-        ) {
-            Ok(recording) => match &recording.outcome {
-                Outcome::Complete => return Some(recording),
-                Outcome::Interrupted => "interrupted".to_owned(),
-                Outcome::Failed(why) => why.clone(),
-            },
-            Err(error) => error.to_string(),
-        };
-        notes.push(format!("The verdict was made without {what}: {why}."));
-        None
+        )
+        .map_err(|error| error.to_string())?;
+        match &recording.outcome {
+            Outcome::Complete => Ok(recording),
+            Outcome::Interrupted => Err("interrupted".to_owned()),
+            Outcome::Failed(why) => Err(why.clone()),
+        }
     }
 }
 
-/// The plan of a baseline with this release's defaults.
-fn renewed(baseline: &Plan, candidate: &Plan) -> Plan {
-    let mut plan = baseline.clone();
-    plan.change_all(|own| {
-        same_templates::renew(own, candidate);
-        own.capacity_tolerance = own.capacity_tolerance.max(candidate.capacity_tolerance);
-        if !own.has_given_rate() && !candidate.has_given_rate() {
-            own.nominal_rate = candidate.nominal_rate;
-        }
-    });
-    plan
-}
-
-fn failed(gates: &[ExactGate]) -> impl Iterator<Item = (&String, &String)> {
-    gates
+/// Lets `plan` poll its keys on a real server if `baseline` has, because the polls take memory from the keys.
+pub(super) fn poll_as_in(baseline: &Recording, plan: &mut Plan) {
+    let mut repetitions = baseline
+        .variants
         .iter()
-        .filter(|one| !one.held)
-        .map(|one| (&one.variant, &one.figure))
+        .flat_map(|variant| &variant.repetitions);
+    let has_ages = repetitions.any(|repetition| {
+        repetition
+            .fates
+            .as_ref()
+            .is_some_and(|fates| fates.all.eviction_age.is_some())
+    });
+    if has_ages && !exact::is_simulated(baseline) && !baseline.plan.target.is_embedded() {
+        plan.change_all(|own| {
+            own.following.wants_fates |= own.survival.probe && !own.target.is_embedded()
+        });
+    }
 }

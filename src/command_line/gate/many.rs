@@ -5,56 +5,15 @@
 
 use std::path::{Path, PathBuf};
 
+use super::folder_baseline::{Baselines, FolderBaseline};
 use super::{Arguments, Company, inputs, judge};
 use crate::command_line::test_files::{Chosen, TestFile};
 use crate::command_line::workload_source::has_ending;
 use crate::command_line::{Exit, runs, signals, test_runs};
 use cachebench_files::write::RECORDING_FILE;
-use cachebench_report::gate::many::{Ending, RESULTS_FILE, TestResult, TestResults};
+use cachebench_report::gate::many::{Ending, TestResult, TestResults};
 use cachebench_support::input::BadInput;
 use cachebench_verdicts::AbMetricExt as _;
-
-/// The stored results of several workloads.
-pub(super) struct Baselines {
-    folder: PathBuf,
-    /// The tests that the latest run did not finish, so that their folders are incomplete or from an earlier run.
-    unfinished: Vec<String>,
-}
-
-impl Baselines {
-    fn open(folder: PathBuf) -> Result<Self, BadInput> {
-        let file = folder.join(RESULTS_FILE);
-        let mut unfinished = Vec::new();
-        // A folder can also be filled by a run for each workload.
-        if file.exists() {
-            let results = test_runs::read(&file).map_err(|why| {
-                BadInput(format!(
-                    "the baseline {} cannot be used: {why}; record it again",
-                    folder.display()
-                ))
-            })?;
-            let is_unfinished = |test: &TestResult| {
-                matches!(
-                    test.ending,
-                    Ending::Error | Ending::NotRun | Ending::Skipped
-                )
-            };
-            unfinished.extend(
-                results
-                    .tests
-                    .into_iter()
-                    .filter(is_unfinished)
-                    .map(|test| test.name),
-            );
-        }
-        Ok(Self { folder, unfinished })
-    }
-
-    fn of(&self, file: &TestFile) -> Option<PathBuf> {
-        let folder = self.folder.join(&file.name);
-        (folder.exists() && !self.unfinished.contains(&file.name)).then_some(folder)
-    }
-}
 
 /// The chosen workloads and their baselines, if the options suit several.
 pub(super) fn files(
@@ -77,7 +36,15 @@ pub(super) fn files(
             )));
         }
     }
-    let chosen = arguments.selection.choose(paths)?;
+    let baseline = stored_baseline(arguments)
+        .map(FolderBaseline::open)
+        .transpose()?;
+    let dealt = baseline
+        .as_ref()
+        .map(|baseline| baseline.dealt_tests(arguments.selection.shard));
+    let chosen = arguments
+        .selection
+        .choose(paths, dealt.unwrap_or_default())?;
     if arguments.baseline.is_empty() && arguments.goals.objective.is_empty() {
         let plans = chosen
             .files
@@ -90,12 +57,18 @@ pub(super) fn files(
             )));
         }
     }
-    Ok((
-        chosen,
-        stored_baseline(arguments)
-            .map(Baselines::open)
-            .transpose()?,
-    ))
+    // With one baseline for all shards, the first one tells of the tests that were removed.
+    let is_first = arguments
+        .selection
+        .shard
+        .is_none_or(|shard| shard.number == 1)
+        || dealt.is_some_and(|names| !names.is_empty());
+    let is_whole = is_first && paths.iter().all(|path| path.is_dir());
+    let baselines = baseline
+        .as_ref()
+        .map(|baseline| baseline.of(&chosen, is_whole))
+        .transpose()?;
+    Ok((chosen, baselines))
 }
 
 fn stored_baseline(arguments: &Arguments) -> Option<PathBuf> {
@@ -141,7 +114,7 @@ fn criteria(arguments: &Arguments) -> Vec<String> {
 
 pub(super) fn run(
     mut arguments: Arguments,
-    chosen: Chosen,
+    chosen: &Chosen,
     baselines: Option<&Baselines>,
 ) -> anyhow::Result<Exit> {
     let files = &chosen.files;
@@ -150,11 +123,11 @@ pub(super) fn run(
         arguments.selection.shard,
         arguments.strict,
     );
-    results.describe_shard("gate", chosen.of_all_shards);
     if results.shard.is_some() {
         results.criteria.extend(criteria(&arguments));
     }
     let out = runs::folder(arguments.out.as_deref(), &results.name);
+    test_runs::begin(&mut results, "gate", chosen, &out);
     let output = arguments.output.split_off();
     let is_quiet = std::mem::replace(&mut arguments.quiet, true);
     let interrupt = signals::on_signals();
@@ -182,6 +155,11 @@ pub(super) fn run(
             first.replace_by(second);
         }
     }
+    tests.extend(
+        baselines
+            .into_iter()
+            .flat_map(|baselines| baselines.removed.clone()),
+    );
     results.tests = tests;
     output.publish_tests(&results, &out)?;
     Ok(test_runs::exit(&results))
@@ -196,13 +174,18 @@ fn judge_file(
 ) -> anyhow::Result<TestResult> {
     arguments.subject.clone_from(&file.path);
     arguments.out = Some(out.join(&file.name));
-    if let Some(baselines) = baselines {
-        let Some(baseline) = baselines.of(file) else {
-            return judge_new_file(arguments, file);
-        };
-        arguments.baseline = vec![baseline.display().to_string()];
+    let Some(baselines) = baselines else {
+        return result_of(arguments, file);
+    };
+    let Some(baseline) = baselines.folders.get(&file.name) else {
+        return judge_new_file(arguments, file);
+    };
+    arguments.baseline = vec![baseline.display().to_string()];
+    let mut result = result_of(arguments, file)?;
+    if baselines.outdated.contains(&file.name) {
+        result.warnings.push("The latest run for the baseline did not finish, so the results of an earlier one were used.".to_owned());
     }
-    result_of(arguments, file)
+    Ok(result)
 }
 
 /// Checks the failures and objectives of a workload that the stored baseline lacks.
@@ -214,7 +197,7 @@ fn judge_new_file(arguments: &mut Arguments, file: &TestFile) -> anyhow::Result<
     let result = result_of(arguments, file);
     arguments.goals.objective.pop();
     arguments.tolerance = tolerances;
-    let why = "Nothing was compared, because the baseline has no results for it; record the baseline again.";
+    let why = "Nothing was compared, because the test is new; add it to the baseline by recording that again.";
     result.map(|result| match result.ending {
         Ending::Passed => TestResult::new(&file.name, Ending::CannotTell, why),
         _ => result,

@@ -6,9 +6,11 @@
 
 mod ab;
 mod baseline;
+mod folder_baseline;
 mod inputs;
 mod link;
 mod many;
+mod old_baseline;
 mod output;
 mod traces;
 mod unmeasured;
@@ -133,7 +135,7 @@ struct GateResult {
     recording: Option<Recording>,
     contested: Option<AbSuite>,
     whole_runs: Option<WholeRuns>,
-    rerun: Option<baseline::Rerun>,
+    rerun: baseline::Rerun,
     notes: Vec<String>,
     /// Whether `folder` has the stored results that were run again, which `recording` must not replace.
     has_stored_results: bool,
@@ -165,7 +167,9 @@ pub(super) fn run(mut arguments: Arguments) -> anyhow::Result<Exit> {
                 || many::has_baselines(&arguments) =>
         {
             match many::files(&arguments, &paths) {
-                Ok((chosen, baselines)) => return many::run(arguments, chosen, baselines.as_ref()),
+                Ok((chosen, baselines)) => {
+                    return many::run(arguments, &chosen, baselines.as_ref());
+                }
                 Err(error) => Err(error.into()),
             }
         }
@@ -220,8 +224,11 @@ fn judge(arguments: &Arguments, kept_verdict: &mut Option<Explained>) -> anyhow:
         );
     }
     refuse_options_of_traces(arguments)?;
-    let subject = subject(arguments)?;
+    let mut subject = subject(arguments)?;
     let (baseline, of_baseline) = stored_baseline(arguments)?.unzip();
+    if let (Subject::Run(plan), Some(baseline)) = (&mut subject, &baseline) {
+        baseline::poll_as_in(baseline, plan);
+    }
     let plan = match &subject {
         Subject::Stored(recording, ..) => &recording.plan,
         Subject::Run(plan) | Subject::Repeated(plan, _) => plan,
@@ -419,8 +426,8 @@ fn earlier_example_for_objectives(arguments: &Arguments) -> Option<Plan> {
     Some(plan)
 }
 
-fn stored(file: &Path) -> anyhow::Result<(Recording, Provenance)> {
-    Ok(read::with_provenance(file).map_err(|error| BadInput(error.to_string()))?)
+fn stored(file: &Path) -> Result<(Recording, Provenance), BadInput> {
+    read::with_provenance(file).map_err(|error| BadInput(error.to_string()))
 }
 
 /// Reads the recording given as `--baseline`. With `--candidate` the baseline is a target, so there is none.
@@ -433,19 +440,21 @@ fn stored_baseline(arguments: &Arguments) -> anyhow::Result<Option<(Recording, P
             );
             Err(BadInput(message).into())
         }
-        (Some(file), None) => {
-            let baseline = stored(Path::new(file))?;
-            if baseline.0.outcome != Outcome::Complete {
-                // An incomplete recording lacks metrics, and a metric that the baseline lacks would not be checked.
-                let message = format!(
-                    "{file} contains the results of an incomplete run; give the results of a complete run as --baseline"
-                );
-                return Err(BadInput(message).into());
-            }
-            Ok(Some(baseline))
-        }
+        (Some(file), None) => Ok(Some(complete_baseline(Path::new(file))?)),
         _ => Ok(None),
     }
+}
+
+/// An incomplete recording is refused, because a metric that the baseline lacks would not be checked.
+fn complete_baseline(file: &Path) -> Result<(Recording, Provenance), BadInput> {
+    let baseline = stored(file)?;
+    if baseline.0.outcome != Outcome::Complete {
+        return Err(BadInput(format!(
+            "{} contains the results of an incomplete run; give the results of a complete run as --baseline",
+            file.display()
+        )));
+    }
+    Ok(baseline)
 }
 
 /// What to do if the baseline was recorded with another workload.
@@ -566,8 +575,15 @@ fn run_checks(
             interrupt,
         )
     };
+    let rerun = |plan| baseline::Rerun {
+        plan,
+        traces: traces.clone(),
+        interrupt: interrupt.clone(),
+        is_quiet: arguments.quiet,
+    };
     match subject {
         Subject::Stored(recording, _, notes) => Ok(GateResult {
+            rerun: rerun(None),
             recording: Some(*recording),
             folder: arguments.out.clone(),
             notes,
@@ -576,6 +592,7 @@ fn run_checks(
         Subject::Repeated(plan, note) => Ok(GateResult {
             recording: Some(run(&plan, &interrupt)?),
             folder: arguments.out.clone(),
+            rerun: rerun(None),
             notes: vec![note],
             has_stored_results: (arguments.out.iter())
                 .any(|folder| inputs::is_same(&folder.join(RECORDING_FILE), &arguments.subject)),
@@ -584,12 +601,7 @@ fn run_checks(
         Subject::Run(plan) => Ok(GateResult {
             recording: Some(run(&plan, &interrupt)?),
             folder: Some(runs::folder(arguments.out.as_deref(), &plan.name)),
-            rerun: Some(baseline::Rerun {
-                plan,
-                traces: traces.clone(),
-                interrupt,
-                is_quiet: arguments.quiet,
-            }),
+            rerun: rerun(Some(plan)),
             ..GateResult::default()
         }),
         Subject::Pair(pair) => {
@@ -645,27 +657,35 @@ impl GateResult {
 }
 
 fn verdict(result: &GateResult, baseline: Option<&Recording>, basis: &Basis<'_>) -> Explained {
-    let (exact, notes) = match (baseline, &result.recording) {
+    let compared = match (baseline, &result.recording) {
         (Some(baseline), Some(recording)) => {
-            baseline::compare([baseline, recording], basis, result.rerun.as_ref())
+            baseline::compare([baseline, recording], basis, &result.rerun)
         }
         _ => {
             let figures = result.whole_runs.iter().flat_map(|runs| &runs.figures);
-            (figures.map(|one| one.gate.clone()).collect(), Vec::new())
+            baseline::Compared {
+                gates: figures.map(|one| one.gate.clone()).collect(),
+                ..baseline::Compared::default()
+            }
         }
     };
+    let is_cut_short = !compared.notes.is_empty() && result.rerun.interrupt.is_stopped();
     let parts = Parts {
         recording: result.recording.as_ref(),
-        baseline,
-        exact: &exact,
+        baseline: compared.measured_again.as_ref().or(baseline),
+        exact: &compared.gates,
         has_tolerance: !basis.allowances.is_empty(),
         contest: (result.contested.as_ref().and_then(AbSuite::primary))
             .map(|test| &test.result.contested),
-        stopped: result.stopped.as_ref(),
+        stopped: result
+            .stopped
+            .as_ref()
+            .or(is_cut_short.then_some(&Outcome::Interrupted)),
     };
     let mut verdict = Explained::of(
         &parts,
         &Basis {
+            is_baseline_measured_again: compared.measured_again.is_some(),
             ab_test: result.contested.as_ref(),
             whole_runs: result.whole_runs.as_ref(),
             ..basis.clone()
@@ -674,7 +694,7 @@ fn verdict(result: &GateResult, baseline: Option<&Recording>, basis: &Basis<'_>)
     verdict
         .figures
         .notes
-        .extend(result.notes.iter().cloned().chain(notes));
+        .extend(result.notes.iter().cloned().chain(compared.notes));
     verdict
 }
 

@@ -4,7 +4,7 @@ use embedded_server::config::directives;
 
 use cachebench_model::command_table::{Command, Flag};
 use cachebench_model::plan::metric::{AnyMetric, FigureKind, PhaseMeasure};
-use cachebench_model::plan::{Expectation, Plan, Target};
+use cachebench_model::plan::{Directive, Expectation, Plan, Target};
 use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_runner::complete_optimums;
 use cachebench_traces::LookExt as _;
@@ -54,14 +54,24 @@ pub(super) fn lacks_speed(recording: &Recording, objectives: &[Expectation]) -> 
 
 /// The plan of `recording`, or why it is not run again.
 pub(super) fn repeatable_plan(recording: &Recording, traces: &Traces) -> Result<Plan, String> {
-    let plan = &recording.plan;
+    check_repeatable(recording, &recording.plan, traces, untrusted_part)?;
+    Ok(recording.plan.clone())
+}
+
+/// Returns why `plan`, which comes from `recording`, is not run again. `untrusted` names what one of its own plans must not use.
+pub(super) fn check_repeatable(
+    recording: &Recording,
+    plan: &Plan,
+    traces: &Traces,
+    untrusted: impl Fn(&Plan) -> Option<String>,
+) -> Result<(), String> {
     if recording.outcome != Outcome::Complete || !recording.parts.is_empty() {
         return Err("it was incomplete or had several parts".to_owned());
     }
-    if let Some(part) = plan.own_plans().iter().find_map(untrusted_part) {
+    if let Some(part) = plan.own_plans().iter().find_map(untrusted) {
         return Err(format!("a stored workload is not trusted with {part}"));
     }
-    check_unchanged(plan, traces).map(|()| plan.clone())
+    check_unchanged(plan, traces)
 }
 
 fn check_unchanged(plan: &Plan, traces: &Traces) -> Result<(), String> {
@@ -79,7 +89,7 @@ fn check_unchanged(plan: &Plan, traces: &Traces) -> Result<(), String> {
 
 /// Names what `plan` uses besides keys in the memory of an embedded server. Stored results can come from anyone, such as a fork's pull
 /// request, so they must not make a server write files or connect to another host.
-fn untrusted_part(plan: &Plan) -> Option<String> {
+pub(super) fn untrusted_part(plan: &Plan) -> Option<String> {
     if !matches!(plan.target, Target::Embedded { .. })
         || plan.application.is_some()
         || !plan.events.is_empty()
@@ -88,14 +98,25 @@ fn untrusted_part(plan: &Plan) -> Option<String> {
             "another target than one embedded server, an application or events".to_owned(),
         );
     }
-    let directives = plan
-        .variants
-        .iter()
-        .flat_map(|variant| &variant.directives)
-        .chain(&plan.directives);
-    let directive = directives
-        .map(|one| one.name.as_str())
-        .find(|name| directives::find(name).is_none_or(|(_, known)| known.can_reach_outside()));
+    untrusted_directive(plan, &[]).or_else(|| untrusted_command(plan))
+}
+
+pub(super) fn directives(plan: &Plan) -> impl Iterator<Item = &Directive> {
+    let of_variants = plan.variants.iter().flat_map(|variant| &variant.directives);
+    of_variants.chain(&plan.directives)
+}
+
+/// Names a directive of `plan` that can reach outside its server, unless it is among the `trusted` ones.
+pub(super) fn untrusted_directive(plan: &Plan, trusted: &[&Directive]) -> Option<String> {
+    let can_reach_outside =
+        |name: &str| directives::find(name).is_none_or(|(_, known)| known.can_reach_outside());
+    directives(plan)
+        .find(|directive| can_reach_outside(&directive.name) && !trusted.contains(directive))
+        .map(|directive| format!("`{}`", directive.name))
+}
+
+/// Names a command of `plan` that does more than read and write keys.
+pub(super) fn untrusted_command(plan: &Plan) -> Option<String> {
     let uses_keys = |command: &Command| {
         (command.has(Flag::Write) || command.has(Flag::Readonly))
             && !command.has(Flag::Admin)
@@ -106,7 +127,7 @@ fn untrusted_part(plan: &Plan) -> Option<String> {
         .flat_map(|load| &load.operations)
         .map(|one| one.command())
         .find(|name| !Command::named(name).is_some_and(uses_keys));
-    directive.or(command).map(|name| format!("`{name}`"))
+    command.map(|name| format!("`{name}`"))
 }
 
 #[cfg(test)]

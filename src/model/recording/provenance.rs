@@ -9,9 +9,9 @@ use crate::ClockKindExt as _;
 use crate::plan::{ClockKind, Target};
 use cachebench_support::mask;
 
-/// The behaviour of this program. Raise it when the same workload and seed give other exact results by design, and say in
-/// `gate::behaviour` which.
-pub const BEHAVIOUR: u32 = 9;
+/// The behaviour of this program. Raise it when the same workload and seed give other exact results by design, so that gates measure
+/// older baselines again. If results on a real server change too, add the change to `gate::behaviour`.
+pub const BEHAVIOUR: u32 = 10;
 
 /// The number of digits of a commit in reports.
 const SHORT_COMMIT: usize = 12;

@@ -12,7 +12,7 @@ use super::{
     Check, GateFigures, Kind, Parts, Passage, SCHEMA, SPEED_NOTE, ab, ab_notes, ab_summary,
     failures,
 };
-use super::{candidate, incomparable, objective, passage, unchecked, whole_runs};
+use super::{candidate, incomparable, not_compared, objective, passage, unchecked, whole_runs};
 use crate::FiguresExt as _;
 use crate::document::Section;
 use crate::figures::Figures;
@@ -27,6 +27,8 @@ use cachebench_verdicts::gate::ab::{AbMetric, Judgement};
 use cachebench_verdicts::gate::ab_decision::Verdict;
 use cachebench_verdicts::gate::behaviour::{self, Measured};
 use cachebench_verdicts::gate::comparable::{Aspect, Difference};
+use cachebench_verdicts::gate::coverage::{self, NotCompared};
+use cachebench_verdicts::gate::exact::ExactGate;
 use cachebench_verdicts::gate::failures::Unexpected;
 use cachebench_verdicts::gate::{AbResult, changes, figures, settings, unanswered, warm_up};
 use cachebench_workload::tolerance::Allowance;
@@ -36,6 +38,8 @@ use cachebench_workload::tolerance::Allowance;
 pub struct Basis<'a> {
     pub candidate: Provenance,
     pub baseline: Provenance,
+    /// Whether the baseline's figures come from running its plan again with this release.
+    pub is_baseline_measured_again: bool,
     pub allowances: &'a [Allowance],
     /// The plans of the baseline and the candidate in an A/B test, without passwords.
     pub plans: Option<&'a [Plan; 2]>,
@@ -68,10 +72,13 @@ pub struct Context {
     pub(super) candidate_provenance: Provenance,
     /// The same for a stored baseline.
     pub(super) baseline_provenance: Provenance,
-    /// Why results differ from the baseline by design, and what that excuses; absent if they do not.
+    /// What the gate has done about a baseline from a release with other results; absent if that had no effect.
     pub(super) other_release: Option<String>,
     /// Says which phases have replayed another trace than in the baseline; absent if none has.
     pub(super) other_trace: Option<String>,
+    /// The metrics of a stored baseline that were not compared, grouped by the reason; absent in other gates.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) not_compared: Vec<NotCompared>,
     /// The address of the report with the plots, as in the Markdown; absent if there is none.
     pub report: Option<String>,
     /// The verdicts of the A/B test on all metrics, and what `contest` has no fields for; absent if there was no A/B test. Of several tests,
@@ -174,8 +181,7 @@ impl Explained {
         }
         checks.extend(unused_tolerances(parts, basis));
         let outcome = parts.outcome();
-        let mut notes: Vec<String> = context.configuration_note().into_iter().collect();
-        notes.extend(baseline::note_on_chance(&context.rows));
+        let mut notes = context.notes_on_baseline();
         notes.extend(inherited.iter().map(|one| failures::inherited(one, many)));
         notes.extend(context.suite.iter().flat_map(ab_notes::notes));
         notes.extend(other_notes(parts, basis));
@@ -296,21 +302,47 @@ impl Context {
             context.settings = Some(settings::of_contest(contest, baseline, candidate));
         }
         if let (Some(before), Some(now)) = (parts.baseline, parts.recording) {
-            let variants = behaviour::pairs((before, &basis.baseline), (now, &basis.candidate));
-            let is_changed = settings::are_changed(before, now);
-            let excuses =
-                Excuses::Stored(basis.allowances, if is_changed { &[] } else { &variants });
-            context.settings = Some(settings::of_recordings(before, now));
-            let retraced = changes::phases_with_other_trace(before, now);
-            context.rows = baseline::rows([before, now], parts.exact, excuses, &retraced);
-            context.other_trace = other_trace(&now.plan, &retraced);
-            context.other_release = other_release(&variants, is_changed);
+            context.compare_with_stored([before, now], parts.exact, basis);
         }
         if let Some((runs, both)) = basis.whole_runs.zip(basis.compared_runs()) {
             context.rows =
                 baseline::rows(both.each_ref(), parts.exact, Excuses::WholeRuns(runs), &[]);
         }
         context
+    }
+
+    fn compare_with_stored(
+        &mut self,
+        [before, now]: [&Recording; 2],
+        gates: &[ExactGate],
+        basis: &Basis<'_>,
+    ) {
+        let variants = behaviour::pairs((before, &basis.baseline), (now, &basis.candidate));
+        let is_changed = settings::are_changed(before, now);
+        let excusable = if is_changed || basis.is_baseline_measured_again {
+            &[]
+        } else {
+            variants.as_slice()
+        };
+        let retraced = changes::phases_with_other_trace(before, now);
+        self.settings = Some(settings::of_recordings(before, now));
+        self.rows = baseline::rows(
+            [before, now],
+            gates,
+            Excuses::Stored(basis.allowances, excusable),
+            &retraced,
+        );
+        self.not_compared = coverage::not_compared(before, now, basis.allowances, gates);
+        self.other_trace = other_trace(&now.plan, &retraced);
+        self.other_release = if basis.is_baseline_measured_again {
+            Some(MEASURED_AGAIN.to_owned())
+        } else {
+            other_release(&variants, is_changed)
+                .filter(|_| gates.iter().any(|gate| !gate.held || gate.difference > 0.0))
+        };
+        self.told_warnings.extend(self.other_release.clone());
+        self.told_warnings
+            .extend(not_compared::notes(&self.not_compared));
     }
 
     /// The A/B tests of `figures`, with all metrics if they are known.
@@ -324,6 +356,14 @@ impl Context {
         let judged = checks.iter().filter(|check| !excused.contains(&check.name));
         let incomplete = (*outcome != Outcome::Complete).then_some(Passage::CannotTell);
         passage(judged.map(|check| check.outcome).chain(incomplete))
+    }
+
+    fn notes_on_baseline(&self) -> Vec<String> {
+        let mut notes: Vec<String> = self.configuration_note().into_iter().collect();
+        notes.extend(self.other_release.clone());
+        notes.extend(not_compared::notes(&self.not_compared));
+        notes.extend(baseline::note_on_chance(&self.rows));
+        notes
     }
 
     /// The settings of the server as a note, for readers of [`GateFigures`] alone.
@@ -350,6 +390,9 @@ fn other_trace(plan: &Plan, phases: &[usize]) -> Option<String> {
     })
 }
 
+const MEASURED_AGAIN: &str = "The baseline is from an earlier release of cachebench, whose results can differ by design. So its workload was \
+    run again with this release, and the gate has compared with those results. To save that time, record a new baseline.";
+
 fn other_release(variants: &[[Measured<'_>; 2]], is_changed: bool) -> Option<String> {
     let mut reasons: Vec<&str> = variants
         .iter()
@@ -367,15 +410,21 @@ fn other_release(variants: &[[Measured<'_>; 2]], is_changed: bool) -> Option<Str
         true => ("baseline", "Record a new baseline with `cachebench run`"),
         false => ("candidate", "Measure both with the same release"),
     };
-    (!reasons.is_empty()).then(|| {
-        format!(
-            "The {older} is from an earlier release of cachebench (behaviour {}, not {}), whose results differ by design: {}. \
-             {excused}. {cure}.",
-            before.min(now),
-            before.max(now),
-            reasons.join("; ")
-        )
-    })
+    let how = if !reasons.is_empty() {
+        format!("differ by design: {}", reasons.join("; "))
+    } else if variants
+        .iter()
+        .any(|[before, now]| behaviour::explain_all(*before, *now))
+    {
+        "can differ by design".to_owned()
+    } else {
+        return None;
+    };
+    Some(format!(
+        "The {older} is from an earlier release of cachebench (behaviour {}, not {}), whose results {how}. {excused}. {cure}.",
+        before.min(now),
+        before.max(now)
+    ))
 }
 
 /// The failures that pass, and those that fail the gate.

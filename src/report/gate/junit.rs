@@ -208,10 +208,10 @@ fn case(out: &mut Out, check: &Check, workload: &str, is_strict: bool) -> io::Re
             _ if fails(check, is_strict) => "failure",
             Passage::Failed | Passage::CannotTell => "skipped",
         };
-        let element = out.create_element(what);
-        element
+        // GitLab shows only the text of the element, and other systems only the attribute.
+        out.create_element(what)
             .with_attribute(("message", detail.as_str()))
-            .write_empty()?;
+            .write_text_content(BytesText::new(&detail))?;
         Ok(())
     })?;
     Ok(())

@@ -12,6 +12,7 @@ mod first_line;
 pub mod junit;
 pub mod many;
 pub mod markdown;
+mod not_compared;
 pub(crate) mod sections;
 #[cfg(test)]
 mod tests;

@@ -2,7 +2,7 @@
 
 use super::baseline::with_table;
 use super::traces::ByPattern;
-use super::{Check, Context, GateFigures, Kind, Passage, ab_summary, first_line};
+use super::{Check, Context, GateFigures, Kind, Passage, ab_summary, first_line, not_compared};
 use crate::document::{
     self, Block, Column, Document, Mark, Section, TableOf, Text, Tone, detail, literal,
 };
@@ -53,6 +53,7 @@ impl GateFigures {
                 [] => checks(Kind::Exact),
                 rows => with_table(Section::headed(Kind::Exact.name()), rows),
             },
+            not_compared::section(&context.not_compared),
             checks(Kind::Objective),
             match context.suite_of(self) {
                 Some(suite) => self.ab_test(&suite).with_all(plot),
@@ -77,11 +78,11 @@ pub impl GateFigures {
             format!(", compared with {one}{}", at(&context.baseline_provenance))
         });
         let against = at(&context.candidate_provenance) + &against;
-        let told = context.configuration_note();
+        let told = [context.configuration_note(), context.other_release.clone()];
         let notes = self
             .notes
             .iter()
-            .filter(|note| Some(*note) != told.as_ref());
+            .filter(|note| told.iter().flatten().all(|other| other != *note));
         let report = context.report.as_ref().map(|address| Block::Link {
             text: match context.traces {
                 Some(_) => "Report",

@@ -17,7 +17,7 @@ use cachebench_loadgen::{
 };
 use cachebench_model::OperationExt as _;
 use cachebench_model::command_table::{Command, Flag};
-use cachebench_model::plan::{Effect, Load, PhaseEnd};
+use cachebench_model::plan::{Load, PhaseEnd};
 use cachebench_model::recording::records::PhaseRecord;
 use cachebench_support::system::steal_time;
 use cachebench_support::words::counted;
@@ -33,6 +33,8 @@ pub(super) const ROUNDS: u32 = 3;
 const REQUESTS_MIN: f64 = 10.0;
 /// A slow preparation makes the pairs at most this many times as long.
 const LENGTHENING_MAX: u32 = 4;
+/// So many replies show their mean size.
+const SIZED_REPLIES_MIN: u64 = 100;
 
 const SETUP: &str = "setup, which gets errors when it is repeated on the baseline too";
 
@@ -43,6 +45,8 @@ pub(super) struct Passes {
     /// The replies of the baseline in its whole run, and in the pairs so far.
     whole: Option<ReplyMix>,
     timed: ReplyMix,
+    /// Its replies to the requests that are within the length of the phase.
+    first: ReplyMix,
     pub(super) restores: bool,
 }
 
@@ -62,6 +66,7 @@ impl Passes {
             requests: (requests as f64 * factor).ceil() as u64,
             whole: whole.map(ReplyMix::from),
             timed: ReplyMix::default(),
+            first: ReplyMix::default(),
             restores: false,
         }
     }
@@ -72,6 +77,20 @@ impl Passes {
 
     fn drift(&self, timed: &ReplyMix) -> Option<Drift> {
         timed.drift_from(self.whole.as_ref()?)
+    }
+
+    /// Takes the latest `replies` of a pass that has `sent` so many requests. Returns how they differ from the phase's own, if the pass has
+    /// gone beyond the end of the phase.
+    fn look(&mut self, replies: &ReplyMix, sent: u64) -> Option<Drift> {
+        self.whole.as_ref()?;
+        if sent <= self.requests {
+            self.first.add(replies);
+            return None;
+        }
+        // A few replies can be much larger than the mean by chance.
+        let has_enough = replies.requests() >= self.requests.min(SIZED_REPLIES_MIN);
+        let of_sizes = replies.size_drift_from(&self.first).filter(|_| has_enough);
+        self.drift(replies).or(of_sizes)
     }
 
     pub(super) fn note(&self, test: &str) -> Option<String> {
@@ -90,15 +109,16 @@ impl Passes {
     }
 }
 
-/// Whether `load` takes elements away and adds none. Its replies need not show that: LTRIM always answers OK, and BLPOP would wait for ever.
+/// Whether `load` may use up its data without its replies showing that: LTRIM always answers OK, and BLPOP would wait for ever.
 pub(super) fn uses_up_data(load: &Load) -> bool {
     let trims = |name| Command::named(name).is_some_and(|command| command.has(Flag::Trims));
-    let removes = load
-        .operations
-        .iter()
-        .any(|operation| operation.effect == Effect::Alter || trims(operation.command()))
-        && shortest_ttl(load).is_none();
-    removes && !load.writes() || load.operations.iter().any(|operation| operation.blocks())
+    let mut operations = load.operations.iter();
+    let only_trims = operations
+        .clone()
+        .any(|operation| trims(operation.command()))
+        && shortest_ttl(load).is_none()
+        && !load.writes();
+    only_trims || operations.any(|operation| operation.blocks())
 }
 
 /// The requests of a phase without those that follow a reply, such as refills.
@@ -145,6 +165,8 @@ struct Pass {
     began: Instant,
     preparation: Duration,
     sent: u64,
+    /// The number of requests at which the replies are looked at next, apart from the end of a pair.
+    checkpoint: u64,
     is_machine_busy: bool,
 }
 
@@ -155,16 +177,22 @@ struct Period {
     usage: Vec<Usage>,
     operations: Vec<Vec<MeasuredKind>>,
     of_baseline: ReplyMix,
+    /// Present if the period has ended early, because the replies are no longer those of the phase.
+    drift: Option<Drift>,
 }
 
 impl Period {
-    /// Takes the results of the latest time slices.
-    fn add(&mut self, turns: &mut InterleavedLoad, usage: Vec<Usage>) -> Result<(), LoadError> {
+    /// Takes the results of the latest time slices. Returns the replies of the baseline in them.
+    fn add(
+        &mut self,
+        turns: &mut InterleavedLoad,
+        usage: Vec<Usage>,
+    ) -> Result<ReplyMix, LoadError> {
         let played = turns.take_results()?;
         let operations = turns.take_operations();
         let counts = played.first().map(|turn| turn.counts).unwrap_or_default();
         let kinds = operations.first().into_iter().flatten();
-        self.of_baseline.add(&ReplyMix {
+        let replies = ReplyMix {
             answered: kinds
                 .map(|kind| (kind.name.clone(), kind.answered))
                 .collect(),
@@ -172,7 +200,9 @@ impl Period {
             hits: counts.hits,
             misses: counts.misses,
             errors: counts.errors,
-        });
+            bytes: turns.take_reply_bytes(),
+        };
+        self.of_baseline.add(&replies);
         if self.played.is_empty() {
             (self.usage, self.operations) = (usage, operations);
         } else {
@@ -189,7 +219,7 @@ impl Period {
             }
         }
         super::replay::add(&mut self.played, played);
-        Ok(())
+        Ok(replies)
     }
 }
 
@@ -201,7 +231,10 @@ impl<'a> AbRun<'a> {
         wanted: usize,
     ) -> Result<(), RunError> {
         let mut pass = self.begin_pass(sides, Instant::now())?;
-        self.warm_up(&mut pass, sides)?;
+        if let Some(drift) = self.warm_up(&mut pass, sides)? {
+            self.begin_again(drift);
+            return Ok(());
+        }
         pass.turns.include_rare_loads();
         self.gauges.watch_threads(sides);
         let last = wanted.min(self.pairs.len() + PAIRS_A_LAUNCH);
@@ -216,13 +249,11 @@ impl<'a> AbRun<'a> {
         while self.pairs.len() < last {
             let mut period = self.play_for(&mut pass, sides, length)?;
             self.passes.timed.add(&period.of_baseline);
-            let drift = self
-                .passes
-                .drift(&period.of_baseline)
-                .or(self.passes.drift(&self.passes.timed));
-            if let Some(drift) = drift
-                && pass.sent > self.passes.requests
-            {
+            let of_all_pairs = self.passes.drift(&self.passes.timed);
+            let drift = period
+                .drift
+                .or(of_all_pairs.filter(|_| pass.sent > self.passes.requests));
+            if let Some(drift) = drift {
                 self.begin_again(drift);
                 return Ok(());
             }
@@ -264,6 +295,7 @@ impl<'a> AbRun<'a> {
             began,
             preparation: began.elapsed(),
             sent: 0,
+            checkpoint: self.passes.requests,
             is_machine_busy: false,
         })
     }
@@ -293,7 +325,13 @@ impl<'a> AbRun<'a> {
     }
 
     /// Runs the load without recording it. Determines the length of a time slice from the latencies, and whether the machine is busy.
-    fn warm_up(&mut self, pass: &mut Pass, sides: &mut AbServers<'a>) -> Result<(), RunError> {
+    ///
+    /// The replies are looked at whenever the requests have doubled, so that a phase which uses up its data is noticed after one more pass.
+    fn warm_up(
+        &mut self,
+        pass: &mut Pass,
+        sides: &mut AbServers<'a>,
+    ) -> Result<Option<Drift>, RunError> {
         let began = (Instant::now(), ThreadUsage::now());
         let warm = self.play_for(pass, sides, self.contest.timing.warm_up)?;
         if self.note_competition(began) {
@@ -306,7 +344,10 @@ impl<'a> AbRun<'a> {
         let round = Duration::from_nanos(medians.max().unwrap_or(0));
         self.choose_rounds(round);
         self.slice = self.contest.timing.slice.max(round * self.rounds);
-        Ok(())
+        if !self.passes.restores {
+            pass.checkpoint = u64::MAX;
+        }
+        Ok(warm.drift)
     }
 
     /// Gives all servers the same requests for `length`, in as many passes as that takes.
@@ -319,9 +360,11 @@ impl<'a> AbRun<'a> {
         let has_commands = compared_commands(&self.load) > 0 && !self.gauges.is_one_server;
         let mut period = Period::default();
         let mut left_s = length.as_secs_f64();
-        while left_s > 0.0 || period.played.is_empty() {
-            if self.left_in(pass) == 0 {
+        while (left_s > 0.0 || period.played.is_empty()) && period.drift.is_none() {
+            if pass.sent == pass.checkpoint && self.passes.restores {
                 self.restore(pass, sides)?;
+            } else if pass.sent == pass.checkpoint {
+                pass.checkpoint = pass.checkpoint.saturating_mul(2);
             }
             // Each request bears its share of the restoring, so that a test takes no longer for it. A pass gives at most the pairs
             // of a launch.
@@ -336,22 +379,15 @@ impl<'a> AbRun<'a> {
             let before = Gauges::begin(sides, has_commands);
             left_s = self.play_slices(pass, left_s, surcharge_s)?;
             let usage = self.gauges.read(sides, &before);
-            period
+            let replies = period
                 .add(&mut pass.turns, usage)
                 .map_err(|fault| self.fault(&fault))?;
+            period.drift = self.passes.look(&replies, pass.sent);
         }
         Ok(period)
     }
 
-    fn left_in(&self, pass: &Pass) -> u64 {
-        if self.passes.restores {
-            self.passes.requests - pass.sent
-        } else {
-            u64::MAX
-        }
-    }
-
-    /// Plays time slices that take the slowest server about the wanted time, until the pass or the time is over. Returns the time left.
+    /// Plays time slices that take the slowest server about the wanted time, until the checkpoint or the end of the time. Returns the time left.
     fn play_slices(
         &mut self,
         pass: &mut Pass,
@@ -369,14 +405,14 @@ impl<'a> AbRun<'a> {
         loop {
             let began = Instant::now();
             let wanted = self.slice_requests.min(left_s / surcharge_s).max(least);
-            let requests = (wanted as u64).min(self.left_in(pass));
+            let requests = (wanted as u64).min(pass.checkpoint - pass.sent);
             let took_ns = pass.turns.play_requests(requests, self.interrupt);
             let took_ns = took_ns.map_err(|fault| self.fault(&fault))?;
             self.gauges.note_stalls(&pass.turns.take_stalls());
             self.slice_requests = resized(requests as f64, wanted_ns, took_ns);
             pass.sent += requests;
             left_s -= began.elapsed().as_secs_f64() + surcharge_s * requests as f64;
-            if (left_s <= 0.0 && pass.sent >= enough) || self.left_in(pass) == 0 {
+            if (left_s <= 0.0 && pass.sent >= enough) || pass.sent == pass.checkpoint {
                 return Ok(left_s);
             }
         }

@@ -114,12 +114,10 @@ impl Following {
             TTL_RESOLUTION_US
         };
         let fates = SharedFates::new(fates);
-        let polls = if plan.is_on_memcached() {
-            Err("memcached cannot be asked for a key without a trace in its counters".to_owned())
-        } else if !setting.may_evict {
+        let polls = if !setting.may_evict {
             Err("the server has no memory limit".to_owned())
-        } else if !plan.may_poll_keys() {
-            Err("polls would disturb the speed that the workload judges; name `eviction_age` in `answer` to poll anyway".to_owned())
+        } else if let Some(reason) = plan.obstacle_to_polls() {
+            Err(reason.to_owned())
         } else {
             KeyPolls::start(
                 setting.server.access(),

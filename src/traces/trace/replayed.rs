@@ -20,6 +20,7 @@ use super::exchange::Exchange;
 use super::{Action, Outcome, Reply, Request, Trace, TraceError};
 use crate::TraceExt as _;
 use blocking::WaitingPops;
+pub(crate) use blocking::can_block;
 use cachebench_model::command_table::{Command, Flag, Lookup, Miss, NoField};
 use transactions::Transactions;
 

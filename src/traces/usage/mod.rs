@@ -17,7 +17,7 @@ use crate::execution::{DATABASES, EventKind, Executed, Execution};
 use crate::key_pattern::of_traces::{KeyNames, Patterns};
 use crate::reactions::Reactions;
 use crate::trace::{Action, Exchange, Outcome, Request, Trace};
-use cachebench_model::command_table::Command;
+use cachebench_model::command_table::{Command, Flag};
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_model::usage::{NO_KEY, PatternUsage, Usage};
 use sent::{SentCommand, SentCounter, is_pop};
@@ -29,6 +29,8 @@ use table::KeyTable;
 const DATABASE_COMMANDS: [&str; 7] = [
     "keys", "scan", "flushdb", "flushall", "swapdb", "save", "bgsave",
 ];
+/// How the reply of a pop begins if it has taken nothing: nil, an empty array, or an error.
+const EMPTY_REPLIES: [&[u8]; 4] = [b"$-1", b"*-1", b"*0", b"-"];
 /// Further arguments of KEYS and SCAN are counted together.
 const GLOBS_MAX: usize = 1000;
 
@@ -251,6 +253,11 @@ impl Counter<'_> {
         if error == Some("NOSCRIPT") {
             return;
         }
+        // A trace with replies has a blocking command at the time of its reply.
+        let waited_ns = match exchange.reply {
+            Some(reply) if command.has(Flag::Blocking) => reply.latency_ns,
+            _ => 0,
+        };
         self.sent.count(&SentCommand {
             database: request.database,
             connection: exchange.connection,
@@ -260,6 +267,7 @@ impl Counter<'_> {
             words,
             keys: &self.keys,
             error,
+            sent_ns: request.at_ns.saturating_sub(waited_ns),
         });
         if self.keys.is_empty() && DATABASE_COMMANDS.contains(&command.name) {
             self.count_database_command(command, words, request.database);
@@ -304,11 +312,11 @@ impl Counter<'_> {
             self.sent.note_expiry(executed.keys.name(event.key));
         }
         if is_pop(executed.command.command) {
-            let mut kinds = executed.events.iter().map(|event| event.kind);
-            let has_taken =
-                kinds.any(|kind| matches!(kind, EventKind::Changed(_) | EventKind::Removed));
+            let is_empty = EMPTY_REPLIES
+                .iter()
+                .any(|start| executed.reply.starts_with(start));
             self.sent
-                .note_pop(executed.command.exchange.connection, !has_taken);
+                .note_pop(executed.command.exchange.connection, is_empty);
         }
     }
 }

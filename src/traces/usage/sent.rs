@@ -4,6 +4,7 @@ use foldhash::HashMap;
 
 use super::polls::{Call, CallKind, TIMER_KEYS_MAX, Timer, Waiter};
 use crate::key_pattern::of_traces::Patterns;
+use crate::trace::replayed::can_block;
 use cachebench_model::command_table::Write;
 use cachebench_model::command_table::{Command, Flag};
 use cachebench_model::usage::{Sent, Step};
@@ -33,6 +34,16 @@ pub(super) struct SentCommand<'a> {
     pub(super) keys: &'a [usize],
     /// The first word of the reply, if that is an error.
     pub(super) error: Option<&'a str>,
+    /// When it was sent.
+    pub(super) sent_ns: u64,
+}
+
+/// A call that waits if its keys have no data, as BLPOP does.
+struct BlockingCall {
+    connection: u64,
+    command: &'static str,
+    sent_ns: u64,
+    patterns: Vec<usize>,
 }
 
 #[derive(Default)]
@@ -97,6 +108,10 @@ pub(super) struct SentCounter<'a> {
     commands_of_names: Vec<u64>,
     /// The patterns of the current command, with their numbers of keys.
     widths: Vec<(usize, u64)>,
+    /// For each pattern, the connection and the time of its last write that was no pop.
+    last_writes: Vec<Option<(u64, u64)>>,
+    /// The current command, unless it cannot block or has turned out to find its data at once.
+    blocking: Option<BlockingCall>,
 }
 
 impl<'a> SentCounter<'a> {
@@ -114,10 +129,13 @@ impl<'a> SentCounter<'a> {
             keys: HashMap::default(),
             commands_of_names: vec![0; patterns.keys() + 1],
             widths: Vec::new(),
+            last_writes: vec![None; patterns.names().len() + 1],
+            blocking: None,
         }
     }
 
     pub(super) fn count(&mut self, one: &SentCommand<'_>) {
+        self.end_blocking_call();
         if self.connections.len() >= CONNECTIONS_MAX {
             self.end_connections();
         }
@@ -161,6 +179,14 @@ impl<'a> SentCounter<'a> {
             }
         }
         let counts_forms = self.is_for_gate && !one.is_in_script;
+        if counts_forms && !connection.is_in_transaction && can_block(one.command, one.words) {
+            self.blocking = Some(BlockingCall {
+                connection: one.connection,
+                command: one.command.name,
+                sent_ns: one.sent_ns,
+                patterns: widths.iter().map(|(pattern, _)| *pattern).collect(),
+            });
+        }
         for width in widths.drain(..).filter(|_| counts_forms) {
             self.count_form(&mut connection, one.command.name, width, is_joined);
         }
@@ -261,7 +287,9 @@ impl<'a> SentCounter<'a> {
             return;
         }
         sent.is_used_by_scripts |= one.is_in_script || one.command.has(Flag::Scripting);
-        sent.is_of_idle_worker |= one.command.has(Flag::Blocking);
+        if one.command.has(Flag::Write) && !is_pop(one.command) {
+            self.last_writes[pattern] = Some((one.connection, one.sent_ns));
+        }
         count_removal(sent, one);
         let idle = &mut connection.since_empty_pop;
         idle.take_if(|patterns| patterns.len() >= IDLE_COMMANDS_MAX);
@@ -276,7 +304,6 @@ impl<'a> SentCounter<'a> {
         let uses = sent.by_command.entry(one.command.name).or_default();
         uses.commands += 1;
         uses.is_write = one.command.has(Flag::Write);
-        uses.is_polled |= one.command.has(Flag::Blocking);
         uses.whole_reads += u64::from(one.command.returns_whole_value(one.words));
         if let Some(error) = one.error.filter(|_| sent.errors.len() < ERROR_KINDS_MAX) {
             *sent.errors.entry(error.to_owned()).or_default() += 1;
@@ -381,20 +408,51 @@ impl<'a> SentCounter<'a> {
         connection.uses.clear();
     }
 
-    /// Notes that `connection` has tried to take an element from a queue.
-    pub(super) fn note_pop(&mut self, connection: u64, is_empty: bool) {
-        let Some(connection) = self.connections.get_mut(&connection) else {
+    /// Whether a connection other than `reader` has written the pattern last, at `since_ns` or later.
+    fn is_fed_by_other(&self, pattern: usize, reader: u64, since_ns: u64) -> bool {
+        self.last_writes[pattern]
+            .is_some_and(|(writer, at_ns)| writer != reader && at_ns >= since_ns)
+    }
+
+    /// Notes that the connection `reader` has tried to take an element from a queue.
+    ///
+    /// Finding nothing makes it an idle worker if that happens twice in a row, or if another connection fills the queue. A test that empties
+    /// its own queue ends with one such pop, however fast it runs.
+    pub(super) fn note_pop(&mut self, reader: u64, is_empty: bool) {
+        let is_served_at_once = |call: &BlockingCall| {
+            let mut patterns = call.patterns.iter();
+            call.connection == reader
+                && !patterns.any(|pattern| self.is_fed_by_other(*pattern, reader, call.sent_ns))
+        };
+        if !is_empty && self.blocking.as_ref().is_some_and(is_served_at_once) {
+            self.blocking = None;
+        }
+        let Some(connection) = self.connections.get_mut(&reader) else {
             return;
         };
         let between = std::mem::replace(&mut connection.since_empty_pop, is_empty.then(Vec::new));
-        if is_empty {
-            let uses = connection
-                .uses
-                .iter()
-                .filter(|(_, command, _)| is_pop(command) || command.has(Flag::Scripting));
-            let queues = uses.map(|(pattern, command, _)| (*pattern, command.name));
-            for (pattern, command) in between.into_iter().flatten().chain(queues) {
-                mark_idle(&mut self.sent[pattern], command);
+        if !is_empty {
+            return;
+        }
+        let uses = connection
+            .uses
+            .iter()
+            .filter(|(_, command, _)| is_pop(command) || command.has(Flag::Scripting));
+        let mut queues: Vec<_> = uses
+            .map(|(pattern, command, _)| (*pattern, command.name))
+            .collect();
+        queues
+            .retain(|(pattern, _)| between.is_some() || self.is_fed_by_other(*pattern, reader, 0));
+        for (pattern, command) in between.into_iter().flatten().chain(queues) {
+            mark_idle(&mut self.sent[pattern], command);
+        }
+    }
+
+    /// A blocking call that has not found its data before the next command of the trace has waited.
+    fn end_blocking_call(&mut self) {
+        if let Some(call) = self.blocking.take() {
+            for pattern in call.patterns {
+                mark_idle(&mut self.sent[pattern], call.command);
             }
         }
     }
@@ -436,6 +494,7 @@ impl<'a> SentCounter<'a> {
     }
 
     pub(super) fn finish(&mut self) {
+        self.end_blocking_call();
         self.end_connections();
         self.flush(None);
     }

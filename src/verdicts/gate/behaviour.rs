@@ -1,21 +1,23 @@
-//! Which exact results differ between releases of cachebench by design. A gate cannot tell such a difference from a
-//! regression, so it excuses what the difference can explain.
+//! What a gate excuses if its baseline is from a release of cachebench with other results, and cannot be measured again.
+//!
+//! If cachebench has made the server too, and the settings are the same, only the release can be the cause of a difference. A real server
+//! may have become worse, so there only the changes in the list below count, each as far as it can reach.
 
 use super::comparable::matching_variants;
 use super::exact::SIMULATED;
-use super::figures::{self, Figure};
+use super::figures::Figure;
 use super::{changes, same_templates};
-use cachebench_model::ClusterLoadExt as _;
 use cachebench_model::OperationLookupExt as _;
 use cachebench_model::plan::elements;
-use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
+use cachebench_model::plan::metric::{PhaseMeasure, RunMeasure};
 use cachebench_model::plan::{
     Better, Capacity, Database, Effect, Load, Operation, Plan, TraceFormat, Ttl, Unit,
 };
 use cachebench_model::recording::metric::{Scope, Selector};
-use cachebench_model::recording::provenance::{BEHAVIOUR, Provenance};
-use cachebench_model::recording::records::{ClusterLoad, Recording, Repetition, VariantRecord};
-use cachebench_workload::nominal_rate;
+use cachebench_model::recording::provenance::Provenance;
+use cachebench_model::recording::records::{Recording, Repetition, VariantRecord};
+use cachebench_workload::eviction;
+use cachebench_workload::simulated_policy::is_script;
 
 /// A variant of a recording.
 #[derive(Clone, Copy)]
@@ -30,15 +32,6 @@ impl Measured<'_> {
         self.provenance.behaviour_of(self.recording)
     }
 
-    fn has(self, is_so: fn(u64, u64) -> bool) -> bool {
-        let mut last = self
-            .variant
-            .repetitions
-            .iter()
-            .filter_map(|one| one.samples.last());
-        last.any(|sample| is_so(sample.evicted_keys, sample.expired_keys))
-    }
-
     fn value(self, metric: Selector<'_>) -> f64 {
         metric.value(self.variant).unwrap_or(0.0)
     }
@@ -47,15 +40,11 @@ impl Measured<'_> {
         self.value(Scope::ALL.metric(measure))
     }
 
-    /// Whether the release has also made the server.
-    fn is_own_server(self) -> bool {
-        self.recording.server.target == SIMULATED
-            || self
-                .recording
-                .plan
-                .of_label(&self.variant.label)
-                .target
-                .is_embedded()
+    /// Whether the results follow from nothing but the plan and the release.
+    fn is_self_contained(self) -> bool {
+        let plan = self.recording.plan.of_label(&self.variant.label);
+        (self.recording.server.target == SIMULATED || plan.target.is_embedded())
+            && outside_input(plan).is_none()
     }
 
     fn limit(self) -> Option<u64> {
@@ -64,16 +53,40 @@ impl Measured<'_> {
     }
 }
 
-/// A change by design.
+/// Names an input of `plan` that can change without a trace in its recording.
+pub fn outside_input(plan: &Plan) -> Option<&'static str> {
+    let mut directives = plan
+        .variants
+        .iter()
+        .flat_map(|variant| &variant.directives)
+        .chain(&plan.directives);
+    let database = plan
+        .application
+        .as_ref()
+        .map(|application| &application.origin.database);
+    if database.is_some_and(|database| !matches!(database, Database::Embedded { .. })) {
+        Some("a PostgreSQL server")
+    } else if plan
+        .variants
+        .iter()
+        .any(|variant| is_script(eviction::policy(plan, variant)))
+    {
+        Some("a policy in Lua")
+    } else if directives.any(|directive| ["dir", "dbfilename"].contains(&directive.name.as_str())) {
+        Some("the files of a server")
+    } else {
+        None
+    }
+}
+
+/// A change by design that affects results on a real server.
 #[derive(Debug)]
 pub struct Change {
     /// The first behaviour that has it.
     since: u32,
     /// What the earlier releases did.
     pub before: &'static str,
-    /// Whether it has changed only figures of memory, and not all that depend on the keys.
-    is_only_memory: bool,
-    /// The largest share of the requests or of the memory that it has changed between two runs on another server than ours.
+    /// The largest share of the requests or of the memory that it has changed between two runs.
     reach: fn(Measured<'_>, Measured<'_>) -> f64,
     /// Whether it has affected a variant that was measured before it and after it.
     concerns: fn(Measured<'_>, Measured<'_>) -> bool,
@@ -81,36 +94,8 @@ pub struct Change {
 
 static CHANGES: &[Change] = &[
     Change {
-        since: 2,
-        before: "its embedded server counted memory in another way",
-        is_only_memory: true,
-        reach: |_, _| 0.0,
-        concerns: |old, _| old.behaviour() == 1,
-    },
-    Change {
-        since: 2,
-        before: "its virtual clock stood still within a phase",
-        is_only_memory: false,
-        reach: |_, _| 0.0,
-        concerns: |old, new| old.behaviour() == 1 && time_matters(old, new),
-    },
-    Change {
-        since: 3,
-        before: "it assumed the same `nominal_rate` for caches of all sizes",
-        is_only_memory: false,
-        reach: |_, _| 0.0,
-        concerns: |old, new| {
-            let (before, now) = (&old.recording.plan, &new.recording.plan);
-            before.nominal_rate == Some(1000.0)
-                && now.nominal_rate.is_some_and(|rate| rate > 1000.0)
-                && !now.has_given_rate()
-                && time_matters(old, new)
-        },
-    },
-    Change {
         since: 3,
         before: "it calibrated another memory limit for `capacity`",
-        is_only_memory: false,
         reach: of_room,
         concerns: |old, new| {
             let plan = &new.recording.plan;
@@ -121,19 +106,7 @@ static CHANGES: &[Change] = &[
     },
     Change {
         since: 3,
-        before: "its simulations ignored the `ttl` of a replay",
-        is_only_memory: false,
-        reach: |_, _| 0.0,
-        concerns: |old, _| {
-            let mut loads = old.recording.plan.loads();
-            old.recording.server.target == SIMULATED
-                && loads.any(|load| load.recorded.is_some() && load.ttl != Ttl::None)
-        },
-    },
-    Change {
-        since: 3,
         before: "its pages held only the first row of a query",
-        is_only_memory: false,
         reach: of_key_sizes,
         concerns: |old, _| {
             let application = old.recording.plan.application.as_deref();
@@ -143,7 +116,6 @@ static CHANGES: &[Change] = &[
     Change {
         since: 4,
         before: "it left out more commands of a log, and counted its hits in another way",
-        is_only_memory: false,
         reach: of_requests,
         concerns: |old, _| {
             let mut traces = old.recording.plan.loads().flat_map(|load| &load.recorded);
@@ -153,7 +125,6 @@ static CHANGES: &[Change] = &[
     Change {
         since: 4,
         before: "it did not count the hits of commands such as HGET and TTL as servers do",
-        is_only_memory: false,
         reach: of_requests,
         concerns: |old, _| {
             old.recording
@@ -163,20 +134,8 @@ static CHANGES: &[Change] = &[
         },
     },
     Change {
-        since: 4,
-        before: "its simulations counted the memory of a real server in another way",
-        is_only_memory: false,
-        reach: |_, _| 0.0,
-        concerns: |old, _| {
-            let server = &old.recording.server;
-            let counted = server.configuration.get("server");
-            server.target == SIMULATED && counted.is_some_and(|name| name != "embedded")
-        },
-    },
-    Change {
         since: 5,
         before: "it sent the recorded writes of a log whatever its reads found, and all in one database",
-        is_only_memory: false,
         reach: of_requests,
         concerns: |_, new| {
             new.recording
@@ -188,39 +147,7 @@ static CHANGES: &[Change] = &[
     },
     Change {
         since: 5,
-        before: "it removed expired keys at other times than a real server",
-        is_only_memory: false,
-        reach: |_, _| 0.0,
-        concerns: |old, new| {
-            old.is_own_server()
-                && [old, new]
-                    .iter()
-                    .any(|one| one.has(|_, expired| expired > 0))
-        },
-    },
-    Change {
-        since: 5,
-        before: "it counted the buffers of clients in another way than a real server",
-        is_only_memory: false,
-        reach: |_, _| 0.0,
-        concerns: |old, _| {
-            let mut directives = old
-                .recording
-                .plan
-                .directives
-                .iter()
-                .chain(&old.variant.directives);
-            let is_like = directives.any(|one| one.name == "memory-like" && one.value != "none");
-            old.is_own_server()
-                && (is_like
-                    || old.recording.server.configuration.contains_key("server")
-                    || old.recording.plan.is_on_memcached())
-        },
-    },
-    Change {
-        since: 5,
         before: "it calibrated `capacity` only for the first variant",
-        is_only_memory: false,
         reach: of_room,
         concerns: |old, new| {
             let is_first = old
@@ -236,50 +163,12 @@ static CHANGES: &[Change] = &[
     Change {
         since: 6,
         before: "it replayed a log without the keys that existed before it",
-        is_only_memory: false,
         reach: of_requests,
         concerns: |_, new| new.recording.plan.loads().any(Load::reacts),
     },
     Change {
-        since: 6,
-        before: "it assumed the `nominal_rate` of the smallest cache for all variants",
-        is_only_memory: false,
-        reach: |_, _| 0.0,
-        concerns: |old, new| had_rate_of_another(old) && time_matters(old, new),
-    },
-    Change {
-        since: 6,
-        before: "its embedded server counted the buffers of a replay or an open loop against `maxmemory`",
-        is_only_memory: false,
-        reach: |_, _| 0.0,
-        concerns: |old, _| {
-            let plan = old.recording.plan.of_label(&old.variant.label);
-            plan.target.has_virtual_clock()
-                && old.recording.server.target != SIMULATED
-                && plan
-                    .loads()
-                    .any(|load| load.is_open_loop() || load.recorded.is_some())
-                && old.has(|evicted, _| evicted > 0)
-        },
-    },
-    Change {
-        since: 6,
-        before: "its simulations reported only the memory of the keys that were left at the end",
-        is_only_memory: true,
-        reach: |_, _| 0.0,
-        concerns: |old, _| old.recording.server.target == SIMULATED,
-    },
-    Change {
-        since: 7,
-        before: "it assumed a higher `nominal_rate` for a larger cache, in which fewer keys then expired",
-        is_only_memory: false,
-        reach: |_, _| 0.0,
-        concerns: |old, new| had_rate_of_its_size(old) && time_matters(old, new),
-    },
-    Change {
         since: elements::STORED_SINCE,
         before: "its `{field}` and `{member}` did not name the stored elements",
-        is_only_memory: false,
         reach: of_key_sizes,
         concerns: |old, new| {
             same_templates::have_other_elements(&old.recording.plan, &new.recording.plan)
@@ -288,7 +177,6 @@ static CHANGES: &[Change] = &[
     Change {
         since: 8,
         before: "it read deletes, appends and missing sizes in a log of memcached in another way",
-        is_only_memory: false,
         reach: of_requests,
         // A recording does not tell such a log from a trace of `cachebench record`, whose results are unchanged.
         concerns: |old, new| {
@@ -296,78 +184,7 @@ static CHANGES: &[Change] = &[
                 && of_requests(old, new) + of_key_sizes(old, new) > 0.0
         },
     },
-    Change {
-        since: 8,
-        before: "its later `traffic` phases did not go on with exactly the keys that the earlier ones had created",
-        is_only_memory: false,
-        reach: |_, _| 0.0,
-        concerns: |old, _| {
-            let plan = old.recording.plan.of_label(&old.variant.label);
-            plan.key_traffic.as_ref().is_some_and(|traffic| {
-                traffic.phases.len() > traffic.fills.len() + 1
-                    && traffic.classes().any(|class| class.births() > 0.0)
-            })
-        },
-    },
-    Change {
-        since: 9,
-        before: "its simulations guessed what other commands than GET and SET do to a key",
-        is_only_memory: false,
-        reach: |_, _| 0.0,
-        concerns: |old, _| {
-            let mut generated = old
-                .recording
-                .plan
-                .loads()
-                .filter(|load| load.recorded.is_none())
-                .flat_map(|load| &load.operations);
-            let is_plain = |operation: &Operation| {
-                ["get", "set"]
-                    .iter()
-                    .any(|name| operation.command().eq_ignore_ascii_case(name))
-            };
-            old.recording.server.target == SIMULATED && !generated.all(is_plain)
-        },
-    },
-    Change {
-        since: 9,
-        before: "it left out the memory and the evictions of a node that became a master during the run",
-        is_only_memory: false,
-        reach: |_, _| 0.0,
-        concerns: |old, _| {
-            let has_new_master = |load: &ClusterLoad| {
-                load.has_hash_slots()
-                    && load
-                        .owners
-                        .iter()
-                        .any(|slots| slots.node >= first_masters(load))
-            };
-            old.variant
-                .repetitions
-                .iter()
-                .filter_map(|repetition| repetition.cluster.as_ref())
-                .any(has_new_master)
-        },
-    },
 ];
-
-/// The number of masters at the start, which are the first nodes.
-fn first_masters(load: &ClusterLoad) -> usize {
-    let at_start = load
-        .owners
-        .iter()
-        .take_while(|slots| slots.at_s == load.owners[0].at_s);
-    at_start.map(|slots| slots.node + 1).max().unwrap_or(0)
-}
-
-/// Stands for the changes of releases after this one.
-static UNKNOWN: Change = Change {
-    since: BEHAVIOUR + 1,
-    before: "this release does not know what has changed since",
-    is_only_memory: false,
-    reach: |_, _| 0.0,
-    concerns: |_, _| true,
-};
 
 /// Whether one SET for each key stores what the workload stores. All releases calibrate such a workload alike.
 fn has_plain_keys(plan: &Plan) -> bool {
@@ -381,57 +198,6 @@ fn has_plain_keys(plan: &Plan) -> bool {
     plan.keys.spaces.is_empty() && plan.loads().all(is_plain)
 }
 
-/// Whether the rate that is assumed for the size of a variant differs from that for the smallest one beside it.
-fn had_rate_of_another(old: Measured<'_>) -> bool {
-    rates_by_size(old).is_some_and(|(own, of_smallest)| own != of_smallest)
-}
-
-/// Whether a variant whose keys can expire had another rate than all sizes now get.
-fn had_rate_of_its_size(old: Measured<'_>) -> bool {
-    let plan = old.recording.plan.of_label(&old.variant.label);
-    nominal_rate::can_expire(plan)
-        && rates_by_size(old).is_some_and(|(own, _)| own != nominal_rate::assumed(plan))
-}
-
-/// The rates for the size of a variant and for the smallest one beside it, if its rate was assumed.
-fn rates_by_size(old: Measured<'_>) -> Option<(f64, f64)> {
-    let plan = old.recording.plan.of_label(&old.variant.label);
-    let is_simulated = old.recording.server.target == SIMULATED;
-    let limits = plan
-        .variants
-        .iter()
-        .zip(&old.recording.variants)
-        .map(|(variant, record)| {
-            let keys = record
-                .repetitions
-                .first()
-                .and_then(|first| first.capacity_keys)
-                .filter(|_| is_simulated);
-            (
-                &variant.label,
-                keys.map_or_else(
-                    || cachebench_workload::eviction::written_limit(plan, variant),
-                    Capacity::Keys,
-                ),
-            )
-        });
-    let own = limits
-        .clone()
-        .filter(|(label, _)| **label == old.variant.label);
-    let is_assumed = !plan.has_given_rate() && (is_simulated || plan.nominal_rate.is_some());
-    is_assumed.then(|| {
-        (
-            nominal_rate::by_size(plan, own.map(|(_, limit)| limit)),
-            nominal_rate::by_size(plan, limits.map(|(_, limit)| limit)),
-        )
-    })
-}
-
-/// Time decides which keys are evicted and which expire, but not whether a cache becomes full.
-fn time_matters(old: Measured<'_>, new: Measured<'_>) -> bool {
-    old.has(|evicted, expired| evicted > 0 || expired > 0) || new.has(|_, expired| expired > 0)
-}
-
 /// Returns why the results of a variant differ between the two recordings by design, if they do.
 pub fn reasons(baseline: Measured<'_>, candidate: Measured<'_>) -> Vec<&'static Change> {
     let (old, new) = match baseline.behaviour() <= candidate.behaviour() {
@@ -439,11 +205,17 @@ pub fn reasons(baseline: Measured<'_>, candidate: Measured<'_>) -> Vec<&'static 
         false => (candidate, baseline),
     };
     let between = old.behaviour().saturating_add(1)..=new.behaviour();
-    let known = CHANGES
+    CHANGES
         .iter()
-        .filter(|change| between.contains(&change.since) && (change.concerns)(old, new));
-    let is_unknown = !between.is_empty() && new.behaviour() > BEHAVIOUR;
-    known.chain(is_unknown.then_some(&UNKNOWN)).collect()
+        .filter(|change| between.contains(&change.since) && (change.concerns)(old, new))
+        .collect()
+}
+
+/// Whether the releases can explain any difference, provided that the settings are the same.
+pub fn explain_all(baseline: Measured<'_>, candidate: Measured<'_>) -> bool {
+    baseline.behaviour() != candidate.behaviour()
+        && baseline.is_self_contained()
+        && candidate.is_self_contained()
 }
 
 /// Returns how much worse than `before` the releases alone can have made `figure`, if the settings are the same.
@@ -453,13 +225,10 @@ pub fn explained(
     figure: &Figure,
     before: f64,
 ) -> f64 {
-    let mut changes = reasons(baseline, candidate);
-    changes.retain(|change| !change.is_only_memory || figure.unit() == Unit::Bytes);
-    if !changes.is_empty() && baseline.is_own_server() && candidate.is_own_server() {
-        // Nothing but the release differs.
+    if explain_all(baseline, candidate) {
         return f64::INFINITY;
     }
-    let reach: f64 = changes
+    let reach: f64 = reasons(baseline, candidate)
         .iter()
         .map(|change| (change.reach)(baseline, candidate))
         .sum();
@@ -471,25 +240,6 @@ pub fn explained(
         }
         Unit::Count | Unit::Bytes | Unit::Rate | Unit::Seconds => reach * before,
     }
-}
-
-/// The names of the figures that cachebench computes from the requests, if the two recordings are from different releases. No server can
-/// make such a figure worse, so a difference only shows that the releases compute it in different ways.
-pub fn computed_differently(variants: &[[Measured<'_>; 2]]) -> Vec<String> {
-    let other = variants
-        .iter()
-        .find(|[before, now]| before.behaviour() != now.behaviour());
-    let all = other
-        .into_iter()
-        .flat_map(|[before, _]| figures::of(&before.recording.plan));
-    all.filter(|one| {
-        matches!(
-            one.metric,
-            AnyMetric::Phase(_, _, PhaseMeasure::IdealHitRatio)
-        )
-    })
-    .map(|one| one.name)
-    .collect()
 }
 
 /// The difference of two amounts as a share of the first.

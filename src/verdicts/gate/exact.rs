@@ -10,11 +10,10 @@ use serde::Serialize;
 
 use super::changes;
 use super::comparable::matching_variants;
-use super::figures::{self, Figure};
-use super::limits::{Stance, stance};
-use super::warm_up;
+use super::coverage::Coverage;
+use super::figures::Figure;
 use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
-use cachebench_model::plan::{Action, Better, Capacity, ClockKind, Load, Plan, Target, Unit};
+use cachebench_model::plan::{Action, Better, Capacity, ClockKind, Load, Plan, Target};
 use cachebench_model::recording::metric::{Scope, Selector};
 use cachebench_model::recording::records::{Recording, Repetition, VariantRecord};
 use cachebench_model::stats::Summary;
@@ -72,31 +71,7 @@ pub fn compare(
     allowances: &[Allowance],
     seeds: Option<&Recording>,
 ) -> Vec<ExactGate> {
-    let is_exact = nondeterminism_reason_of_pair(baseline, candidate).is_none();
-    // A simulated cache does not count the memory of the server itself, and may not count memory at all.
-    let has_memory = is_simulated(baseline) == is_simulated(candidate);
-    let mut figures = figures::of(&baseline.plan);
-    figures.retain(|one| has_memory || one.unit() != Unit::Bytes);
-    figures.retain(|figure| !warm_up::skips_figure(&candidate.plan, figure, allowances));
-    figures.retain(|figure| !figure.is_on_request() || figure.tolerance(allowances).is_some());
-    let retraced = changes::phases_with_other_trace(baseline, candidate);
-    let is_changed = !changes::described(baseline, candidate).is_empty();
-    figures.retain(|one| {
-        let follows_change = match one.measure_in(&retraced) {
-            // A trace that repeats its reads has more hits, and a shorter one has fewer.
-            Some(PhaseMeasure::Hits) => true,
-            None if one.is_requests() => true,
-            _ if one.metric == AnyMetric::Run(RunMeasure::EvictedKeys) => {
-                warm_up::has_other_length(&baseline.plan, &candidate.plan)
-            }
-            _ => is_changed && one.better() == Better::Neither,
-        };
-        !follows_change || one.tolerance(allowances).is_some()
-    });
-    let tolerated = figures
-        .iter()
-        .filter(|one| one.tolerance(allowances).is_some());
-    let tolerated: Vec<&Figure> = tolerated.collect();
+    let coverage = Coverage::of(baseline, candidate, allowances);
     let (mut main, mut others) = (Vec::new(), Vec::new());
     for (first, other) in matching_variants(baseline, candidate) {
         let variants = baseline
@@ -109,15 +84,8 @@ pub fn compare(
         let seeds = seeds
             .and_then(|one| one.variants.get(other))
             .unwrap_or(before);
-        for figure in &figures {
-            let is_judged_otherwise = tolerated.iter().any(|one| figure.is_covered_by(one))
-                || figure.is_failure()
-                    && stance(&candidate.plan, other, figure.metric) == Stance::Limited;
-            // The peak depends on when the samples were taken.
-            let repeats = is_exact && figure.metric != AnyMetric::Run(RunMeasure::UsedMemory)
-                || figure.is_requests();
-            let equality = (repeats && !is_judged_otherwise).then_some(Amount::Absolute(0.0));
-            let allowed = figure.tolerance(allowances).or(equality);
+        for figure in &coverage.figures {
+            let allowed = coverage.allowed(figure, other).ok();
             let sides = [(&baseline.plan, before), (&candidate.plan, now)];
             let gates = if figure.is_main() {
                 &mut main

@@ -16,33 +16,45 @@ pub struct Figure {
     pub metric: AnyMetric,
     /// The names of the tolerances that apply, the most specific one first.
     names: Vec<String>,
-    /// Whether it is measured only because the phases imply it.
-    is_implied: bool,
 }
 
-/// The figures of `plan`. Those of a phase come before those of its key spaces.
+/// The figures of `plan` that a gate can compare. Those of a phase come before those of its key spaces.
 pub fn of(plan: &Plan) -> Vec<Figure> {
+    listed(plan, |metric| !depends_on_speed(plan, metric))
+}
+
+/// The other metrics that a run of `plan` reports.
+pub(super) fn of_speed(plan: &Plan) -> Vec<Figure> {
+    listed(plan, |metric| depends_on_speed(plan, metric))
+}
+
+fn depends_on_speed(plan: &Plan, metric: AnyMetric) -> bool {
+    let phase = metric.phase().and_then(|index| plan.phases.get(index));
+    match (metric, phase) {
+        (AnyMetric::Phase(_, Part::Whole, PhaseMeasure::Operations), Some(phase)) => {
+            !has_fixed_requests(phase)
+        }
+        (AnyMetric::Phase(_, _, PhaseMeasure::HighestRate), Some(phase)) => {
+            plan.search(&phase.name).is_none()
+        }
+        _ => metric.definition().kind == FigureKind::Speed,
+    }
+}
+
+fn listed(plan: &Plan, is_wanted: impl Fn(AnyMetric) -> bool) -> Vec<Figure> {
     let mut figures = Vec::new();
     for (index, phase) in plan.phases.iter().enumerate() {
         let spaces = plan.keys.spaces.iter().enumerate();
         let spaces = spaces.map(|(index, space)| (Part::Space(index), Some(&space.name)));
         for (part, space) in std::iter::once((Part::Whole, None)).chain(spaces) {
-            let measures = PhaseMeasure::named().filter(|(_, measure)| {
-                let is_of_trace = *measure == PhaseMeasure::Operations && has_fixed_requests(phase);
-                let is_searched =
-                    *measure == PhaseMeasure::HighestRate && plan.search(&phase.name).is_some();
-                (measure.definition().kind != FigureKind::Speed || is_of_trace || is_searched)
-                    // It changes with the hit ratio, and a tolerance for that must be enough.
-                    && *measure != PhaseMeasure::ByteMissRatio
-                    && (space.is_none() || measure.is_of_space())
-            });
             let timed = plan
                 .timed_goals()
                 .into_iter()
-                .filter(|(own, _)| *own == index && space.is_none());
-            let measures = measures
-                .map(|(_, measure)| measure)
-                .chain(timed.map(|(_, measure)| measure));
+                .filter(|(own, _)| *own == index);
+            let measures = PhaseMeasure::usual()
+                .chain(timed.map(|(_, measure)| measure))
+                .filter(|measure| space.is_none() || measure.is_of_space())
+                .filter(|measure| is_wanted(AnyMetric::Phase(index, part, *measure)));
             figures.extend(measures.map(|measure| {
                 let name = measure.name();
                 let of_space = space.map(|space| format!("{space}.{name}"));
@@ -53,30 +65,32 @@ pub fn of(plan: &Plan) -> Vec<Figure> {
                     name: names.first().cloned().unwrap_or_default(),
                     metric: AnyMetric::Phase(index, part, measure),
                     names,
-                    is_implied: false,
                 }
             }));
         }
     }
     let groups = &plan.survival.group_names();
-    let mut of_run = Vec::from_iter(RunMeasure::with_groups(groups));
+    let mut of_run = RunMeasure::with_groups(groups);
     if plan.follows_fates() {
         of_run.extend(RunMeasure::of_fates(groups.len()));
     }
-    let written = plan.written_survival();
-    let is_implied = |measure: RunMeasure| {
-        measure.definition().topic == Topic::Survival
-            && (!written.probe || measure.group() >= Some(written.groups.len()))
-    };
-    let mut of_run: Vec<Figure> = of_run
-        .into_iter()
-        .map(|measure| Figure {
-            is_implied: is_implied(measure),
-            ..of_whole_run(measure, groups)
-        })
-        .collect();
-    of_run.sort_by_key(|one| one.metric.definition().topic != Topic::Survival);
-    figures.extend(of_run);
+    of_run.retain(|measure| is_wanted(AnyMetric::Run(*measure)));
+    of_run.sort_by_key(|measure| measure.definition().topic != Topic::Survival);
+    figures.extend(
+        of_run
+            .into_iter()
+            .map(|measure| of_whole_run(measure, groups)),
+    );
+    // An answer can name any percentile, and a single operation.
+    for (name, metric) in &plan.answer {
+        if is_wanted(*metric) && figures.iter().all(|figure| figure.metric != *metric) {
+            figures.push(Figure {
+                name: name.clone(),
+                metric: *metric,
+                names: vec![name.clone()],
+            });
+        }
+    }
     figures
 }
 
@@ -98,7 +112,6 @@ fn of_whole_run(measure: RunMeasure, groups: &[&str]) -> Figure {
     };
     let general = general.map(str::to_owned);
     Figure {
-        is_implied: false,
         name: match measure {
             RunMeasure::EvictedKeys | RunMeasure::BytesPerKey => measure.title(groups),
             _ => name.clone(),
@@ -144,14 +157,6 @@ impl Figure {
         )
     }
 
-    /// Whether the figure is compared only if it has a tolerance. See [`PhaseMeasure::is_momentary`]. The share of one fate or cause
-    /// also rises when that of a worse one falls.
-    pub fn is_on_request(&self) -> bool {
-        matches!(self.metric, AnyMetric::Phase(_, _, measure) if measure.is_momentary())
-            || self.metric.definition().topic == Topic::Fate
-            || self.is_implied
-    }
-
     /// The measure, if the figure belongs to one of `phases`.
     pub fn measure_in(&self, phases: &[usize]) -> Option<PhaseMeasure> {
         match self.metric {
@@ -182,9 +187,11 @@ impl Figure {
 
     /// The metric that stands for this one and for others that measure nearly the same. A tolerance for one of them covers them all.
     pub fn leader(&self) -> AnyMetric {
-        use PhaseMeasure::{ErrorRate, Errors, HitRatio, Hits, Misses};
+        use PhaseMeasure::{ByteMissRatio, ErrorRate, Errors, HitRatio, Hits, Misses};
         match self.metric {
-            AnyMetric::Phase(phase, part, Hits | Misses) => AnyMetric::Phase(phase, part, HitRatio),
+            AnyMetric::Phase(phase, part, Hits | Misses | ByteMissRatio) => {
+                AnyMetric::Phase(phase, part, HitRatio)
+            }
             AnyMetric::Phase(phase, part, ErrorRate) => AnyMetric::Phase(phase, part, Errors),
             AnyMetric::Run(RunMeasure::GroupSurvival(group)) => {
                 AnyMetric::Run(RunMeasure::GroupSurvivors(group))
@@ -212,9 +219,11 @@ impl Figure {
                 AnyMetric::Phase(same, _, PhaseMeasure::Operations)
             ) if phase == same
         );
+        let follows_evictions = self.metric == AnyMetric::Run(RunMeasure::Fidelity)
+            || self.metric.definition().topic == Topic::Fate;
         self.leader() == other.leader()
             || is_of_longer_trace
-            || self.metric == AnyMetric::Run(RunMeasure::Fidelity) && is_about_survivors
+            || follows_evictions && is_about_survivors
     }
 
     /// Whether the figure counts failures, which the user can limit instead.

@@ -15,6 +15,7 @@ pub mod batched_latency;
 pub mod behaviour;
 pub mod changes;
 pub mod comparable;
+pub mod coverage;
 pub mod exact;
 pub mod expectations;
 pub mod failed_latency;

@@ -33,6 +33,7 @@ pub fn renew(stored: &mut Plan, current: &Plan) {
     }
     stored.outside_files.clone_from(&current.outside_files);
     renew_elements(stored, current);
+    stored.has_early_elements &= current.has_early_elements;
 }
 
 /// Gives an early plan the operations of `later` where they differ only in the meaning of `{field}` and `{member}`.

@@ -65,6 +65,20 @@ fn set_changes_the_workload_of_bench() {
 }
 
 #[test]
+fn what_follows_a_command_belongs_to_it() {
+    let (server, place) = start();
+    let line = format!(
+        "bench -p {} -n 1 -c 1 --keep-keys rpush list a --set --objective=b",
+        server.port
+    );
+    place
+        .must_end(0, &line)
+        .must_be(0, &["--set is sent as an argument"]);
+    let list: Vec<String> = server.ask("LRANGE cachebench:bench:list 0 -1");
+    assert_eq!(list, ["a", "--set", "--objective=b"]);
+}
+
+#[test]
 fn a_workload_in_toml_is_told_to_be_yaml() {
     let place = Place::with("");
     std::fs::write(

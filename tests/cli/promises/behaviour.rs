@@ -11,7 +11,9 @@ use super::{of_release, text_of_release};
 use crate::tool::{Ending, cachebench};
 
 /// The releases that have `endings.json` and `baselines/`.
-const RELEASES: [&str; 5] = ["5480c5a", "be9712d", "297e3729", "909446b0", "fda3925a"];
+const RELEASES: [&str; 6] = [
+    "5480c5a", "be9712d", "297e3729", "909446b0", "fda3925a", "a6fdd486",
+];
 
 #[derive(Deserialize)]
 struct Pinned {
@@ -140,6 +142,10 @@ fn unchanged_workloads_pass_with_the_baselines_of_each_release() {
                 ..
             } = run(&format!("gate OUT --baseline {baseline}"), folder.path());
             assert_eq!(code, Some(0), "{baseline}\n{stdout}{stderr}");
+            assert!(
+                !stdout.contains("could not be restored"),
+                "{baseline}\n{stdout}"
+            );
         }
     }
 }
@@ -150,11 +156,7 @@ fn another_optimum_passes_a_strict_gate_and_hides_no_regression() {
     let line = "gate gated/pipelined.yaml --baseline ../5480c5a/baselines/pipelined.json --strict --out OUT";
     let ending = run(&format!("{line} --output-format json"), folder.path());
     ending.must_be(0, &[]);
-    assert!(
-        ending
-            .stdout
-            .contains("The optimal hit ratio is not compared")
-    );
+    assert!(ending.stdout.contains("was run again with this release"));
     run(&format!("{line} --set capacity.keys=20"), folder.path()).must_be(3, &[]);
 }
 

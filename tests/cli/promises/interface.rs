@@ -134,6 +134,7 @@ fn the_options_are_those_that_are_listed() {
         "297e3729",
         "909446b0",
         "fda3925a",
+        "a6fdd486",
         "unreleased",
     ]
     .map(|release| text_of_release(release, "options.txt"));
@@ -158,8 +159,15 @@ fn the_workload_keys_and_json_fields_are_those_that_are_listed() {
     let mut listed: BTreeSet<_> = released
         .flat_map(|(name, schema)| fields(name, schema))
         .collect();
-    let later = ["be9712d", "297e3729", "909446b0", "fda3925a", "unreleased"]
-        .map(|release| text_of_release(release, "fields.txt"));
+    let later = [
+        "be9712d",
+        "297e3729",
+        "909446b0",
+        "fda3925a",
+        "a6fdd486",
+        "unreleased",
+    ]
+    .map(|release| text_of_release(release, "fields.txt"));
     listed.extend(later.concat().lines().map(str::to_owned));
     let help = help("schema");
     let documents = help.lines().take_while(|line| *line != "Options:");

@@ -59,28 +59,116 @@ fn the_mean_of_the_repetitions_is_judged() {
     );
 }
 
+/// Writes a baseline of another release, in which the same workload had `more` hits.
+fn of_other_release(place: &Place, behaviour: u32, more: i64) {
+    change_baseline(place, |all| {
+        all["behaviour"] = behaviour.into();
+        let phase = &mut all["cells"][0]["repetitions"][0]["phases"][0];
+        phase["hits"] = (phase["hits"].as_i64().unwrap() + more).into();
+        phase["misses"] = (phase["misses"].as_i64().unwrap() - more).into();
+    });
+}
+
+fn verdict_and_repetition(place: &Place, subject: &str) -> (String, bool) {
+    let result = gate(place, &format!("{subject} --baseline changed.json"));
+    let is_measured_again = result["other_release"]
+        .to_string()
+        .contains("was run again");
+    (
+        result["verdict"].as_str().unwrap().to_owned(),
+        is_measured_again,
+    )
+}
+
 #[test]
-fn an_earlier_release_excuses_no_changed_setting() {
+fn a_baseline_of_an_earlier_release_is_measured_again() {
+    let place = Place::with_baseline(ZIPFIAN, "");
+    let smaller = "workload.yaml --out new --set capacity.bytes=40kb --tolerance evicted_keys=9999";
+    for (behaviour, more, subject, verdict, is_measured_again) in [
+        (8, 0, "workload.yaml --out new", "passed", false),
+        (8, 200, "workload.yaml --out new", "passed", true),
+        (8, 200, "base", "passed", true),
+        (8, 200, smaller, "failed", true),
+        // This release has gained more hits than the smaller cache loses.
+        (8, -900, smaller, "failed", true),
+        // This release cannot give the results of a later one.
+        (1000, 200, "base", "cannot_tell", false),
+    ] {
+        of_other_release(&place, behaviour, more);
+        assert_eq!(
+            verdict_and_repetition(&place, subject),
+            (verdict.to_owned(), is_measured_again),
+            "{more} {subject}"
+        );
+    }
+}
+
+#[test]
+fn a_simulation_of_an_earlier_release_is_simulated_again() {
+    let place = Place::with(ZIPFIAN);
+    let simulate = "simulate workload.yaml --policy allkeys-lfu,slru";
+    place.must_end(0, &format!("{simulate} --out base"));
+    place.must_end(
+        0,
+        &format!("{simulate} --set capacity.bytes=40kb --out smaller"),
+    );
+    of_other_release(&place, 8, 200);
+    assert_eq!(
+        verdict_and_repetition(&place, "base"),
+        ("passed".to_owned(), true)
+    );
+    assert_eq!(
+        verdict_and_repetition(&place, "smaller"),
+        ("failed".to_owned(), true)
+    );
+}
+
+/// Stored results can come from a fork's pull request.
+#[test]
+fn a_baseline_is_not_run_again_with_a_directive_that_the_workload_lacks() {
     let place = Place::with_baseline(ZIPFIAN, "");
     change_baseline(&place, |all| {
-        all["behaviour"] = 1.into();
-        let last = all["cells"][0]["repetitions"][0]["samples"]
+        all["behaviour"] = 8.into();
+        let directive = serde_json::json!({ "name": "pidfile", "value": "written.pid" });
+        all["plan"]["directives"]
             .as_array_mut()
             .unwrap()
-            .last_mut()
-            .unwrap();
-        last["used_memory_bytes"] = (last["used_memory_bytes"].as_u64().unwrap() - 2000).into();
+            .push(directive);
     });
-    for (set, verdict) in [
-        ("", "cannot_tell"),
-        ("--set capacity.bytes=40kb", "failed"),
-        ("--set target.embedded.timeout=99", "passed"),
-    ] {
-        let result = gate(
-            &place,
-            &format!("workload.yaml --baseline changed.json --out new {set}"),
-        );
-        assert_eq!(result["verdict"], verdict, "{result:#}");
+    let notes =
+        gate(&place, "workload.yaml --baseline changed.json --out new")["notes"].to_string();
+    assert!(notes.contains("not trusted with `pidfile`"), "{notes}");
+}
+
+#[test]
+fn a_gate_lists_what_it_has_not_compared() {
+    let place = Place::with_baseline(&ZIPFIAN.replace("nominal_rate: 50/s", "clock: real"), "");
+    let result = gate(&place, "base --baseline base --tolerance evicted_keys=1%");
+    assert_eq!(result["not_compared"][0]["reason"], "varies");
+    let notes = result["notes"].to_string();
+    assert!(
+        notes.contains("Not compared: `mix.hit_ratio` and `bytes per key` (varies"),
+        "{notes}"
+    );
+    let compared = result["exact"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|row| &row["figure"]);
+    let groups = result["not_compared"].as_array().unwrap().iter();
+    let listed: Vec<&Value> = groups
+        .flat_map(|group| group["figures"].as_array().unwrap())
+        .chain(compared)
+        .collect();
+    let report: Value =
+        serde_json::from_str(&place.must_end(0, "report base --output-format json").stdout)
+            .unwrap();
+    for (name, value) in report["metrics"]["run"].as_object().unwrap() {
+        // Two metrics have their titles as names in a gate.
+        let title = name
+            .replace("server.evicted_keys", "evicted keys")
+            .replace("bytes_per_key", "bytes per key");
+        assert!(value.is_null() || listed.contains(&&title.into()), "{name}");
     }
 }
 

@@ -230,6 +230,48 @@ fn a_tolerance_for_a_metric_that_is_not_judged_gets_a_warning() {
 const MEMORY: &str =
     "--metric memory --tolerance memory=9mb --slice 1ms --pair 2ms --warm-up 2ms --strict --out ab";
 
+/// The first read ends with nil. The second wraps its empty list in a reply that is not empty.
+#[test]
+fn a_stream_is_refilled_after_one_pass_beyond_its_end() {
+    static READS: Mutex<u64> = Mutex::new(0);
+    static PASSES: Mutex<Vec<u64>> = Mutex::new(Vec::new());
+    fn count(words: &mut Words) {
+        let mut reads = READS.lock().unwrap();
+        if words[0] == b"XADD" && *reads > 0 {
+            PASSES.lock().unwrap().push(std::mem::take(&mut *reads));
+        }
+        *reads += u64::from(words[0] == b"XREADGROUP" || words[0] == b"EVAL");
+    }
+    let read = "XREADGROUP GROUP packers one COUNT 1 STREAMS {key} >";
+    let wrapped = r#"EVAL "return {1,redis.call(''XREADGROUP'',''GROUP'',''packers'',''one'',''COUNT'',1,''STREAMS'',KEYS[1],''>'')}" 1 {key}"#;
+    for operation in [
+        read.to_owned(),
+        wrapped.replace("{1,", "{{1,").replace(")}\"", ")}}\""),
+    ] {
+        let proxy = Proxy::start();
+        let place = Place::with(&format!(
+            "keys: 1
+values: 200b
+phases:
+  - mix: {{ name: fill, warm_up: true, operations: 'XADD {{key}} * item {{value}}', count: 20, pipeline: 20 }}
+  - mix: {{ name: group, warm_up: true, operations: 'XGROUP CREATE {{key}} packers 0', count: 1 }}
+  - mix: {{ name: take, operations: '{operation}', count: 20 }}"
+        ));
+        let candidate = proxy.with(count).replace("--target", "--candidate");
+        gate(
+            &place,
+            &format!("workload.yaml --baseline embedded {candidate} --allow scripts {MEMORY}"),
+        );
+        let passes = std::mem::take(&mut *PASSES.lock().unwrap());
+        let beyond: Vec<&u64> = passes.iter().filter(|reads| **reads > 20).collect();
+        assert!(
+            passes.len() > 10 && beyond.len() == 1,
+            "{operation}: {passes:?}"
+        );
+        *READS.lock().unwrap() = 0;
+    }
+}
+
 #[test]
 fn a_queue_is_refilled_so_that_no_pop_finds_it_empty() {
     static POPS: Mutex<u64> = Mutex::new(0);

@@ -16,13 +16,14 @@ use crate::tree::{inner_crates, read, root};
 use facts::{FORMAT, Interface};
 
 /// Each folder in `tests/fixtures/` lists what is new in that release.
-const RELEASES: [&str; 7] = [
+const RELEASES: [&str; 8] = [
     "22f2b95",
     "5480c5a",
     "be9712d",
     "297e3729",
     "909446b0",
     "fda3925a",
+    "a6fdd486",
     "unreleased",
 ];
 

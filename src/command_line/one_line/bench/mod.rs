@@ -35,6 +35,10 @@ Examples:
 
 Keys get the prefix cachebench:bench: and are deleted at the end; see --keep-keys and --no-prefix.";
 
+/// The options that are refused after a command. No option may be added, because lines that send it as an argument work.
+const REFUSED_AFTER_COMMAND: &str = "--allow --highest-rate --keep-keys --metrics --name --no-prefix --out --output-format \
+    --password-command --password-env --password-refresh --png --print-workload --show-names --target --verbose --versus";
+
 #[derive(Debug, clap::Args)]
 #[command(version, disable_help_flag = true, disable_version_flag = true, args_override_self = true, after_help = EXAMPLES)]
 #[command(override_usage = "cachebench bench [TARGET [TARGET]] [OPTIONS] [COMMAND]...")]
@@ -230,22 +234,37 @@ impl Arguments {
                 "`{first}` would be sent as a command; to name the server, write -h before it"
             ));
         }
-        let own = <OwnArgs as clap::Args>::augment_args(clap::Command::new("bench"));
-        let is_own = |name: &str| {
-            ["versus", "objective"].contains(&name)
-                || own.get_arguments().any(|arg| arg.get_long() == Some(name))
-        };
         let option = self.command.iter().enumerate().find_map(|(at, word)| {
             let name = word.to_str()?.split('=').next()?;
             // In the place of the key, a short option more likely follows a host. Later ones are arguments, as in the other tools.
             let is_short =
                 matches!(name.as_bytes(), [b'-', letter] if letter.is_ascii_alphabetic());
-            (is_short && at == 1 || name.strip_prefix("--").is_some_and(is_own)).then_some(name)
+            let is_refused = REFUSED_AFTER_COMMAND
+                .split(' ')
+                .any(|option| option == name);
+            (is_short && at == 1 || is_refused).then_some(name)
         })?;
         Some(format!(
             "{option} would be sent as an argument of the command `{first}`; write options before the command and a host as -h HOST, or \
              write -- before the command to send it as it is"
         ))
+    }
+
+    /// The first argument of the command that is also the name of an option.
+    fn option_in_command(&self) -> Option<&str> {
+        let bench = <Self as clap::Args>::augment_args(clap::Command::new("bench"));
+        let is_option = |name: &str| {
+            bench
+                .get_arguments()
+                .any(|arg| arg.get_long() == Some(name))
+        };
+        let words = self
+            .command
+            .iter()
+            .filter_map(|word| word.to_str()?.split('=').next());
+        words
+            .skip(1)
+            .find(|word| word.strip_prefix("--").is_some_and(is_option))
     }
 
     /// Warns of numbers that look like lists, and refuses outputs that would leave out variants or objectives.
@@ -301,6 +320,11 @@ pub(in crate::command_line) fn run(arguments: &Arguments) -> anyhow::Result<Exit
         terminal::warning(
             "-t has no effect, because a command follows the options; remove one of them",
         );
+    }
+    if let Some(option) = arguments.option_in_command() {
+        terminal::warning(&format!(
+            "{option} is sent as an argument of the command; if you meant the option, write it before the command"
+        ));
     }
     let is_quiet = arguments.quiet || arguments.csv;
     let (translation, titles) = phases::translate(arguments)?;

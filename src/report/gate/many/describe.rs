@@ -3,14 +3,14 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::io::Write as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use super::{Change, Ending, PAGE_FILE, RESULTS_FILE, TestResult, TestResults};
 use crate::ReportError;
 use crate::document::{self, Block, Cell, Column, Document, Mark, Section, TableOf, Tone, strong};
 use crate::plot_files::{self, Pngs};
 use cachebench_files::own_files::finish_report;
-use cachebench_files::write::write_file;
+use cachebench_files::write::{WriteError, write_file};
 use cachebench_model::stats::format;
 use cachebench_plot::test_changes;
 use cachebench_support::words::{abridged, counted};
@@ -259,11 +259,15 @@ impl TestResults {
         document::markdown::render(&report)
     }
 
+    pub fn write_json(&self, folder: &Path) -> Result<PathBuf, WriteError> {
+        write_file(&folder.join(RESULTS_FILE), |out| {
+            Ok(serde_json::to_writer_pretty(out, self)?)
+        })
+    }
+
     /// Writes the JSON file, the plot and the page.
     pub fn write(&self, folder: &Path, pngs: Pngs) -> Result<(), ReportError> {
-        let mut files = vec![write_file(&folder.join(RESULTS_FILE), |out| {
-            Ok(serde_json::to_writer_pretty(out, self)?)
-        })?];
+        let mut files = vec![self.write_json(folder)?];
         let row = |test: &TestResult| {
             let change = test.change.as_ref()?;
             Some(test_changes::Row {

@@ -44,10 +44,13 @@ pub struct TestResults {
     pub shard: Option<Shard>,
     /// For a shard, whether it is one of `run` or of `gate`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    subcommand: Option<String>,
+    pub subcommand: Option<String>,
     /// For a shard, the names of the tests of all shards.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     all_tests: Vec<String>,
+    /// The names of all tests in the given files and folders, including those that `--filter` or `--shard` have left out.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub existing_tests: Vec<String>,
     /// For a shard of a gate, what its tests were judged by.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub criteria: BTreeSet<String>,
@@ -312,9 +315,28 @@ impl TestResults {
             shard,
             subcommand: None,
             all_tests: Vec::new(),
+            existing_tests: Vec::new(),
             criteria: BTreeSet::new(),
             is_strict,
             tests: Vec::new(),
+        }
+    }
+
+    /// The names of the tests that existed when these results were made. Earlier releases listed only those that they had chosen.
+    pub fn known_tests(&self) -> BTreeSet<&str> {
+        let own = self.tests.iter().map(|test| &test.name);
+        own.chain(&self.all_tests)
+            .chain(&self.existing_tests)
+            .map(String::as_str)
+            .collect()
+    }
+
+    /// The tests of all shards in the order in which they were dealt out, if these are the results of `shard`.
+    pub fn dealt_tests(&self, shard: Option<Shard>) -> &[String] {
+        if self.shard == shard {
+            &self.all_tests
+        } else {
+            &[]
         }
     }
 
@@ -358,7 +380,7 @@ impl TestResults {
             pair[0].subcommand != pair[1].subcommand || pair[0].all_tests != pair[1].all_tests
         };
         if shards.windows(2).any(differ) {
-            return Err("the shards have divided different tests, so some may not have run; give all jobs the same subcommand, files and --filter".to_owned());
+            return Err("the shards have divided different tests, so some may not have run; give all jobs the same subcommand, files and --filter, and baselines of the same commit".to_owned());
         }
         let mut unshared = shards
             .windows(2)
@@ -375,6 +397,7 @@ impl TestResults {
         );
         for results in shards {
             all.name = results.name;
+            all.existing_tests = results.existing_tests;
             all.tests.extend(results.tests);
         }
         Ok(all)

@@ -26,6 +26,11 @@ pub(super) fn unblocked(
         .then(|| without_waiting(command, words))?
 }
 
+/// Whether `command` waits if its keys have no data. XREAD does so only with the option BLOCK.
+pub(crate) fn can_block(command: &Command, words: &[Vec<u8>]) -> bool {
+    unblocked(command, words).is_some()
+}
+
 fn without_waiting(command: &Command, words: &[Vec<u8>]) -> Option<(Vec<Vec<u8>>, Option<u64>)> {
     let word = |text: &str| vec![text.as_bytes().to_vec()];
     let name = word(&command.name.get(1..)?.to_uppercase());

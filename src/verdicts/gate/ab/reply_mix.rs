@@ -9,6 +9,9 @@ use cachebench_model::recording::replies::Replies;
 
 /// Shares of replies that differ by less are the same work for a server.
 const ALIKE: f64 = 0.05;
+/// Replies have other contents if their mean size changes by this factor. The bytes allow for numbers that get more digits.
+const SIZE_FACTOR: f64 = 2.0;
+const SIZE_BYTES: f64 = 16.0;
 
 /// The kinds of replies of one server.
 #[derive(Debug, Clone, Default)]
@@ -18,6 +21,8 @@ pub struct ReplyMix {
     pub hits: u64,
     pub misses: u64,
     pub errors: u64,
+    /// The size of all replies; 0 in a whole run, which counts the bytes of its sockets in another way.
+    pub bytes: u64,
 }
 
 /// How timed replies differ from those of the whole run.
@@ -27,6 +32,8 @@ pub enum Drift {
     NewErrors,
     /// Hits, errors or empty replies have another share.
     Shares,
+    /// The replies are much smaller or larger, as when they wrap an empty list, or return a list that grows.
+    Sizes,
 }
 
 impl From<&PhaseRecord> for ReplyMix {
@@ -37,6 +44,7 @@ impl From<&PhaseRecord> for ReplyMix {
             hits: record.hits,
             misses: record.misses,
             errors: record.errors.values().sum(),
+            bytes: 0,
         }
     }
 }
@@ -53,6 +61,18 @@ impl ReplyMix {
         self.hits += other.hits;
         self.misses += other.misses;
         self.errors += other.errors;
+        self.bytes += other.bytes;
+    }
+
+    pub fn requests(&self) -> u64 {
+        self.answered.values().sum()
+    }
+
+    /// Compares the sizes of the replies with those of the `first` requests of the phase.
+    pub fn size_drift_from(&self, first: &Self) -> Option<Drift> {
+        let [now, before] = [self, first].map(|mix| mix.bytes as f64 / mix.requests() as f64);
+        let has_drifted = now.max(before) > SIZE_FACTOR * now.min(before) + SIZE_BYTES;
+        has_drifted.then_some(Drift::Sizes)
     }
 
     pub fn drift_from(&self, whole: &Self) -> Option<Drift> {
@@ -62,7 +82,7 @@ impl ReplyMix {
         let differ =
             |counts: &dyn Fn(&Self) -> [u64; 2]| shares_differ(counts(self), counts(whole));
         let has_drifted = differ(&|mix| [mix.hits, mix.hits + mix.misses])
-            || differ(&|mix| [mix.errors, mix.answered.values().sum()])
+            || differ(&|mix| [mix.errors, mix.requests()])
             || whole
                 .answered
                 .keys()
@@ -119,6 +139,18 @@ mod tests {
         );
         assert_eq!(with_pops(50, 25).drift_from(&with_pops(20, 7)), None);
         assert_eq!(with_pops(0, 0).drift_from(&with_pops(20, 7)), None);
+    }
+
+    #[test]
+    fn replies_that_lose_or_gain_their_contents_are_a_drift_and_more_digits_are_none() {
+        let of_size = |bytes: u64| ReplyMix {
+            bytes: bytes * 101,
+            ..with_pops(1, 0)
+        };
+        let drift = |first, later| of_size(later).size_drift_from(&of_size(first));
+        assert_eq!([drift(600, 30), drift(600, 2000)], [Some(Drift::Sizes); 2]);
+        assert_eq!([drift(4, 12), drift(600, 900)], [None; 2]);
+        assert_eq!(of_size(600).size_drift_from(&ReplyMix::default()), None);
     }
 
     #[test]

@@ -120,6 +120,39 @@ fn polls_excuse_neither_a_lost_write_nor_a_new_command() {
 }
 
 #[test]
+fn a_read_that_has_not_waited_is_no_poll() {
+    for (commands, is_polled) in [
+        ("XADD jobs * a b; XREAD STREAMS jobs 0", false),
+        ("XADD jobs * a b; >XREAD BLOCK 900 STREAMS jobs 0", false),
+        ("RPUSH jobs a; >BLPOP jobs 1", false),
+        ("RPUSH jobs a; LPOP jobs; LPOP jobs", false),
+        ("RPUSH jobs a; >LPOP jobs; >LPOP jobs", true),
+        ("LPOP jobs; LPOP jobs", true),
+        (">BLPOP jobs 1; RPUSH jobs a", true),
+        ("XADD jobs * a b; XREAD BLOCK 9 STREAMS jobs $", true),
+    ] {
+        let [before, now] = read([(); 2].map(|()| log(&tests(commands))));
+        let unjudged = compare(&before, &now, &Leeway::default()).unjudged;
+        assert_eq!(
+            unjudged.contains_key(&Unjudged::Polled),
+            is_polled,
+            "{commands}"
+        );
+    }
+}
+
+#[test]
+fn a_waiting_worker_excuses_no_lost_trim_but_its_own() {
+    let stream = tests("XADD events MAXLEN 99 * a b; >XREAD BLOCK 9 STREAMS events $");
+    assert_eq!(
+        gate(&stream, &stream.replace("MAXLEN 99 ", "")),
+        "`events` is no longer trimmed with XADD MAXLEN"
+    );
+    let list = tests("LPUSH jobs a; >RPOP jobs; >RPOP jobs; >LTRIM jobs 0 9; >RPOP jobs");
+    assert_eq!(gate(&list, &list.replace(">LTRIM jobs 0 9;", "")), "");
+}
+
+#[test]
 fn work_in_progress_need_not_be_read() {
     let jobs = tests("HSET running # job; HDEL running #");
     assert_eq!(

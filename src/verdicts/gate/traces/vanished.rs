@@ -13,7 +13,7 @@ use super::pairs::Pair;
 use super::requests::{fall, rise};
 
 pub(super) fn changes(traces: [&Usage; 2], pairs: &[Pair<'_>], pair: &Pair<'_>) -> Vec<Change> {
-    if pair.name() == NO_KEY || pair.is_polled() || !pair.before.is_used() {
+    if pair.name() == NO_KEY || !pair.before.is_used() {
         return Vec::new();
     }
     // The invalidations of a cache are often left in the code.
@@ -22,7 +22,11 @@ pub(super) fn changes(traces: [&Usage; 2], pairs: &[Pair<'_>], pair: &Pair<'_>) 
             == one.sent.commands + one.sent.commands_in_scripts
     };
     if !pair.now.is_used() || pair.before.stored.hits > FEW && is_only_invalidated(pair.now) {
-        return Vec::from_iter(gone(traces, pairs, pair));
+        // A timer or a worker may not have started in a short run.
+        return gone(traces, pairs, pair)
+            .filter(|_| !pair.is_polled())
+            .into_iter()
+            .collect();
     }
     let found = [
         lost_removals(pair, "invalidated", |sent| &sent.invalidations),
@@ -181,6 +185,16 @@ fn lost_removals(
         && lost > FEW
         && has_less_effect
         && (is_trim || 2 * rise(updates) < lost);
+    // Waiting changes how often a worker or a timer cleans up, but not whether most writes come with a removal.
+    let is_repeated_while_waiting = pair
+        .before
+        .sent
+        .by_command
+        .get(command)
+        .is_some_and(|uses| uses.is_polled);
+    if pair.is_polled() && !(is_sure && !is_repeated_while_waiting && 2 * lost >= writes[0]) {
+        return None;
+    }
     let mut change = Change::of_count(pair.name(), Metric::Commands, (calls, "call"), sentence);
     change.is_of_pattern = false;
     Some(change.verdict(if is_sure {

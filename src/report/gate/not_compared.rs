@@ -1,0 +1,60 @@
+//! Tells which metrics of a stored baseline were not compared, and why.
+
+use crate::document::{self, Column, Section, TableOf};
+use cachebench_model::stats::format;
+use cachebench_support::words::counted;
+use cachebench_verdicts::gate::coverage::{NotCompared, Omission};
+
+/// A note names so many metrics.
+const NAMES_MAX: usize = 4;
+
+fn reason(omission: Omission) -> &'static str {
+    match omission {
+        Omission::Varies => "varies between runs, so it needs a --tolerance",
+        Omission::NotMeasured => "has no value in this run",
+        Omission::NeverReached => "was never reached in the baseline",
+        Omission::OtherMemory => "a simulation counts memory in another way than a server",
+        Omission::FollowsChange => "follows from a changed setting or trace",
+        Omission::JudgedOtherwise => "a related tolerance or an objective judges it",
+        Omission::OnRequest => "needs a --tolerance, or a place in `answer`",
+        Omission::WarmUp => "belongs to a warm-up",
+        Omission::Speed => "depends on speed, so it needs an A/B test",
+    }
+}
+
+/// Names the main metrics that nothing has judged. Speed and warm-ups have notes of their own.
+pub(super) fn notes(groups: &[NotCompared]) -> impl Iterator<Item = String> {
+    let is_told = |group: &&NotCompared| {
+        !group.main.is_empty()
+            && ![Omission::JudgedOtherwise, Omission::WarmUp, Omission::Speed]
+                .contains(&group.reason)
+    };
+    groups.iter().filter(is_told).map(|group| {
+        let names: Vec<String> = group.main.iter().map(|name| format!("`{name}`")).collect();
+        format!(
+            "Not compared: {} ({}).",
+            format::list(&names, NAMES_MAX),
+            reason(group.reason)
+        )
+    })
+}
+
+/// The complete list, which only pages show.
+pub(super) fn section(groups: &[NotCompared]) -> Section {
+    let count: usize = groups.iter().map(|group| group.figures.len()).sum();
+    if count == 0 {
+        return Section::default();
+    }
+    let table = TableOf::new(groups)
+        .column(Column::prose("reason"), |group| {
+            document::prose(reason(group.reason))
+        })
+        .column(Column::prose("metrics"), |group| group.figures.join(", "));
+    Section::default().folded(
+        format!(
+            "Not compared: {} of the baseline",
+            counted(count as u64, "metric")
+        ),
+        table,
+    )
+}

@@ -1,0 +1,343 @@
+//! Decides which metrics of a stored baseline a gate compares, and gives the reason for each of the others.
+
+use std::collections::BTreeMap;
+
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use super::comparable::matching_variants;
+use super::exact::{ExactGate, is_simulated, nondeterminism_reason_of_pair};
+use super::figures::{self, Figure};
+use super::limits::{Stance, stance};
+use super::{changes, warm_up};
+use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure, Topic};
+use cachebench_model::plan::{Better, Unit};
+use cachebench_model::recording::metric::Selector;
+use cachebench_model::recording::records::{Recording, VariantRecord};
+use cachebench_workload::tolerance::{Allowance, Amount};
+
+/// Why a metric of the baseline was not compared.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Omission {
+    /// It differs between runs with the same seed, and has no tolerance.
+    Varies,
+    /// The candidate has no value for it, and the workload does not demand one.
+    NotMeasured,
+    /// It is a time that never ended in the baseline, so the candidate cannot be worse.
+    NeverReached,
+    /// It is a size in bytes, and only one of the two runs is a simulation.
+    OtherMemory,
+    /// It follows from a setting or a trace that has changed.
+    FollowsChange,
+    /// A tolerance for a related metric, or an objective, judges it instead.
+    JudgedOtherwise,
+    /// It is compared only if a tolerance or the workload's `answer` names it.
+    OnRequest,
+    /// It belongs to a warm-up.
+    WarmUp,
+    /// It depends on the speed of the machine.
+    Speed,
+}
+
+/// The metrics of the baseline that were not compared for one reason.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
+pub struct NotCompared {
+    /// Why they were not compared, in at least one variant.
+    pub reason: Omission,
+    /// Their names, as in `exact`.
+    pub figures: Vec<String>,
+    /// Those of them that a gate always shows, or that answer the workload.
+    #[serde(skip)]
+    pub main: Vec<String>,
+}
+
+/// What decides whether the figures of two recordings are compared.
+pub(super) struct Coverage<'a> {
+    baseline: &'a Recording,
+    candidate: &'a Recording,
+    allowances: &'a [Allowance],
+    pub(super) figures: Vec<Figure>,
+    tolerated: Vec<Figure>,
+    is_exact: bool,
+    is_changed: bool,
+    /// The phases that have replayed another trace.
+    retraced: Vec<usize>,
+}
+
+impl<'a> Coverage<'a> {
+    pub(super) fn of(
+        baseline: &'a Recording,
+        candidate: &'a Recording,
+        allowances: &'a [Allowance],
+    ) -> Self {
+        let mut coverage = Self {
+            baseline,
+            candidate,
+            allowances,
+            figures: figures::of(&baseline.plan),
+            tolerated: Vec::new(),
+            is_exact: nondeterminism_reason_of_pair(baseline, candidate).is_none(),
+            is_changed: !changes::described(baseline, candidate).is_empty(),
+            retraced: changes::phases_with_other_trace(baseline, candidate),
+        };
+        let is_tolerated = |figure: &&Figure| {
+            figure.tolerance(allowances).is_some() && coverage.obstacle(figure).is_none()
+        };
+        coverage.tolerated = coverage
+            .figures
+            .iter()
+            .filter(is_tolerated)
+            .cloned()
+            .collect();
+        coverage
+    }
+
+    /// How much worse `figure` may be in the candidate's variant with the index `variant`, or why it is not compared.
+    pub(super) fn allowed(&self, figure: &Figure, variant: usize) -> Result<Amount, Omission> {
+        if let Some(obstacle) = self.obstacle(figure) {
+            return Err(obstacle);
+        }
+        if let Some(tolerance) = figure.tolerance(self.allowances) {
+            return Ok(tolerance);
+        }
+        let is_limited = figure.is_failure()
+            && stance(&self.candidate.plan, variant, figure.metric) == Stance::Limited;
+        if self.is_secondary(figure) && !self.is_answer(figure) {
+            Err(Omission::OnRequest)
+        } else if self.follows_change(figure) {
+            Err(Omission::FollowsChange)
+        } else if is_limited
+            || self
+                .tolerated
+                .iter()
+                .any(|other| figure.is_covered_by(other))
+        {
+            Err(Omission::JudgedOtherwise)
+        } else if (!self.is_exact || is_sampled(figure.metric)) && !figure.is_requests() {
+            Err(Omission::Varies)
+        } else if self.is_optional(figure)
+            && self
+                .candidate
+                .variants
+                .get(variant)
+                .is_some_and(|now| value(self.candidate, now, figure).is_none())
+        {
+            Err(Omission::NotMeasured)
+        } else {
+            Ok(Amount::Absolute(0.0))
+        }
+    }
+
+    /// Why not even a tolerance has `figure` compared.
+    fn obstacle(&self, figure: &Figure) -> Option<Omission> {
+        // A simulated cache does not count the memory of the server itself, and may not count memory at all.
+        if figure.unit() == Unit::Bytes
+            && is_simulated(self.baseline) != is_simulated(self.candidate)
+        {
+            return Some(Omission::OtherMemory);
+        }
+        let is_skipped = warm_up::skips_figure(&self.candidate.plan, figure, self.allowances);
+        (is_skipped && !self.is_answer(figure)).then_some(Omission::WarmUp)
+    }
+
+    fn is_answer(&self, figure: &Figure) -> bool {
+        let mut answers = [self.baseline, self.candidate]
+            .into_iter()
+            .flat_map(|run| run.plan.answer_metrics());
+        answers.any(|metric| metric == figure.metric)
+    }
+
+    /// Whether `figure` can get worse in a cache that is no worse. A single moment scatters widely, the share of one fate rises when that
+    /// of a worse one falls, and a policy need not agree with exact LRU unless the workload asks about that.
+    fn is_secondary(&self, figure: &Figure) -> bool {
+        match figure.metric {
+            AnyMetric::Phase(_, _, measure) => {
+                measure.is_momentary() || measure == PhaseMeasure::ByteMissRatio
+            }
+            AnyMetric::Run(RunMeasure::Fidelity) => !self.baseline.plan.asks_for_survival(),
+            AnyMetric::Run(measure) => measure.definition().topic == Topic::Fate,
+        }
+    }
+
+    /// Whether a run can rightly lack `figure`, as the eviction age of a cache that no longer evicts, or survivors that nobody asked for.
+    fn is_optional(&self, figure: &Figure) -> bool {
+        match figure.metric.definition().topic {
+            Topic::Fate => true,
+            Topic::Survival => !self.baseline.plan.asks_for_survival(),
+            _ => false,
+        }
+    }
+
+    fn follows_change(&self, figure: &Figure) -> bool {
+        match figure.measure_in(&self.retraced) {
+            // A trace that repeats its reads has more hits, and a shorter one has fewer.
+            Some(PhaseMeasure::Hits) => true,
+            None if figure.is_requests() => true,
+            _ if figure.metric == AnyMetric::Run(RunMeasure::EvictedKeys) => {
+                warm_up::has_other_length(&self.baseline.plan, &self.candidate.plan)
+            }
+            _ => self.is_changed && figure.better() == Better::Neither,
+        }
+    }
+}
+
+/// Whether the value depends on the real times at which samples were taken, even on a virtual clock.
+fn is_sampled(metric: AnyMetric) -> bool {
+    use PhaseMeasure::{PeakErrors, PeakLength, PeakQueries, TimeToLength};
+    matches!(
+        metric,
+        AnyMetric::Run(RunMeasure::UsedMemory)
+            | AnyMetric::Phase(
+                _,
+                _,
+                PeakErrors | PeakLength | PeakQueries | TimeToLength(_)
+            )
+    )
+}
+
+fn value(recording: &Recording, variant: &VariantRecord, figure: &Figure) -> Option<f64> {
+    Selector::of(&recording.plan, figure.metric)?.value(variant)
+}
+
+/// Lists each metric that the baseline has and that none of the `gates` compares. The reasons that hide most come first.
+pub fn not_compared(
+    baseline: &Recording,
+    candidate: &Recording,
+    allowances: &[Allowance],
+    gates: &[ExactGate],
+) -> Vec<NotCompared> {
+    let coverage = Coverage::of(baseline, candidate, allowances);
+    let of_speed = figures::of_speed(&baseline.plan);
+    let mut by_reason = BTreeMap::new();
+    for (first, other) in matching_variants(baseline, candidate) {
+        let before = &baseline.variants[first];
+        // A figure that should be compared has no gate if it is an optimum for another size, or a goal that the baseline never reached.
+        let reasons = coverage.figures.iter().map(|figure| {
+            let without_gate = match value(baseline, before, figure) {
+                Some(f64::INFINITY) => Omission::NeverReached,
+                _ => Omission::FollowsChange,
+            };
+            (
+                figure,
+                coverage
+                    .allowed(figure, other)
+                    .err()
+                    .unwrap_or(without_gate),
+            )
+        });
+        for (figure, reason) in
+            reasons.chain(of_speed.iter().map(|figure| (figure, Omission::Speed)))
+        {
+            let is_compared = gates
+                .iter()
+                .any(|gate| gate.variant == before.label && gate.figure == figure.name);
+            if is_compared || value(baseline, before, figure).is_none() {
+                continue;
+            }
+            let group = by_reason.entry(reason).or_insert_with(|| NotCompared {
+                reason,
+                figures: Vec::new(),
+                main: Vec::new(),
+            });
+            if !group.figures.contains(&figure.name) {
+                group.figures.push(figure.name.clone());
+                if figure.is_main() || coverage.is_answer(figure) {
+                    group.main.push(figure.name.clone());
+                }
+            }
+        }
+    }
+    by_reason.into_values().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::gate::exact::compare;
+    use cachebench_model::plan::following::SurvivalSource;
+    use cachebench_model::plan::{ClockKind, Target};
+    use cachebench_model::recording::fixture;
+
+    /// A flood whose workload has no `survival`.
+    fn flood() -> Recording {
+        let mut recording = fixture::lru_flood();
+        recording.variants.truncate(1);
+        recording.variants[0].repetitions.truncate(1);
+        recording.plan.following.source = SurvivalSource::Implied;
+        recording.plan.answer.clear();
+        recording.plan.phases = cachebench_workload::parse("keys: 9\nphases: [save, read, flood]")
+            .unwrap()
+            .phases;
+        recording
+    }
+
+    fn reason(baseline: &Recording, candidate: &Recording, name: &str) -> Option<Omission> {
+        let gates = compare(baseline, candidate, &[], None);
+        let groups = not_compared(baseline, candidate, &[], &gates);
+        let mut own = groups
+            .iter()
+            .filter(|group| group.figures.iter().any(|figure| figure == name));
+        let reason = own.next().map(|group| group.reason);
+        assert_eq!(
+            reason.is_none(),
+            gates.iter().any(|gate| gate.figure == name),
+            "{name}"
+        );
+        reason
+    }
+
+    #[test]
+    fn the_survivors_of_a_flood_are_compared_although_nobody_asked_for_them() {
+        let (baseline, mut candidate) = (flood(), flood());
+        let survival = candidate.variants[0].repetitions[0]
+            .survival
+            .as_mut()
+            .unwrap();
+        survival.groups[0].present -= 1;
+        survival.present -= 1;
+        let gates = compare(&baseline, &candidate, &[], None);
+        assert!(
+            gates
+                .iter()
+                .any(|gate| gate.figure == "survival.read" && !gate.held)
+        );
+        candidate.variants[0].repetitions[0].survival = None;
+        assert_eq!(
+            reason(&baseline, &candidate, "survival.read"),
+            Some(Omission::NotMeasured)
+        );
+    }
+
+    #[test]
+    fn a_secondary_metric_is_compared_if_it_is_the_answer() {
+        let mut run = flood();
+        assert_eq!(
+            reason(&run, &run, "survival.fidelity"),
+            Some(Omission::OnRequest)
+        );
+        run.plan.answer.push((
+            "survival.fidelity".to_owned(),
+            AnyMetric::Run(RunMeasure::Fidelity),
+        ));
+        assert_eq!(reason(&run, &run, "survival.fidelity"), None);
+    }
+
+    #[test]
+    fn what_does_not_repeat_is_listed_with_its_reason() {
+        let mut run = flood();
+        assert_eq!(
+            reason(&run, &run, "server.used_memory"),
+            Some(Omission::Varies)
+        );
+        assert_eq!(
+            reason(&run, &run, "save.latency.p99"),
+            Some(Omission::Speed)
+        );
+        assert_eq!(reason(&run, &run, "survivors"), None);
+        run.plan.target = Target::Embedded {
+            clock: ClockKind::Real,
+        };
+        assert_eq!(reason(&run, &run, "survivors"), Some(Omission::Varies));
+    }
+}
