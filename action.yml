@@ -73,8 +73,9 @@ runs:
       shell: bash
       run: rm -rf cachebench-baseline "$RUNNER_TEMP/cachebench-new-workload" "$RUNNER_TEMP/cachebench-other-job"
 
-    # An entry of the cache cannot be replaced, so jobs with other results, such as the shards of a folder, need other keys. The key has a
-    # checksum of the arguments that can change results, and one of the job's place in a matrix, which may choose another server.
+    # An entry of the cache cannot be replaced, so jobs with other results, such as the shards of a folder, need other keys. The key has
+    # checksums of the arguments that can change results, of the job's place in a matrix, and of its name. The last two may choose
+    # another server. The port of a service container can change in each run, so it does not count.
     - name: Name the baseline
       id: names
       shell: bash
@@ -82,22 +83,26 @@ runs:
         WORKLOAD: ${{ inputs.workload || inputs.trace }}
         ARGUMENTS: ${{ inputs.arguments }}
         MATRIX: ${{ toJSON(matrix) }}
+        TEST_COMMAND: ${{ inputs.test-command }}
       run: |
         of_verdict='objective|tolerance|accept|junit|markdown|report-url|output-format'
         words() {
             xargs -r printf '%s\n' <<< "$ARGUMENTS" | sed -E "/^--($of_verdict)\$/{N;d;}; /^--($of_verdict)=/d; /^--(strict|quiet|verbose)\$/d" |
-                sed -E 's|://[^/@]*@|://|'
+                sed -E 's|://[^/@]*@|://|; s|(://[^/]*):[0-9]+|\1|'
+            echo "$TEST_COMMAND"
         }
         checksum() { cksum | cut -d ' ' -f 1; }
         # A key must have no comma. Earlier versions of this action went on with the commit after the name of the workload.
         any=cachebench-${WORKLOAD//,/-}-
         same_arguments=${any}arguments-$(words | checksum)-
+        same_matrix=${same_arguments}job-$(checksum <<< "$MATRIX")-
+        same_job=${same_matrix}name-$(checksum <<< "$GITHUB_WORKFLOW $GITHUB_JOB")-
         {
             echo "any=$any"
             echo "same-arguments=$same_arguments"
-            echo "same-job=${same_arguments}job-$(checksum <<< "$MATRIX")-"
-            # The port of a service container can change in each run, which must not add another comment.
-            echo "comment=$({ words | sed -E 's|(://[^/]*):[0-9]+|\1|'; echo "$MATRIX"; } | checksum)"
+            echo "same-matrix=$same_matrix"
+            echo "same-job=$same_job"
+            echo "comment=$(checksum <<< "$same_job")"
         } >> "$GITHUB_OUTPUT"
 
     # GitHub lets pull requests, also from forks, and merge queues read what runs on the default branch have saved. Each key is a prefix,
@@ -111,23 +116,24 @@ runs:
         key: ${{ steps.names.outputs.same-job }}${{ github.event.pull_request.base.sha || github.event.merge_group.base_sha }}
         restore-keys: |
           ${{ steps.names.outputs.same-job }}
+          ${{ steps.names.outputs.same-matrix }}
           ${{ steps.names.outputs.same-arguments }}
           ${{ steps.names.outputs.any }}${{ github.event.pull_request.base.sha || github.event.merge_group.base_sha }}
           ${{ steps.names.outputs.any }}
 
-    # The prefix of the workload `tests` also fits the entries of `tests-slow`.
+    # A job with another name may record the baseline for this one. The prefix of the workload `tests` also fits the entries of `tests-slow`.
     - name: Check the restored baseline
       if: steps.restore.outputs.cache-matched-key
       shell: bash
       env:
         KEY: ${{ steps.restore.outputs.cache-matched-key }}
         ANY: ${{ steps.names.outputs.any }}
-        SAME_JOB: ${{ steps.names.outputs.same-job }}
+        SAME_MATRIX: ${{ steps.names.outputs.same-matrix }}
         ARGUMENTS: ${{ inputs.arguments }}
         MATRIX: ${{ toJSON(matrix) }}
       run: |
         rest=${KEY#"$ANY"} earlier='^[0-9a-f]{40,64}(-|$)' current='^arguments-[0-9]+-job-'
-        if [[ $KEY = "$SAME_JOB"* ]] || [[ $rest =~ $earlier && -z $ARGUMENTS && $MATRIX = null ]]; then
+        if [[ $KEY = "$SAME_MATRIX"* ]] || [[ $rest =~ $earlier && -z $ARGUMENTS && $MATRIX = null ]]; then
             exit 0
         elif [[ $rest =~ $earlier || $rest =~ $current ]]; then
             touch "$RUNNER_TEMP/cachebench-other-job"

@@ -223,6 +223,12 @@ impl Engine {
         self.issue_batch(connection, out);
     }
 
+    /// See [`super::virtual_clock::Round`].
+    #[inline]
+    pub(super) fn sends_in_rounds(&self) -> bool {
+        self.time.is_some() && !self.schedule.is_open_loop()
+    }
+
     /// Puts up to `limit` scheduled requests for `connection` into `batch`, with their operations and keys.
     #[inline]
     fn next_batch(&mut self, connection: &Connection, limit: usize, now_ns: u64) {

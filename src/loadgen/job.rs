@@ -124,7 +124,13 @@ impl Job<'_> {
     /// Returns the schedule of worker `worker` for a phase that starts at `began_ns`.
     pub(super) fn schedule(&self, began_ns: u64, worker: u64) -> Schedule {
         match self.replay.and_then(|replay| replay.worker(worker)) {
-            Some(replay) => Schedule::of_replay(self.traffic.load, replay, began_ns),
+            Some(mut replay) => {
+                let load = self.traffic.load;
+                if self.virtual_time.is_some() && load.clients == 1 && load.pipeline > 1 {
+                    replay.wait_for_whole_rounds();
+                }
+                Schedule::of_replay(load, replay, began_ns)
+            }
             None => Schedule::of_load(
                 self.traffic.load,
                 self.traffic.arrivals(),

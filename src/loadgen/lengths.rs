@@ -13,7 +13,7 @@ use tokio::time::timeout;
 use super::bulk::{Answer, PipelinedConnection};
 use super::error::LoadError;
 use super::resp::scan::Reply;
-use super::server_address::Access;
+use super::server_address::{Access, LoginCommand};
 use cachebench_model::OperationExt as _;
 use cachebench_model::plan::{Argument, ArgumentPart, Effect, KeySpace, Operation};
 use cachebench_model::recording::peaks::Lengths;
@@ -73,7 +73,11 @@ impl LengthSampler {
             }));
         }
         let (peak, (running, ended)) = (Arc::<AtomicU64>::default(), channel());
-        let (access, shared) = (access.clone(), Arc::clone(&peak));
+        let (mut access, shared) = (access.clone(), Arc::clone(&peak));
+        // Otherwise each sample would count as an access, and change which keys are evicted.
+        access
+            .login_commands
+            .push(LoginCommand::optional(&["CLIENT", "NO-TOUCH", "ON"]));
         let thread = thread::Builder::new().name("lengths".to_owned());
         let thread =
             thread.spawn(move || sample(&access, &questions, (limit, origin), &shared, &ended))?;

@@ -295,8 +295,7 @@ impl State {
             return Ok(());
         };
         connection.poll_flush(cx).map_err(LoadError::Disconnected)?;
-        let is_closed_loop = !self.engine.schedule.is_open_loop();
-        if is_closed_loop && connection.pending.is_empty() {
+        if !self.engine.schedule.is_open_loop() && connection.pending.is_empty() {
             let now_ns = nanoseconds(self.origin.elapsed());
             connection.round.begin(now_ns);
             self.engine.fill_pipeline(
@@ -343,7 +342,7 @@ impl State {
                 let latency = Duration::from_nanos(now_ns.saturating_sub(next.sent_ns));
                 coalescing::note(self.origin + Duration::from_nanos(now_ns), latency);
             }
-            if is_closed_loop && self.engine.time.is_some() {
+            if self.engine.sends_in_rounds() {
                 let oldest_ns = connection.pending.front().map(|sent| sent.sent_ns);
                 if !connection.round.end(oldest_ns, now_ns, &mut self.output) {
                     continue;
@@ -373,6 +372,12 @@ impl State {
             let Some(Some(connection)) = self.connections.get_mut(at) else {
                 continue;
             };
+            if self.engine.sends_in_rounds() {
+                if !connection.pending.is_empty() {
+                    continue;
+                }
+                connection.round.begin(now_ns);
+            }
             self.engine.fill_pipeline(
                 connection,
                 connection.accepted(each),

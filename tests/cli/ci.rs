@@ -222,17 +222,13 @@ impl Job {
         std::fs::write(self.folder.path().join(WORKLOAD), text).unwrap();
     }
 
-    /// The inputs `key` and `restore-keys` of the step `name`, for a job with these `arguments` and values of its matrix.
-    fn keys(&self, name: &str, arguments: &str, matrix: &str) -> Vec<String> {
+    /// The inputs `key` and `restore-keys` of the step `name`, for a job with these `arguments` and one more environment variable.
+    fn keys(&self, name: &str, arguments: &str, variable: (&str, &str)) -> Vec<String> {
         let outputs = tempfile::NamedTempFile::new().unwrap();
         let file = outputs.path().to_str().unwrap();
         self.step(
             "Name the baseline",
-            &[
-                ("ARGUMENTS", arguments),
-                ("MATRIX", matrix),
-                ("GITHUB_OUTPUT", file),
-            ],
+            &[("ARGUMENTS", arguments), variable, ("GITHUB_OUTPUT", file)],
         )
         .must_be(0, &[]);
         let action = yaml(Path::new("action.yml"));
@@ -343,36 +339,45 @@ fn the_path_in_the_cache_does_not_depend_on_the_workload() {
 
 /// GitHub takes each key as a prefix, and gives the newest entry for the first key that fits any.
 #[test]
-fn each_job_of_a_matrix_restores_its_own_baseline() {
+fn each_job_restores_its_own_baseline() {
     let job = Job::new();
+    let plain = ("MATRIX", "null");
     let jobs = [
-        ("--shard 1/2", "null"),
-        ("--shard 2/2", "null"),
-        ("--set capacity=1mb", "null"),
-        ("", r#"{ "image": "redis" }"#),
-        ("", r#"{ "image": "valkey" }"#),
+        ("--shard 1/2", plain),
+        ("--shard 2/2", plain),
+        ("--set capacity=1mb", plain),
+        ("--target redis://localhost:32768", plain),
+        ("", ("MATRIX", r#"{ "image": "redis" }"#)),
+        ("", ("MATRIX", r#"{ "image": "valkey" }"#)),
+        ("", ("TEST_COMMAND", "pytest tests/api")),
+        ("", ("TEST_COMMAND", "pytest tests/worker")),
+        ("", ("GITHUB_JOB", "redis")),
+        ("", ("GITHUB_JOB", "valkey")),
     ];
     let mut entries = vec![format!("cachebench-{WORKLOAD}-{COMMIT}-1-1")];
-    let restored = |entries: &[String], arguments: &str, matrix: &str| {
-        let keys = job.keys("Restore the baseline", arguments, matrix);
+    let restored = |entries: &[String], arguments: &str, variable| {
+        let keys = job.keys("Restore the baseline", arguments, variable);
         keys.iter()
             .find_map(|key| entries.iter().rposition(|entry| entry.starts_with(key)))
     };
     assert_eq!(
-        restored(&entries, "--shard 2/2", "null"),
+        restored(&entries, "--shard 2/2", plain),
         Some(0),
         "the entry of an earlier version"
     );
     entries.extend(
-        jobs.map(|(arguments, matrix)| job.keys("Keep the baseline", arguments, matrix).remove(0)),
+        jobs.map(|(arguments, variable)| {
+            job.keys("Keep the baseline", arguments, variable).remove(0)
+        }),
     );
-    for (entry, (arguments, matrix)) in (1..).zip(jobs) {
+    for (entry, (arguments, variable)) in (1..).zip(jobs) {
+        let arguments = arguments.replace("32768", "32771");
         let judged =
             format!("{arguments} --tolerance hit_ratio=1% --objective='p99 < 2ms' --strict");
         assert_eq!(
-            restored(&entries, &judged, matrix),
+            restored(&entries, &judged, variable),
             Some(entry),
-            "{arguments} {matrix}"
+            "{arguments} {variable:?}"
         );
     }
 }
@@ -388,7 +393,7 @@ fn a_baseline_of_another_job_is_named_and_one_of_another_workload_is_dropped() {
         let environment = [
             ("KEY", key.as_str()),
             ("ANY", &any),
-            ("SAME_JOB", &same_job),
+            ("SAME_MATRIX", &same_job),
             ("MATRIX", "null"),
         ];
         job.step("Check the restored baseline", &environment)

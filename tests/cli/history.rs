@@ -56,7 +56,11 @@ fn a_recording_holds_the_commit_and_the_branch() {
     let copy = place.json("copy/recording.json");
     assert_eq!(
         json!([copy["commit"], copy["branch"], copy["behaviour"]]),
-        json!([head, null, 9])
+        json!([
+            head,
+            null,
+            cachebench_model::recording::provenance::BEHAVIOUR
+        ])
     );
 
     if program_or_skip("git", "the commit of a recording").is_some() {

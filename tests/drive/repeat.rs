@@ -106,6 +106,43 @@ phases: [ mix: {{ operations: {{ get: 80%, set: 20% }}, keys: zipfian, on_miss: 
     }
 }
 
+fn hits_and_survivors(workload: &str) -> Vec<String> {
+    let text = format!(
+        "policy: allkeys-lru\ncapacity: 2mb\nkey_statistics: false\nsurvival: true\n{workload}"
+    );
+    let recording =
+        run(&workload::parse(&text).expect("a valid workload"), |_| ()).expect("a recording");
+    repetitions(&recording)
+        .map(|one| format!("{} {:?}", one.phases[0].hits, one.survival))
+        .collect()
+}
+
+#[test]
+fn a_pipelined_replay_of_large_values_repeats() {
+    let trace = tempfile::NamedTempFile::new().unwrap();
+    let ids: Vec<String> = (0..6000_u32)
+        .map(|number| (number * number % 331).to_string())
+        .collect();
+    std::fs::write(trace.path(), ids.join("\n")).unwrap();
+    let file = trace.path().display();
+    let workload = format!(
+        "keys: 1\nvalues: 30kb\nphases: [ replay: {{ file: {file}, format: ids, on_miss: set, pipeline: 64 }} ]"
+    );
+    let [first, second, third] = [(); 3].map(|()| hits_and_survivors(&workload));
+    assert_eq!([&first, &first], [&second, &third]);
+}
+
+#[test]
+fn samples_of_lengths_change_no_eviction() {
+    let workload = "keys: { count: 90, type: list, elements: 40 }
+values: 1kb
+phases: [ mix: { operations: { get: 60%, add: { share: 40%, send: 'RPUSH {key} {value}' } }, keys: zipfian, on_miss: set, count: 8k } ]";
+    assert_eq!(
+        hits_and_survivors(&format!("{workload}\nanswer: mix.final_length")),
+        hits_and_survivors(workload)
+    );
+}
+
 #[test]
 fn the_number_of_surviving_keys_equals_the_capacity() {
     for repetition in repetitions(&flood(9)) {

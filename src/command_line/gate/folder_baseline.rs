@@ -79,8 +79,12 @@ impl FolderBaseline {
                 lacking.push(format!("`{name}`"));
             }
         }
-        let has_any = |file: &TestFile| self.folder.join(&file.name).join(RECORDING_FILE).exists();
-        if self.list.is_none() && !chosen.existing.iter().any(has_any) {
+        // The baseline of another folder would make every test look new.
+        let is_known = |file| {
+            let name = stored_name(file);
+            known.contains(name) || self.folder.join(name).join(RECORDING_FILE).exists()
+        };
+        if (is_whole || self.list.is_none()) && !chosen.existing.iter().any(is_known) {
             lacking.push("any of the tests".to_owned());
         }
         if !lacking.is_empty() {
@@ -105,7 +109,7 @@ impl FolderBaseline {
         let folder = self.folder.display();
         let advice = match self.list.as_ref().and_then(|list| list.shard) {
             Some(Shard { number, count }) => format!(
-                "it has only shard {number}/{count}, so give the gate the same --shard, or join all shards with `cachebench merge`"
+                "it has only shard {number}/{count}, so give the gate the --shard and any --filter of its run, or join all shards with `cachebench merge`"
             ),
             None => format!(
                 "record it again with `cachebench run FOLDER --out {folder}`, or choose other tests with --filter"
@@ -191,6 +195,12 @@ mod tests {
             .map(|test| test.name.as_str())
             .collect();
         assert_eq!(removed, ["lost", "invalid"]);
+        assert!(
+            baselines(&["new"])
+                .unwrap_err()
+                .0
+                .contains("no results for any of the tests")
+        );
         for name in ["lost", "invalid", "filtered"] {
             let message = baselines(&["passed", name]).unwrap_err().0;
             assert!(

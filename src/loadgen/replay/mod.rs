@@ -12,6 +12,7 @@ pub mod writes;
 
 use std::collections::VecDeque;
 use std::sync::mpsc::{Receiver, Sender, TryRecvError};
+use std::time::Duration;
 
 use cachebench_model::plan::Effect;
 use cachebench_traces::key_uses::number;
@@ -67,6 +68,8 @@ pub(super) struct Replay {
     fills: bool,
     /// Whether the trace is a log of commands.
     is_log: bool,
+    /// How long the worker waits for the next chunk, instead of sending fewer requests together.
+    patience: Duration,
     pub(super) batching: Option<Batching>,
     pub(super) outcomes: Outcomes,
     asked: Asked,
@@ -151,7 +154,7 @@ impl Replay {
     #[inline]
     fn next_chunk(&mut self) {
         while self.is_chunk_used_up() && self.end.is_none() {
-            match self.feed.try_recv() {
+            match self.next_of_feed() {
                 Ok(chunk) => self.take(chunk),
                 Err(TryRecvError::Empty) => return,
                 // The thread that reads the trace has panicked, or another worker could not start.
@@ -161,6 +164,22 @@ impl Replay {
                     self.end = Some(End::Damaged(why.to_owned()));
                 }
             }
+        }
+    }
+
+    fn next_of_feed(&self) -> Result<Chunk, TryRecvError> {
+        if self.patience.is_zero() {
+            return self.feed.try_recv();
+        }
+        self.feed
+            .recv_timeout(self.patience)
+            .or_else(|_| self.feed.try_recv())
+    }
+
+    /// Keeps the requests of a round the same in every run, however fast the trace is read. A log has its own order.
+    pub(super) fn wait_for_whole_rounds(&mut self) {
+        if self.speed.is_none() && !self.is_log {
+            self.patience = Duration::from_secs(1);
         }
     }
 

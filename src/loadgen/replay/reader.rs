@@ -353,6 +353,7 @@ fn worker(
         values,
         fills: load.fills(),
         is_log: recording.is_log(),
+        patience: std::time::Duration::ZERO,
         batching: None,
         outcomes: Outcomes::default(),
         asked: Asked {

@@ -117,7 +117,10 @@ pub(super) fn uses_up_data(load: &Load) -> bool {
         .clone()
         .any(|operation| trims(operation.command()))
         && shortest_ttl(load).is_none()
-        && !load.writes();
+        && !load
+            .operations
+            .iter()
+            .any(|operation| operation.writes_elements());
     only_trims || operations.any(|operation| operation.blocks())
 }
 

@@ -92,7 +92,8 @@ pub fn compare(
             } else {
                 &mut others
             };
-            gates.extend(allowed.and_then(|allowed| gate(figure, sides, allowed, seeds)));
+            let compared = |allowed| gate(figure, sides, (allowed, allowances), seeds);
+            gates.extend(allowed.and_then(compared));
         }
     }
     main.append(&mut others);
@@ -199,7 +200,7 @@ fn chance(load: &Load) -> Option<String> {
 pub(super) fn gate(
     figure: &Figure,
     [(plan, baseline), (other_plan, candidate)]: [(&Plan, &VariantRecord); 2],
-    allowed: Amount,
+    (allowed, allowances): (Amount, &[Allowance]),
     seeds: &VariantRecord,
 ) -> Option<ExactGate> {
     let before = Selector::of(plan, figure.metric)?;
@@ -223,8 +224,10 @@ pub(super) fn gate(
         .map(|(a, b)| (a - b).abs())
         .fold(0.0, f64::max);
     let better = figure.better();
-    let (prices, others): (Vec<_>, Vec<_>) = repetitions()
-        .partition(|(a, b)| is_price_of_a_gain(figure.metric, [plan, other_plan], a, b));
+    let may_be_price = !is_chosen_group(figure, plan, allowances);
+    let (prices, others): (Vec<_>, Vec<_>) = repetitions().partition(|(a, b)| {
+        may_be_price && is_price_of_a_gain(figure.metric, [plan, other_plan], a, b)
+    });
     let prices = prices.into_iter().filter_map(values);
     let price = prices.map(|(a, b)| better.worse_by(a, b)).sum::<f64>() / common as f64;
     let worse_by = new_value.map(|now| better.worse_by(old_value, now) - price);
@@ -288,6 +291,16 @@ fn is_of_other_size(metric: AnyMetric, before: &Repetition, now: &Repetition) ->
     };
     let room = |one: &Repetition| Some(one.phases.get(phase)?.drawn.as_ref()?.ideal?.room_keys);
     room(before) != room(now)
+}
+
+/// Whether `figure` counts the survivors of a group that the workload's `answer` or a tolerance names. Other keys are no substitute for these.
+fn is_chosen_group(figure: &Figure, plan: &Plan, allowances: &[Allowance]) -> bool {
+    let has_own_tolerance = |one: &Allowance| figure.is_singled_out_by(one);
+    matches!(
+        figure.leader(),
+        AnyMetric::Run(RunMeasure::GroupSurvivors(_))
+    ) && (plan.answer_metrics().any(|metric| metric == figure.metric)
+        || allowances.iter().any(has_own_tolerance))
 }
 
 /// Whether `metric` can be worse in `now` although the cache is no worse. Without these exceptions, a policy that keeps more popular
@@ -407,6 +420,30 @@ mod tests {
             most: 1.0,
         };
         assert!(failed(&decide(&baseline, &candidate, &[tolerance])).is_empty());
+    }
+
+    #[test]
+    fn other_keys_do_not_replace_those_of_a_group_that_the_user_has_named() {
+        let (mut baseline, mut candidate) = (lru_flood(), lru_flood());
+        let survival = candidate.variants[0].repetitions[0]
+            .survival
+            .as_mut()
+            .unwrap();
+        survival.groups[0].present -= 500;
+        survival.groups[1].present += 500;
+        let lost = [("allkeys-lru", "survival.read")];
+        assert_eq!(failed(&compare(&baseline, &candidate, &[], None)), []);
+        let tolerance =
+            crate::gate::figures::allowance("", "survival.read=1%", &baseline.plan).unwrap();
+        assert_eq!(
+            failed(&compare(&baseline, &candidate, &[tolerance], None)),
+            lost
+        );
+        baseline.plan.answer = vec![(
+            "survival.read".to_owned(),
+            AnyMetric::Run(RunMeasure::GroupSurvival(0)),
+        )];
+        assert_eq!(failed(&compare(&baseline, &candidate, &[], None)), lost);
     }
 
     /// Tests each metric once with a better and once with a worse value.

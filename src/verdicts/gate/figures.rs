@@ -169,6 +169,11 @@ impl Figure {
         self.names.contains(&allowance.name)
     }
 
+    /// Whether `allowance` has the figure's most specific name.
+    pub(super) fn is_singled_out_by(&self, allowance: &Allowance) -> bool {
+        self.names.first() == Some(&allowance.name)
+    }
+
     /// The most specific tolerance that the user has given, and of several equal ones the last.
     pub fn tolerance(&self, allowances: &[Allowance]) -> Option<Amount> {
         let given = |name: &String| allowances.iter().rfind(|one| one.name == *name);

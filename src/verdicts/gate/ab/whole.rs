@@ -174,7 +174,7 @@ fn compare(
         let gate = exact::gate(
             figure,
             [(&baseline.plan, before), (&candidate.plan, now)],
-            allowed,
+            (allowed, &rules.allowances),
             before,
         )?;
         let interval = exact::interval(Selector::of(&baseline.plan, figure.metric)?, before, now);

@@ -148,8 +148,25 @@ fn a_waiting_worker_excuses_no_lost_trim_but_its_own() {
         gate(&stream, &stream.replace("MAXLEN 99 ", "")),
         "`events` is no longer trimmed with XADD MAXLEN"
     );
+    let batch = "XADD events * a b; ".repeat(5);
+    let rarely = tests(&format!(
+        "{batch}XTRIM events MAXLEN 2; >XREAD STREAMS events $"
+    ));
+    assert_eq!(
+        gate(&rarely, &rarely.replace("XTRIM events MAXLEN 2;", "")),
+        "`events` is no longer trimmed with XTRIM"
+    );
     let list = tests("LPUSH jobs a; >RPOP jobs; >RPOP jobs; >LTRIM jobs 0 9; >RPOP jobs");
     assert_eq!(gate(&list, &list.replace(">LTRIM jobs 0 9;", "")), "");
+}
+
+#[test]
+fn traces_without_a_common_pattern_do_not_pass() {
+    let said = gate(
+        &tests("SET page:# a"),
+        &tests("LPUSH jobs a; LTRIM jobs 0 9"),
+    );
+    assert!(said.contains("no key pattern in common"), "{said}");
 }
 
 #[test]

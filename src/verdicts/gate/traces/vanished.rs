@@ -185,14 +185,14 @@ fn lost_removals(
         && lost > FEW
         && has_less_effect
         && (is_trim || 2 * rise(updates) < lost);
-    // Waiting changes how often a worker or a timer cleans up, but not whether most writes come with a removal.
+    // Waiting changes how often a worker or a timer cleans up, but does not take all of many removals away.
     let is_repeated_while_waiting = pair
         .before
         .sent
         .by_command
         .get(command)
         .is_some_and(|uses| uses.is_polled);
-    if pair.is_polled() && !(is_sure && !is_repeated_while_waiting && 2 * lost >= writes[0]) {
+    if pair.is_polled() && (!is_sure || is_repeated_while_waiting) {
         return None;
     }
     let mut change = Change::of_count(pair.name(), Metric::Commands, (calls, "call"), sentence);

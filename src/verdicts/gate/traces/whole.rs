@@ -6,7 +6,7 @@ use super::finding::{Change, Finding, Metric, Verdict, upper};
 use super::leeway::Leeway;
 use super::pairs::Pair;
 use cachebench_model::stats::format;
-use cachebench_model::usage::Usage;
+use cachebench_model::usage::{NO_KEY, PatternUsage, Usage};
 
 /// The subject of findings about the whole trace.
 const TRACE: &str = "trace";
@@ -17,7 +17,7 @@ pub(super) fn changes(traces: [&Usage; 2], pairs: &[Pair<'_>]) -> Vec<Change> {
     let commands = commands.collect::<BTreeSet<_>>().into_iter();
     let commands = commands.filter_map(|name| database_command(traces, name));
     let changes = commands
-        .chain(missing_tests(traces, pairs))
+        .chain(missing_tests(traces, pairs).or_else(|| other_tests(pairs)))
         .chain(unread_commands(traces[1]));
     let of_no_pattern = |change| Change {
         is_of_pattern: false,
@@ -87,6 +87,17 @@ fn unread_commands(candidate: &Usage) -> Option<Change> {
     );
     let change = Change::new(TRACE, Metric::Commands, [0.0, share], sentence);
     (share > LEFT_OUT_MAX).then(|| change.verdict(Verdict::Inconclusive))
+}
+
+/// Nothing is compared if the baseline was recorded from other tests.
+fn other_tests(pairs: &[Pair<'_>]) -> Option<Change> {
+    let keyed = pairs.iter().filter(|pair| pair.name() != NO_KEY);
+    let uses: BTreeSet<_> = keyed.map(|pair| pair.both(PatternUsage::is_used)).collect();
+    let sentence =
+        "the traces have no key pattern in common, so the baseline may be from other tests";
+    let change = Change::new(TRACE, Metric::Commands, [0.0, 1.0], sentence.to_owned());
+    (uses.contains(&[true, false]) && !uses.contains(&[true, true]))
+        .then(|| change.verdict(Verdict::Inconclusive))
 }
 
 fn missing_tests(traces: [&Usage; 2], pairs: &[Pair<'_>]) -> Option<Change> {
