@@ -2,6 +2,7 @@
 
 mod behaviour;
 mod interface;
+mod plans;
 mod results;
 mod rust_items;
 mod settings_and_results;
