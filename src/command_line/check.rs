@@ -7,12 +7,12 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::exit_code::{self, Exit};
-use super::objective_args::ObjectiveArgs;
-use super::output_format::Format;
-use super::test_files::Selection;
-use super::test_runs::reason_to_skip;
-use super::workload_args::WorkloadArgs;
-use super::{resources, runs, terminal};
+use super::options::objective_args::ObjectiveArgs;
+use super::options::output_format::Format;
+use super::run::test_runs::reason_to_skip;
+use super::source::test_files::Selection;
+use super::source::workload_args::WorkloadArgs;
+use super::{run::resources, run::runs, terminal};
 use cachebench_model::plan::Plan;
 use cachebench_runner::needs::Needs;
 use cachebench_stored::plan::frozen;

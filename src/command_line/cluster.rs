@@ -9,7 +9,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use tempfile::TempDir;
 
-use super::output_format::Format;
+use super::options::output_format::Format;
 use super::{Exit, signals, terminal};
 
 #[derive(Debug, clap::Args)]

@@ -2,9 +2,10 @@
 
 use std::path::PathBuf;
 
-use super::output_format::ReportFormat;
-use super::png_args::PngArgs;
-use super::{Exit, runs};
+use super::options::output_format::ReportFormat;
+use super::options::png_args::PngArgs;
+use super::report::output;
+use super::{Exit, run::runs};
 use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_report::ComparisonFiguresExt as _;
 use cachebench_report::ComparisonFiguresSectionsExt as _;
@@ -86,7 +87,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         .iter()
         .map(|file| file.display().to_string())
         .collect();
-    let written = super::report_output::describe_files(&folder, &files);
+    let written = output::describe_files(&folder, &files);
     let output = WithAnswer::of(&recordings, figures);
     let report = output.figures.describe(&output.answer, &commits, &[]);
     arguments.format.print(&output, &report, Some(written))?;

@@ -7,7 +7,7 @@ use clap::CommandFactory as _;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::output_format::Format;
+use super::options::output_format::Format;
 use super::{Arguments as CommandLine, Exit, terminal};
 use cachebench_files::write::write_file;
 

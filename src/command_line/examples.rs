@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::exit_code::Exit;
-use super::output_format::Format;
+use super::options::output_format::Format;
 use super::terminal;
 use cachebench_report::text::wrap;
 use cachebench_workload::examples;

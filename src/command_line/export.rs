@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use super::exit_code::Exit;
-use super::output_format::Format;
+use super::options::output_format::Format;
 use super::terminal;
 use cachebench_model::plan::Better;
 use cachebench_model::plan::metric::AnyMetric;

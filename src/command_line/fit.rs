@@ -9,10 +9,10 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::exit_code::Exit;
-use super::long_step::LongStep;
-use super::output_format::Format;
-use super::plan_sources::SourceArgs;
+use super::options::output_format::Format;
+use super::plan::sources::SourceArgs;
 use super::terminal;
+use super::terminal::long_step::LongStep;
 use cachebench_planning::patterns::PatternRules;
 use cachebench_planning::workload_writer::{Traffic, names};
 use cachebench_sizing::details::KeySpaceName;

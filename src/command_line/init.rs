@@ -9,9 +9,9 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::exit_code::Exit;
-use super::output_format::Format;
+use super::options::output_format::Format;
+use super::source::workload_args::read_example;
 use super::terminal;
-use super::workload_args::read_example;
 use cachebench_support::input::BadInput;
 use cachebench_workload::examples::{self, BuiltIn};
 use cachebench_workload::{Overrides, schema};

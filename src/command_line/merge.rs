@@ -6,9 +6,9 @@ use std::io;
 use std::path::{Component, Path, PathBuf};
 
 use super::gate::CiFiles;
-use super::key_patterns::NameArgs;
-use super::report_output::Output;
-use super::{Exit, exit_code, runs, terminal, test_runs};
+use super::report::key_patterns::NameArgs;
+use super::report::output::Output;
+use super::{Exit, exit_code, run::runs, run::test_runs, terminal};
 use cachebench_files::write::{RECORDING_FILE, WriteError, write_file};
 use cachebench_model::recording::merge::{add_recording, have_common_run};
 use cachebench_model::recording::records::{MergedRecord, PartRecord, Recording};

@@ -2,83 +2,35 @@
 //! codes.
 
 mod bug_report;
-mod cache_options;
 mod capture;
 mod check;
 mod cluster;
 mod compare;
 mod completions;
-mod daemon;
 mod examples;
 mod exit_code;
 mod export;
-mod file_kind;
 mod fit;
-mod form_cluster;
 mod gate;
-mod guessed_options;
 mod health;
-mod help;
 mod init;
-mod key_patterns;
-mod live_charts;
-mod live_history;
-mod live_lines;
-mod long_step;
 mod merge;
 mod metrics;
-mod node_rate;
-mod objective_args;
 mod one_line;
-mod open_files_limit;
-mod option_values;
-mod output_format;
-mod outside_files;
-mod parts;
-mod passed_signals;
-mod password;
-mod password_command;
+mod options;
 mod plan;
-mod plan_sale;
-mod plan_sources;
-mod png_args;
 mod program_name;
-mod progress;
-mod progress_view;
-mod provenance;
 mod record;
-mod record_report;
-mod record_show;
 mod redis_cli;
-mod redis_cli_reply;
-mod redis_cli_session;
 mod report;
-mod report_output;
-mod resources;
 mod run;
-mod runs;
 mod schema;
 mod serve;
-mod server_name;
-mod short_help;
 mod signals;
 mod simulate;
-mod simulate_capture;
-mod size_objective;
-mod stale_files;
-mod steadiness;
-mod study;
+mod source;
 mod terminal;
-mod test_files;
-mod test_runs;
-mod time_left;
-mod trace_args;
-mod trace_workload;
 mod trend;
-mod workload_args;
-mod workload_source;
-mod wrong_arguments;
-mod zipf_line;
 
 use std::ffi::OsString;
 
@@ -86,6 +38,8 @@ use clap::{CommandFactory as _, Parser, Subcommand};
 
 use cachebench_files::own_files;
 pub use exit_code::Exit;
+use options::{guessed_options, help, password, short_help, wrong_arguments};
+use report::stale_files;
 
 /// Benchmark Redis, Valkey and memcached: hit ratio, eviction, latency and memory
 #[derive(Debug, Parser)]

@@ -6,7 +6,7 @@ use super::completions::Printed;
 use super::examples::Examples;
 use super::fit::Written;
 use super::init::Copied;
-use super::output_format::Format;
+use super::options::output_format::Format;
 use super::simulate::SimulationOutput;
 use super::{Exit, terminal};
 use cachebench_report::comparison::WithAnswer;

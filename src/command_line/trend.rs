@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use super::output_format::ReportFormat;
-use super::png_args::PngArgs;
+use super::options::output_format::ReportFormat;
+use super::options::png_args::PngArgs;
 use super::{Exit, terminal};
 use cachebench_files::write::RECORDING_FILE;
 use cachebench_model::recording::provenance::Provenance;

@@ -77,7 +77,7 @@ WAITING_BYTES_MAX proxy/scripts.rs `record` | commands and replies inside of scr
 BACKLOG_BYTES_MAX proxy/output.rs `record` | commands that wait for the disk
 KEYS_MAX capture/server.rs `capture` | sampled keys
 FILE_BYTES_MAX capture/monitor/mod.rs `capture` | size of the recorded traffic
-INPUT_BYTES_MAX command_line/redis_cli.rs `redis-cli` | value from stdin
+INPUT_BYTES_MAX command_line/redis_cli/mod.rs `redis-cli` | value from stdin
 DIRECTIVES_MAX ../embedded-server/src/config/file.rs `serve` | directives, with those of included files
 INCLUDES_MAX ../embedded-server/src/config/file.rs `serve` | levels of `include`";
 

@@ -5,7 +5,7 @@ use std::io::{self, BufWriter, ErrorKind, Read as _, Seek as _};
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
-use crate::command_line::runs::fallback_folder;
+use crate::command_line::run::runs::fallback_folder;
 use crate::command_line::terminal;
 use cachebench_capture::CaptureError;
 use cachebench_capture::monitor::Recorded;

@@ -11,8 +11,9 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 
-use super::workload_source::is_server;
-use super::{Exit, password, signals, terminal};
+use super::source::file_kind;
+use super::source::workload_source::is_server;
+use super::{Exit, options::password, signals, terminal};
 use cachebench_capture::server::{KEYS_MAX, Pace, capture_all};
 use cachebench_capture::topology::Topology;
 use cachebench_capture::watch::Watcher;
@@ -140,7 +141,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
 
 /// Samples the keys of an RDB file. Unlike the RDB file, the sample contains no names and values of keys.
 fn convert(arguments: &Arguments, dump: &Path) -> anyhow::Result<Exit> {
-    super::file_kind::check(dump)?;
+    file_kind::check(dump)?;
     let dump_name = dump.display();
     let file = input::open(dump).map_err(|error| {
         BadInput(format!(

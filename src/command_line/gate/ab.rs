@@ -4,8 +4,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use super::length;
-use crate::command_line::workload_args::WorkloadArgs;
-use crate::command_line::{password, terminal};
+use crate::command_line::source::workload_args::WorkloadArgs;
+use crate::command_line::{options::password, terminal};
 use cachebench_model::plan::Plan;
 use cachebench_model::stats::format;
 use cachebench_report::gate::ab::word;

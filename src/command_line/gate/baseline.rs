@@ -2,7 +2,7 @@
 //! server find out.
 
 use super::old_baseline;
-use crate::command_line::long_step::LongStep;
+use crate::command_line::terminal::long_step::LongStep;
 use cachebench_model::plan::Plan;
 use cachebench_model::recording::provenance::BEHAVIOUR;
 use cachebench_model::recording::records::{Outcome, Recording};

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use crate::command_line::test_files::{Chosen, TestFile};
-use crate::command_line::test_runs;
+use crate::command_line::run::test_runs;
+use crate::command_line::source::test_files::{Chosen, TestFile};
 use cachebench_files::write::RECORDING_FILE;
 use cachebench_model::stats::format;
 use cachebench_report::gate::many::{Ending, RESULTS_FILE, Shard, TestResult, TestResults};

@@ -7,9 +7,9 @@ use std::path::{Path, PathBuf};
 
 use super::folder_baseline::{Baselines, FolderBaseline};
 use super::{Arguments, Company, inputs, judge};
-use crate::command_line::test_files::{Chosen, TestFile};
-use crate::command_line::workload_source::has_ending;
-use crate::command_line::{Exit, runs, signals, test_runs};
+use crate::command_line::source::test_files::{Chosen, TestFile};
+use crate::command_line::source::workload_source::has_ending;
+use crate::command_line::{Exit, run::runs, run::test_runs, signals};
 use cachebench_files::write::RECORDING_FILE;
 use cachebench_report::gate::many::{Ending, TestResult, TestResults};
 use cachebench_support::input::BadInput;

@@ -20,14 +20,17 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 pub(super) use self::output::CiFiles;
-use super::long_step::LongStep;
-use super::open_files_limit::raise_open_files_limit;
-use super::progress::Progress;
-use super::test_files::Selection;
-use super::workload_args::WorkloadArgs;
-use super::workload_source::WorkloadSource;
-use super::{Exit, password, provenance, runs, signals, terminal, test_runs};
-use crate::command_line::objective_args::{self, ObjectiveArgs};
+use super::options::objective_args::{self, ObjectiveArgs};
+use super::report::key_patterns;
+use super::run::open_files_limit::raise_open_files_limit;
+use super::source::test_files::Selection;
+use super::source::workload_args::WorkloadArgs;
+use super::source::workload_source::WorkloadSource;
+use super::terminal::long_step::LongStep;
+use super::terminal::progress::Progress;
+use super::{
+    Exit, options::password, run::provenance, run::runs, run::test_runs, signals, terminal,
+};
 use cachebench_files::write::RECORDING_FILE;
 use cachebench_model::plan::Plan;
 use cachebench_model::recording::provenance::Provenance;
@@ -298,7 +301,7 @@ fn judge_traces(arguments: &Arguments) -> anyhow::Result<Option<Explained>> {
         let objectives = objectives.ok().filter(|objectives| {
             has_only_objectives
                 && !objectives.is_empty()
-                && super::key_patterns::is_log(file)
+                && key_patterns::is_log(file)
                 && subject(arguments).is_err()
         });
         return Ok(objectives

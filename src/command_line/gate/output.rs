@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 
 use super::inputs::Inputs;
 use super::link;
-use crate::command_line::output_format::ReportFormat;
-use crate::command_line::png_args::PngArgs;
-use crate::command_line::{exit_code, runs, terminal};
+use crate::command_line::options::output_format::ReportFormat;
+use crate::command_line::options::png_args::PngArgs;
+use crate::command_line::{exit_code, run::runs, terminal};
 use cachebench_files::write::{GATE_FILE, RECORDING_FILE, write_file};
 use cachebench_model::recording::provenance::Provenance;
 use cachebench_model::recording::records::Recording;

@@ -2,7 +2,9 @@
 
 use std::path::Path;
 
-use crate::command_line::{file_kind, key_patterns, terminal, workload_source};
+use crate::command_line::{
+    report::key_patterns, source::file_kind, source::workload_source, terminal,
+};
 use cachebench_report::gate::Explained;
 use cachebench_support::input::BadInput;
 use cachebench_support::shell;

@@ -16,12 +16,14 @@ use server::Server;
 use shown_address::{Shown, Source};
 
 use super::exit_code::Exit;
-use super::key_patterns::{self, NameArgs};
-use super::password::PasswordArgs;
-use super::report_output::{Output, describe_files};
-use super::runs::{self, Observers};
+use super::options::password::PasswordArgs;
+use super::report::key_patterns::{self, NameArgs};
+use super::report::output::{Output, describe_files};
+use super::run::runs::{self, Observers};
+use super::run::steadiness;
 use super::{
-    exit_code, open_files_limit, option_values, password, provenance, resources, terminal,
+    exit_code, options::option_values, options::password, run::open_files_limit, run::provenance,
+    run::resources, terminal,
 };
 use anstream::adapter::strip_str;
 use cachebench_model::limits;
@@ -366,7 +368,7 @@ impl OwnArgs {
         self.names.apply_to_clients(&mut recording);
         let has_report = !is_quiet || self.out.is_some();
         if has_report {
-            super::steadiness::judge_run(&mut recording, plan);
+            steadiness::judge_run(&mut recording, plan);
         }
         let print = |text: &str| {
             warn_about(&recording);

@@ -1,5 +1,6 @@
 //! The server of a command line, as the `target` of a workload. Its password stays out of the workload's text.
 
+use crate::command_line::options::password;
 use std::path::PathBuf;
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
@@ -148,9 +149,7 @@ impl Server {
         let variable = match source {
             Source::Variable(name) => Some(name),
             Source::Command => None,
-            Source::None => shown
-                .has_password
-                .then_some(crate::command_line::password::FALLBACK),
+            Source::None => shown.has_password.then_some(password::FALLBACK),
         };
         let allow: Vec<String> = allow.to_vec();
         let endpoint = Map::of("url", shown.url)

@@ -6,7 +6,7 @@ use super::Arguments;
 use super::suite::{self, Test};
 use crate::command_line::one_line::template::{Command, Piece, Templates};
 use crate::command_line::one_line::{Translation, at_most, seed_of_time, send};
-use crate::command_line::option_values::{List, rate_setting};
+use crate::command_line::options::option_values::{List, rate_setting};
 use cachebench_model::limits;
 use cachebench_model::plan::SLOTS;
 use cachebench_support::input::BadInput;

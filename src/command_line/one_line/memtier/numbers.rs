@@ -1,7 +1,7 @@
 //! Parses the values of memtier_benchmark's options: ratios, ranges, lists and key patterns.
 
 use crate::command_line::one_line::positive;
-use crate::command_line::option_values;
+use crate::command_line::options::option_values;
 
 /// The order in which keys are requested.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -1,0 +1,186 @@
+//! The forms of values that options have in common: lists to compare, and quantities with or without a unit.
+
+use std::time::Duration;
+
+use crate::command_line::terminal;
+use cachebench_model::limits;
+use cachebench_model::plan::{Plan, Servers};
+use cachebench_workload as workload;
+
+/// One value, or several to compare.
+#[derive(Debug, Clone, PartialEq)]
+pub(crate) struct List<T> {
+    /// At least one.
+    pub(crate) values: Vec<T>,
+    /// The text, if it is one number but looks like a list, as `1,100` does.
+    ambiguous: Option<String>,
+}
+
+impl<T: Clone> List<T> {
+    /// A comma also marks thousands and decimals, so a text that is one valid value is no list. A final comma always makes it one.
+    pub(crate) fn parse(
+        text: &str,
+        value: impl Fn(&str) -> Result<T, String>,
+    ) -> Result<Self, String> {
+        let items: Vec<&str> = text
+            .trim_end_matches(',')
+            .split(',')
+            .map(str::trim)
+            .collect();
+        let has_thousands = items[1..]
+            .iter()
+            .any(|item| matches!(item.as_bytes(), [b'0', b'0'..=b'9', ..]));
+        let listed: Result<Vec<T>, String> = items.iter().copied().map(&value).collect();
+        match value(text) {
+            Ok(only) if !text.ends_with(',') => Ok(Self {
+                values: vec![only],
+                ambiguous: (items.len() > 1 && listed.is_ok() && !has_thousands)
+                    .then(|| text.to_owned()),
+            }),
+            Err(_) if has_thousands && items.len() > 2 => {
+                Err("in a list, write 1000 or 1k instead of 1,000".to_owned())
+            }
+            Err(why) if has_thousands => Err(why),
+            _ => Ok(Self {
+                values: listed?,
+                ambiguous: None,
+            }),
+        }
+    }
+
+    /// For a text such as `1,100` that was read as one number, its items as a list.
+    pub(crate) fn parts(&self) -> Option<Vec<String>> {
+        Some(
+            self.ambiguous
+                .as_ref()?
+                .split(',')
+                .map(str::to_owned)
+                .collect(),
+        )
+    }
+
+    pub(crate) fn first(&self) -> T {
+        self.values[0].clone()
+    }
+
+    pub(crate) fn only(&self) -> Option<T> {
+        (self.values.len() == 1).then(|| self.first())
+    }
+
+    /// The values as `write` gives them, if there are several.
+    pub(crate) fn compared(&self, write: impl Fn(&T) -> String) -> Option<Vec<String>> {
+        (self.values.len() > 1).then(|| self.values.iter().map(write).collect())
+    }
+
+    pub(crate) fn warn_if_ambiguous(&self, option: &str) {
+        if let Some(text) = &self.ambiguous {
+            let number =
+                workload::number(text).map_or(String::new(), |number| format!(" ({number})"));
+            terminal::warning(&format!(
+                "{option} {text} is read as one number{number}; to compare its parts, end the list with a comma: `{text},`"
+            ));
+        }
+    }
+}
+
+/// Says that a list of addresses shards the keys, because the lists of other options compare.
+pub(crate) fn note_shards(plan: &Plan, how_to_compare: &str) {
+    if plan.target.is_external() && matches!(plan.deployment().servers, Servers::Sharded(_)) {
+        terminal::note(&format!(
+            "The keys are sharded over the listed servers. To compare them, {how_to_compare}."
+        ));
+    }
+}
+
+pub(crate) fn count_up_to(most: u64, text: &str) -> Result<u32, String> {
+    match workload::count(text)? {
+        count if (1..=most).contains(&count) => Ok(count as u32),
+        _ => Err(format!("write a number from 1 to {most}")),
+    }
+}
+
+pub(crate) fn clients(text: &str) -> Result<List<u32>, String> {
+    List::parse(text, |item| count_up_to(limits::CLIENTS, item))
+}
+
+pub(crate) fn repeat(text: &str) -> Result<u32, String> {
+    count_up_to(limits::REPEAT, text)
+}
+
+/// A count such as 5 or 10k gets the `unit` that other tools assume.
+pub(crate) fn with_unit(text: &str, unit: &str) -> String {
+    workload::count(text).map_or_else(|_| text.to_owned(), |count| format!("{count}{unit}"))
+}
+
+pub(crate) fn duration(text: &str) -> Result<Duration, String> {
+    workload::duration(text).or_else(|_| workload::duration(&with_unit(text, "s")))
+}
+
+pub(crate) fn positive_duration(text: &str) -> Result<Duration, String> {
+    match duration(text)? {
+        Duration::ZERO => Err("write a duration above 0, such as 5s".to_owned()),
+        time => Ok(time),
+    }
+}
+
+pub(crate) fn bytes(text: &str) -> Result<u64, String> {
+    match workload::count(text) {
+        // `100,1kb` is a list.
+        Err(_) if !text.contains(',') => workload::bytes(text),
+        count => count,
+    }
+}
+
+/// Requests per second; `None` for as many as possible.
+pub(crate) fn rate(text: &str) -> Result<Option<f64>, String> {
+    if text == "closed" || workload::count(text) == Ok(0) {
+        return Ok(None);
+    }
+    workload::rate(&with_unit(text, "/s")).map(Some)
+}
+
+/// A result of [`rate`] as a workload has it.
+pub(crate) fn rate_setting(rate: Option<f64>) -> String {
+    rate.map_or("closed".to_owned(), |rate| format!("{rate}/s"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_valid_number_with_commas_is_no_list() {
+        for (text, values, is_ambiguous) in [
+            ("1,10,100", &[1, 10, 100][..], false),
+            ("1,000", &[1000], false),
+            ("1,100", &[1100], true),
+            ("1,100,", &[1, 100], false),
+            ("50,100", &[50, 100], false),
+        ] {
+            let list = clients(text).unwrap();
+            assert_eq!(
+                (&list.values[..], list.ambiguous.is_some()),
+                (values, is_ambiguous),
+                "{text}"
+            );
+        }
+        assert!(
+            List::parse("1,000,2,000", rate)
+                .unwrap_err()
+                .ends_with("instead of 1,000")
+        );
+    }
+
+    #[test]
+    fn a_unit_is_optional() {
+        assert_eq!(
+            ["5", "5s", "2m"].map(|text| duration(text).unwrap().as_secs()),
+            [5, 5, 120]
+        );
+        assert_eq!(["1k", "1kb"].map(bytes), [Ok(1000), Ok(1024)]);
+        assert_eq!(
+            ["2k", "120/min", "0"].map(rate),
+            [Ok(Some(2000.0)), Ok(Some(2.0)), Ok(None)]
+        );
+    }
+}

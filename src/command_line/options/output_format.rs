@@ -1,0 +1,183 @@
+//! `--output-format`: prints a result as text or as one JSON document, and a report also as Markdown.
+
+use std::path::Path;
+
+use serde::Serialize;
+
+use crate::command_line::terminal;
+use cachebench_report::document::one_screen::{self, Screen};
+use cachebench_report::document::terminal::SCREEN_LINES;
+use cachebench_report::document::{self, Document};
+use cachebench_report::gate::many::{PAGE_FILE, RESULTS_FILE, TestResults};
+
+/// The `--output-format` option, shared by the subcommands that print a result.
+#[derive(Debug, Clone, Copy, clap::Args)]
+pub(crate) struct Format {
+    /// Format of the result on stdout
+    #[arg(long, value_enum, default_value = "text", value_name = "FORMAT")]
+    output_format: Choice,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
+enum Choice {
+    /// A summary for people
+    Text,
+    /// One JSON document for programs; `cachebench schema` prints its schema
+    Json,
+}
+
+impl Format {
+    pub(crate) fn is_json(self) -> bool {
+        self.output_format == Choice::Json
+    }
+
+    /// Prints `figures` as one JSON document.
+    ///
+    /// # Errors
+    ///
+    /// When stdout is closed.
+    pub(crate) fn print(self, figures: &impl Serialize) -> anyhow::Result<()> {
+        print_json(figures)
+    }
+}
+
+/// The `--output-format` option of the subcommands whose result is a report.
+#[derive(Debug, Clone, Copy, clap::Args)]
+pub(crate) struct ReportFormat {
+    /// Format of the result on stdout
+    #[arg(long, value_enum, default_value = "text", value_name = "FORMAT")]
+    output_format: ReportChoice,
+}
+
+#[derive(Debug, Clone, Copy, clap::ValueEnum)]
+enum ReportChoice {
+    /// A summary for people
+    Text,
+    /// One JSON document for programs; `cachebench schema` prints its schema
+    Json,
+    /// The whole report without plots, for a ticket or a pull request
+    Markdown,
+}
+
+impl ReportFormat {
+    pub(crate) fn is_text(self) -> bool {
+        matches!(self.output_format, ReportChoice::Text)
+    }
+
+    /// Prints the common result of several workloads, whose files are in `folder`.
+    pub(crate) fn print_tests(self, results: &TestResults, folder: &Path) -> anyhow::Result<()> {
+        let written = format!(
+            "Written to {}: {PAGE_FILE}, {RESULTS_FILE}",
+            folder.display()
+        );
+        self.print(results, &results.describe(), Some(written))
+    }
+
+    /// Prints `figures` as JSON, or else `report`. In the terminal, `written` follows it and says where the files are.
+    ///
+    /// # Errors
+    ///
+    /// When stdout is closed.
+    pub(crate) fn print(
+        self,
+        figures: &impl Serialize,
+        report: &Document,
+        written: Option<String>,
+    ) -> anyhow::Result<()> {
+        let text = match self.output_format {
+            ReportChoice::Json => return print_json(figures),
+            ReportChoice::Markdown => document::markdown::render(report),
+            ReportChoice::Text if !terminal::is_result_piped() => {
+                document::terminal::render_for_screen(
+                    report,
+                    &written.unwrap_or_default(),
+                    terminal::columns(),
+                )
+            }
+            ReportChoice::Text => {
+                let summary = document::terminal::render(report, terminal::columns());
+                format!("{summary}\n\n{}", written.unwrap_or_default())
+            }
+        };
+        Ok(terminal::result(text.trim_end())?)
+    }
+}
+
+/// The options of the subcommands whose text has one screen by default.
+#[derive(Debug, Clone, Copy, clap::Args)]
+pub(crate) struct ScreenFormat {
+    #[command(flatten)]
+    format: ReportFormat,
+    /// Print all steps, tables, expectations and warnings instead of one screen; CACHEBENCH_VERBOSE=1 does the same
+    #[arg(long)]
+    verbose: bool,
+}
+
+impl ScreenFormat {
+    pub(crate) fn is_text(self) -> bool {
+        self.format.is_text()
+    }
+
+    /// The same format for a result that has no form for one screen.
+    pub(crate) fn whole(self) -> ReportFormat {
+        self.format
+    }
+
+    pub(crate) fn is_verbose(self) -> bool {
+        self.verbose
+            || std::env::var_os("CACHEBENCH_VERBOSE")
+                .is_some_and(|value| !value.is_empty() && value != "0")
+    }
+
+    /// Prints a result whose files could not be written, and returns that `error`. A page from an earlier result is not named.
+    pub(crate) fn print_unsaved(
+        self,
+        figures: &impl Serialize,
+        report: &Document,
+        error: anyhow::Error,
+    ) -> anyhow::Error {
+        // If stdout fails too, the first error is the one that the user must know.
+        let _ = self.print(figures, report, String::new(), Path::new(""));
+        error
+    }
+
+    /// Like [`ReportFormat::print`]. Of the files, one screen names only the `page`.
+    pub(crate) fn print(
+        self,
+        figures: &impl Serialize,
+        report: &Document,
+        written: String,
+        page: &Path,
+    ) -> anyhow::Result<()> {
+        if self.is_verbose() || !self.is_text() {
+            return self.format.print(figures, report, Some(written));
+        }
+        let scrolls = !terminal::is_result_piped();
+        let above = if scrolls && terminal::is_interactive() {
+            terminal::noted_lines()
+        } else {
+            0
+        };
+        let screen = Screen {
+            columns: terminal::columns(),
+            lines: SCREEN_LINES.saturating_sub(above),
+            scrolls,
+        };
+        let page = match page.is_file() {
+            true => page.display().to_string(),
+            false => "not written".to_owned(),
+        };
+        Ok(terminal::result(&one_screen::render(
+            report, &page, screen,
+        ))?)
+    }
+}
+
+fn print_json(figures: &impl Serialize) -> anyhow::Result<()> {
+    let text = serde_json::to_string_pretty(figures).map_err(|error| {
+        anyhow::anyhow!(
+            "cannot format the result as JSON: {error}; use --output-format text instead"
+        )
+    })?;
+    Ok(terminal::result(&cachebench_support::mask::in_json(&text))?)
+}

@@ -1,0 +1,345 @@
+//! The arguments that say what is known of today's traffic, and the reading of their files.
+
+use anyhow::Context as _;
+use std::os::unix::fs::FileTypeExt as _;
+use std::path::{Path, PathBuf};
+
+use crate::command_line::options::option_values;
+use crate::command_line::options::server_name::version_named;
+use crate::command_line::source::file_kind;
+use crate::command_line::source::file_kind::describes_server;
+use crate::command_line::source::outside_files;
+use crate::command_line::source::trace_args::TraceArgs;
+use crate::command_line::source::workload_args::{SetArgs, read_plan};
+use crate::command_line::source::workload_source::{is_server, is_workload};
+use crate::command_line::terminal;
+use cachebench_model::plan::Plan;
+use cachebench_model::plan::modes::Mode;
+use cachebench_planning::files::{Files, Sampled};
+use cachebench_planning::loaded::{Loaded, Stated};
+use cachebench_planning::patterns::PatternRules;
+use cachebench_sizing::fit::evidence::Given;
+use cachebench_sizing::sample::capture::Capture;
+use cachebench_support::input;
+use cachebench_support::input::BadInput;
+use cachebench_support::shell;
+use cachebench_support::words;
+use cachebench_traces::trace::decompressed;
+use cachebench_workload as workload;
+use cachebench_workload::{Overrides, POLICIES};
+
+#[derive(Debug, clap::Args)]
+pub(crate) struct SourceArgs {
+    /// Data on today's traffic, from all masters: any number of captures, MONITOR logs, `cachebench record` traces, RDB files and
+    /// INFO outputs. Or a single trace, workload (.yaml) or example; `-` is stdin. `plan` also takes today's figures without a source
+    #[arg(value_name = "SOURCE")]
+    pub(crate) source: Option<PathBuf>,
+    #[command(flatten)]
+    today: TodayArgs,
+    /// Server that will run on the nodes, which determines the memory per key: embedded, redis-7.0 (Debian's build), redis-7.4,
+    /// redis-8.2, redis-8.8 or valkey-9.1 [default: the sampled server, or redis-8.2]
+    #[arg(long = "memory-like", alias = "server", value_name = "SERVER")]
+    server: Option<String>,
+    /// How keys whose names match a pattern grow with traffic: `same` (a catalogue), `per_visitor` (sessions, carts) or `flash`
+    /// (offers that everybody requests), as in --growth 'session:*=per_visitor'; may be repeated [default: what the sources show]
+    #[arg(long, value_name = "PATTERN=GROWTH")]
+    growth: Vec<String>,
+    /// Name the key spaces of the written workloads after the patterns of the source, such as `session`, instead of keys1, keys2 and
+    /// so on
+    #[arg(long)]
+    pub(crate) pattern_names: bool,
+    #[command(flatten)]
+    pub(crate) trace: TraceArgs,
+    #[command(flatten)]
+    edits: SetArgs,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, clap::Args)]
+pub(crate) struct TodayArgs {
+    /// Today's requests per second at the busiest time, such as 35k/s [default: taken from the source]
+    #[arg(long, value_name = "RATE")]
+    pub(crate) rate: Option<String>,
+    /// Today's hit ratio, such as 93%, if no source contains it
+    #[arg(long, value_name = "SHARE", value_parser = workload::share)]
+    pub(crate) hit_ratio: Option<f64>,
+    /// Today's `maxmemory` of all masters together, such as 8gb, or 0 without a limit, if no source contains it
+    #[arg(long, value_name = "SIZE", value_parser = maxmemory)]
+    pub(crate) maxmemory: Option<u64>,
+    /// Today's `maxmemory-policy`, if no source contains it
+    #[arg(long, value_name = "POLICY", value_parser = policy)]
+    pub(crate) maxmemory_policy: Option<String>,
+    /// A capture or dump.rdb that supplies the key sizes for a trace. Unlike a SOURCE, it may be from another time or server
+    #[arg(long, value_name = "FILE")]
+    pub(crate) sizes: Option<PathBuf>,
+}
+
+impl TodayArgs {
+    /// The values of `--sizes`, if it names no file but was meant as `--capacity`.
+    pub(crate) fn sizes_of_caches(&self) -> Option<Vec<String>> {
+        let words = self
+            .sizes
+            .as_ref()
+            .filter(|path| !path.exists())?
+            .to_str()?
+            .split(',');
+        words
+            .map(|size| workload::capacity(size).is_ok().then(|| size.to_owned()))
+            .collect()
+    }
+}
+
+/// What is known of today.
+pub(crate) enum Known {
+    Keys(Box<Loaded>),
+    /// Only options and outputs of INFO.
+    Figures(Box<(Given, Sampled)>),
+}
+
+impl SourceArgs {
+    /// Returns the arguments of `cachebench simulate` as sources, if they describe a running server and not only its requests.
+    pub(crate) fn of_server(
+        source: &Path,
+        trace: &TraceArgs,
+        today: &TodayArgs,
+        server: Option<&str>,
+    ) -> Option<Self> {
+        let mut paths = trace.more().iter().map(PathBuf::as_path).chain([source]);
+        (*today != TodayArgs::default() || paths.any(describes_server)).then(|| Self {
+            source: Some(source.to_owned()),
+            today: today.clone(),
+            server: server.map(str::to_owned),
+            growth: Vec::new(),
+            pattern_names: false,
+            edits: SetArgs::default(),
+            trace: trace.with_more(trace.more()),
+        })
+    }
+
+    /// Whether all sources are traces or logs, and --hit-ratio is not given.
+    pub(crate) fn has_only_logs(&self) -> bool {
+        let mut paths = self.source.iter().chain(self.trace.more());
+        self.today.hit_ratio.is_none()
+            && !paths.any(|path| describes_server(path) || is_workload(path))
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.source.is_none() && self.today == TodayArgs::default()
+    }
+
+    /// Like [`Self::read_any`], for a command that needs keys.
+    pub(crate) fn read(&self, rules: PatternRules) -> anyhow::Result<Loaded> {
+        let lack = match self.read_any(rules, Given::default())? {
+            Known::Keys(loaded) => return Ok(*loaded),
+            Known::Figures(_) if self.source.is_some() => "the output of INFO shows no keys; add",
+            Known::Figures(_) => "there is no SOURCE; give",
+        };
+        Err(BadInput(format!("{lack} an RDB file or a log, or sample the server with `cachebench capture redis://HOST --out keys.json`")).into())
+    }
+
+    /// Reads all files. `rules` are the options with patterns apart from `--growth`, and `given` has further figures.
+    pub(crate) fn read_any(&self, mut rules: PatternRules, given: Given) -> anyhow::Result<Known> {
+        let named = self.server.as_deref().map(version_named).transpose()?;
+        let given = Given {
+            requests_per_s: rate("--rate", self.today.rate.as_deref())?,
+            hit_ratio: self.today.hit_ratio,
+            maxmemory_bytes: self.today.maxmemory,
+            policy: self.today.maxmemory_policy.clone(),
+            ..given
+        };
+        rules.growth(&self.growth)?;
+        if !self.edits.set.is_empty()
+            && !self
+                .source
+                .iter()
+                .chain(self.trace.more())
+                .any(|path| is_workload(path))
+        {
+            return Err(BadInput(
+                "--set changes a workload, but none is among the sources; leave it out".to_owned(),
+            )
+            .into());
+        }
+        let Some(source) = &self.source else {
+            return Ok(Known::Figures(Box::new((given, Sampled::default()))));
+        };
+        let mut files = Files::default();
+        add_all(&mut files, source, self.trace.more())?;
+        let sizes = self.sizes(&files)?;
+        let sampled = files.sampled()?;
+        if files.logs.is_empty() && sampled.capture.is_none() {
+            return Ok(Known::Figures(Box::new((given, sampled))));
+        }
+        let requests = self.requests(source, &files)?;
+        let stated = Stated {
+            server: named,
+            sizes,
+            rules,
+            given,
+        };
+        let (loaded, warnings) = Loaded::read(sampled, self.trace.traces(), requests, stated)?;
+        warnings
+            .iter()
+            .for_each(|warning| terminal::warning(warning));
+        Ok(Known::Keys(Box::new(loaded)))
+    }
+
+    /// The given options that need a source of keys.
+    pub(crate) fn options_for_keys(&self) -> impl Iterator<Item = &'static str> {
+        let all = [
+            (self.server.is_some(), "--memory-like"),
+            (!self.growth.is_empty(), "--growth"),
+            (self.today.sizes.is_some(), "--sizes"),
+            (self.pattern_names, "--pattern-names"),
+        ];
+        all.into_iter()
+            .filter_map(|(is_given, option)| is_given.then_some(option))
+    }
+
+    fn sizes(&self, files: &Files) -> anyhow::Result<Option<Capture>> {
+        let Some(path) = &self.today.sizes else {
+            return Ok(None);
+        };
+        if files.samples() > 0 {
+            let why = "the sizes are those of the sample among the sources; remove one of the two";
+            terminal::ignored("--sizes", why);
+            return Ok(None);
+        }
+        if self.today.sizes_of_caches().is_some() {
+            return Err(BadInput("--sizes takes a file with the sizes of keys; for the sizes of the cache, use `simulate --capacity`".to_owned()).into());
+        }
+        if !describes_server(path) {
+            file_kind::check(path)?;
+        }
+        let mut own = Files::default();
+        add(&mut own, path)?;
+        own.join_texts()?;
+        match own.into_sample().filter(|one| !one.sample.sampled.is_empty()) { None => Err(BadInput(format!(
+                "--sizes {}: this is not a sample of keys; write one with `cachebench capture URL --out keys.json`",
+                path.display()
+            ))
+            .into()),
+            sample => Ok(sample),
+        }
+    }
+
+    /// Returns the plan that replays the logs or is the workload, and whether it is a workload.
+    fn requests(&self, source: &Path, files: &Files) -> anyhow::Result<Option<Plan>> {
+        let logs = &files.logs;
+        let trace = self.trace.with_more(logs.get(1..).unwrap_or_default());
+        match logs.first() {
+            // Options such as --on-miss were meant for the logs that are left out.
+            None if !files.stale_logs.is_empty() => Ok(None),
+            None => Ok(trace.refuse_for(source).map(|()| None)?),
+            Some(path) if is_workload(path) => {
+                trace.refuse_for(path)?;
+                Ok(Some(workload_plan(path, &trace, &self.edits)?))
+            }
+            Some(path) => Ok(Some(trace.plan(path)?)),
+        }
+    }
+}
+
+fn workload_plan(path: &Path, trace: &TraceArgs, edits: &SetArgs) -> anyhow::Result<Plan> {
+    let overrides = Overrides {
+        set: edits.set.clone(),
+        is_simulated: true,
+        ..Overrides::default()
+    };
+    let plan = read_plan(path, &overrides)?;
+    workload::unused::warnings(&plan).for_each(terminal::warning);
+    Mode::Plan.check(&plan).map_err(BadInput)?;
+    let mut named = plan
+        .variants
+        .iter()
+        .filter_map(|variant| workload::directive(&plan, variant, workload::POLICY));
+    if let Some(policy) = named
+        .find(|name| !POLICIES.contains(name) && cachebench_simulator::Policy::named(name).is_ok())
+    {
+        return Err(BadInput(format!("no server has the eviction policy `{policy}`; use `cachebench simulate`, or choose one such as allkeys-lru")).into());
+    }
+    outside_files::check_traces(&plan, trace.traces())?;
+    for warning in cachebench_workload::warnings_without_server(&plan) {
+        terminal::warning(&warning);
+    }
+    Ok(plan)
+}
+
+pub(crate) fn policy(text: &str) -> Result<String, String> {
+    match POLICIES.contains(&text) {
+        true => Ok(text.to_owned()),
+        false => Err(words::unknown("policy", text, &POLICIES)),
+    }
+}
+
+fn maxmemory(text: &str) -> Result<u64, String> {
+    match text {
+        "0" => Ok(0),
+        size => workload::bytes(size),
+    }
+}
+
+pub(crate) fn rate(option: &str, text: Option<&str>) -> Result<Option<f64>, BadInput> {
+    let is_zero =
+        |text: &str| text.starts_with('0') && !text.contains(|digit| ('1'..='9').contains(&digit));
+    if let Some(text) = text.filter(|text| is_zero(text)) {
+        return Err(BadInput(format!(
+            "{option} {text}: write a number above 0, such as 3k/s, or leave the option out"
+        )));
+    }
+    let parsed = text
+        .map(|text| workload::rate(&option_values::with_unit(text, "/s")))
+        .transpose();
+    parsed.map_err(|error| BadInput(format!("{option}: {error}")))
+}
+
+pub(crate) fn add_all(files: &mut Files, first: &Path, more: &[PathBuf]) -> anyhow::Result<()> {
+    add(files, first)?;
+    for path in more {
+        // A shell passes `keys*.monitor` on as it is if the capture could not write a log.
+        match path.to_string_lossy().contains('*') && !path.exists() && files.samples() > 0 {
+            true => terminal::warning(&format!(
+                "there is no file {}, so only the other sources are used",
+                path.display()
+            )),
+            false => add(files, path)?,
+        }
+    }
+    files.join_texts()?;
+    for warning in files.leave_out_stale_logs() {
+        terminal::warning(&warning);
+    }
+    Ok(())
+}
+
+pub(crate) fn refuse_server(path: &Path) -> Result<(), BadInput> {
+    if !is_server(&path.to_string_lossy()) {
+        return Ok(());
+    }
+    Err(BadInput(format!(
+        "{} is a server; sample it with `cachebench capture {} --out keys.json`, then use keys.json as the source",
+        path.display(),
+        shell::path(path)
+    )))
+}
+
+fn add(files: &mut Files, path: &Path) -> anyhow::Result<()> {
+    let name = path.display();
+    refuse_server(path)?;
+    if is_workload(path) {
+        files.logs.push(path.to_owned());
+        return Ok(());
+    }
+    // A trace is opened again after this check of its first bytes, which is impossible with a pipe.
+    if path.metadata().is_ok_and(|file| file.file_type().is_fifo()) {
+        let message = format!(
+            "{name} is a pipe; save its content to a file, or send it to stdin and give `-` as its path"
+        );
+        return Err(BadInput(message).into());
+    }
+    let file = input::open(path)
+        .map_err(|error| BadInput(format!("cannot read {name}: {error}; check the path")))?;
+    let (begin, file) = decompressed(file).with_context(|| {
+        format!("cannot read {name}; give the path of a readable file, not of a folder")
+    })?;
+    Ok(files.add(path, &begin, file)?)
+}

@@ -1,0 +1,197 @@
+//! `cachebench run`: runs a workload, saves the recording and writes the report.
+
+pub(super) mod open_files_limit;
+pub(super) mod parts;
+pub(super) mod provenance;
+pub(super) mod resources;
+pub(super) mod runs;
+pub(super) mod steadiness;
+pub(super) mod test_runs;
+
+use std::path::{Path, PathBuf};
+
+use super::exit_code::Exit;
+use super::options::objective_args::ObjectiveArgs;
+use super::options::option_values::note_shards;
+use super::report::key_patterns;
+use super::report::key_patterns::NameArgs;
+use super::report::output::Output;
+use super::source::test_files::Selection;
+use super::source::workload_args::WorkloadArgs;
+use super::source::workload_source::example_note;
+use super::{exit_code, options::password, signals, terminal};
+use cachebench_model::plan::Plan;
+use cachebench_model::recording::records::Recording;
+use cachebench_report::gate::many::{Ending, TestResult, TestResults};
+use cachebench_report::text::wrap;
+use cachebench_runner as runner;
+use cachebench_runner::RunError;
+use cachebench_runner::needs::Needs;
+use cachebench_support::input::BadInput;
+use cachebench_workload::outline;
+use parts::PartArgs;
+use runs::{
+    Observers, REPORTS_FOLDER, drive, folder, own_command, save_and_print, save_and_report,
+};
+
+#[derive(Debug, clap::Args)]
+pub(super) struct Arguments {
+    /// The workload file, a folder of them, a trace, or the name of an example; `cachebench examples` lists them
+    #[arg(value_name = "WORKLOAD.yaml|TRACE")]
+    workload: PathBuf,
+    /// More workloads; each gets a folder of its own within --out
+    #[arg(value_name = "MORE")]
+    more: Vec<PathBuf>,
+    #[command(flatten)]
+    changes: WorkloadArgs,
+    #[command(flatten)]
+    goals: ObjectiveArgs,
+    #[command(flatten)]
+    selection: Selection,
+    /// Folder for the results [default: reports/NAME-TIME]
+    #[arg(long, value_name = "DIR")]
+    out: Option<PathBuf>,
+    #[command(flatten)]
+    parts: PartArgs,
+    #[command(flatten)]
+    output: Output,
+    #[command(flatten)]
+    names: NameArgs,
+    /// Serve Prometheus metrics at http://ADDRESS/metrics during the run; ADDRESS is for example 127.0.0.1:9464
+    #[arg(long, value_name = "ADDRESS")]
+    metrics: Option<String>,
+    /// Do not print the plan, the progress and warnings; the result still contains the warnings
+    #[arg(long)]
+    quiet: bool,
+}
+
+pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
+    let paths = test_runs::paths(&arguments.workload, &arguments.more);
+    if paths.len() > 1 || arguments.selection.is_needed(&paths) {
+        return run_all(arguments, &paths);
+    }
+    let mut plan = arguments.changes.load(&arguments.workload)?;
+    arguments.goals.add_to(&mut plan)?;
+    password::fill(&mut plan)?;
+    open_files_limit::raise_open_files_limit(&plan)?;
+    let is_verbose = arguments.output.is_verbose();
+    if !arguments.quiet {
+        announce(arguments, &plan);
+    }
+    let (interrupt, traces) = (signals::on_signals(), arguments.changes.traces());
+    let joined = (arguments.parts).join(&plan, traces, arguments.quiet, &interrupt);
+    let mut meeting = match joined {
+        Err(error) if parts::is_interrupt(&error) => return Ok(Exit::Interrupted),
+        meeting => meeting?,
+    };
+    let provenance = provenance::here();
+    let mut watchers = Observers::new(
+        &plan,
+        arguments.metrics.as_ref(),
+        arguments.quiet,
+        is_verbose,
+    )?;
+    let together = meeting.as_mut();
+    let outcome = runner::run_part(
+        &plan,
+        traces,
+        own_command(),
+        &mut watchers,
+        &interrupt,
+        together,
+    );
+    drop(watchers);
+    match outcome {
+        Ok(_) if parts::has_handed_in(meeting.as_ref(), arguments.quiet) => Ok(Exit::Done),
+        Ok(mut recording) => {
+            arguments.names.apply_to_clients(&mut recording);
+            steadiness::judge_run(&mut recording, &plan);
+            if is_verbose && !arguments.quiet {
+                terminal::note("");
+            }
+            let folder = folder(arguments.out.as_deref(), &plan.name);
+            let folder = parts::folder(meeting.as_ref(), folder);
+            let exit = save_and_report(
+                &recording,
+                traces,
+                &provenance,
+                &folder,
+                &arguments.output,
+                arguments.names,
+                arguments.quiet,
+            )?;
+            parts::advise_merge(meeting.as_ref(), &recording);
+            Ok(exit)
+        }
+        Err(RunError::NotAllowed(why) | RunError::Trace(why)) => Err(BadInput(why).into()),
+        Err(error @ RunError::Interrupted) => {
+            terminal::note(&error.to_string());
+            Ok(Exit::Interrupted)
+        }
+        Err(error) => Err(error.into()),
+    }
+}
+
+/// Runs several workloads, and prints one line for each.
+fn run_all(arguments: &Arguments, paths: &[PathBuf]) -> anyhow::Result<Exit> {
+    if arguments.parts.is_given() || arguments.metrics.is_some() {
+        return Err(BadInput("--part and --metrics are for a single workload; to divide several among jobs, use --shard".to_owned()).into());
+    }
+    let chosen = arguments.selection.choose(paths, &[])?;
+    let mut results = TestResults::new(&arguments.workload, arguments.selection.shard, true);
+    let out = folder(arguments.out.as_deref(), &results.name);
+    test_runs::begin(&mut results, "run", &chosen, &out);
+    let interrupt = signals::on_signals();
+    let provenance = provenance::here();
+    let traces = arguments.changes.traces();
+    results.tests = test_runs::each(&chosen.files, ("", arguments.quiet), &interrupt, |file| {
+        let mut plan = arguments.changes.load(&file.path)?;
+        arguments.goals.add_to(&mut plan)?;
+        password::fill(&mut plan)?;
+        open_files_limit::raise_open_files_limit(&plan)?;
+        let mut recording = drive(&plan, traces, &mut runner::NoObserver, &interrupt)?;
+        arguments.names.apply_to_clients(&mut recording);
+        steadiness::judge_run(&mut recording, &plan);
+        let tables = |stored: &Recording, folder: &Path| {
+            key_patterns::save(stored, traces, folder, arguments.names)
+        };
+        let pngs = arguments.output.png.wanted();
+        let exit = save_and_print(
+            &recording,
+            &provenance,
+            &out.join(&file.name),
+            &tables,
+            pngs,
+            true,
+            &|_, _, _, _| Ok(()),
+        )?;
+        let ending = match exit {
+            Exit::Done => Ending::Passed,
+            Exit::ExpectationFailed => Ending::Failed,
+            Exit::CannotTell => Ending::CannotTell,
+            Exit::Interrupted => Ending::NotRun,
+            Exit::CouldNot | Exit::BadInput => Ending::Error,
+        };
+        Ok(TestResult::of_run(&recording, ending))
+    });
+    results.write(&out, arguments.output.png.wanted())?;
+    exit_code::unless_reader_left(arguments.output.print_tests(&results, &out))?;
+    Ok(test_runs::exit(&results))
+}
+
+fn announce(arguments: &Arguments, plan: &Plan) {
+    if arguments.output.is_verbose() {
+        terminal::note(&wrap(&outline(plan), "  ", terminal::columns()));
+    }
+    if arguments.changes.has_one_target() {
+        note_shards(plan, "repeat --target");
+    }
+    example_note(&arguments.workload).inspect(|note| terminal::note(note));
+    let folder = arguments
+        .out
+        .as_deref()
+        .unwrap_or(Path::new(REPORTS_FOLDER));
+    for warning in resources::warnings(plan, &Needs::of(plan), folder) {
+        terminal::warning(&warning);
+    }
+}

@@ -1,0 +1,307 @@
+//! What the subcommands that run a workload share: driving it, and saving its results.
+
+use std::io::ErrorKind;
+use std::path::{Path, PathBuf};
+
+use crate::command_line::exit_code::Exit;
+use crate::command_line::metrics::Metrics;
+use crate::command_line::report::key_patterns;
+use crate::command_line::report::key_patterns::NameArgs;
+use crate::command_line::report::output::{Output, write_report};
+use crate::command_line::terminal::long_step::LongStep;
+use crate::command_line::terminal::progress::Progress;
+use crate::command_line::{exit_code, options::password, terminal};
+use cachebench_files::write;
+use cachebench_files::write::{Saved, WriteError};
+use cachebench_model::plan::Plan;
+use cachebench_model::recording::provenance::Provenance;
+use cachebench_model::recording::records::{Outcome, Recording};
+use cachebench_model::recording::warning::Kind;
+use cachebench_report::plot_files::Pngs;
+use cachebench_runner as runner;
+use cachebench_runner::{Event, Observer, RunError, StopFlag};
+use cachebench_stored::read;
+use cachebench_traces::Traces;
+use cachebench_traces::usage::table::KeyTable;
+
+/// Folder that contains the folders of all runs if `--out` is not given.
+pub(crate) const REPORTS_FOLDER: &str = "reports";
+
+/// The observers of a run: the progress display and the metrics server.
+pub(crate) struct Observers {
+    progress: Progress,
+    metrics: Option<Metrics>,
+}
+
+impl Observers {
+    pub(crate) fn new(
+        plan: &Plan,
+        metrics: Option<&String>,
+        is_quiet: bool,
+        is_verbose: bool,
+    ) -> anyhow::Result<Self> {
+        let serve = |address: &String| Metrics::serve(address, plan);
+        let served = metrics.map(serve).transpose()?;
+        if let Some((_, at)) = &served
+            && !is_quiet
+        {
+            terminal::note(&format!("metrics: http://{at}/metrics"));
+        }
+        Ok(Self {
+            progress: match is_verbose {
+                true => Progress::new(plan, is_quiet),
+                false => Progress::passing(plan, is_quiet),
+            },
+            metrics: served.map(|(metrics, _)| metrics),
+        })
+    }
+}
+
+impl Observer for Observers {
+    fn exports_speed(&self) -> bool {
+        self.metrics.is_some()
+    }
+
+    fn on_distance(&mut self, round_trip_s: f64, length_s: f64, has_batches: bool) {
+        self.progress
+            .on_distance(round_trip_s, length_s, has_batches);
+    }
+
+    fn on_step(&mut self, name: &str) {
+        self.progress.on_step(name);
+    }
+
+    fn on_servers(
+        &mut self,
+        progress: &runner::Progress,
+        servers: &dyn Fn() -> runner::ServersNow,
+    ) {
+        self.progress.on_servers(progress, servers);
+    }
+
+    fn on(&mut self, event: Event<'_>) {
+        self.progress.on(event);
+        if let Some(metrics) = &mut self.metrics {
+            metrics.on(event);
+        }
+    }
+}
+
+/// Runs `plan` and passes its events to `observer`.
+///
+/// # Errors
+///
+/// See [`runner::run`].
+pub(crate) fn drive(
+    plan: &Plan,
+    traces: &Traces,
+    observer: &mut dyn Observer,
+    interrupt: &StopFlag,
+) -> Result<Recording, RunError> {
+    runner::run(plan, traces, own_command(), observer, interrupt)
+}
+
+/// Saves the recording, reads it back and writes the report. Reading it back proves that the file is valid.
+pub(crate) fn save_and_report(
+    recording: &Recording,
+    traces: &Traces,
+    provenance: &Provenance,
+    folder: &Path,
+    output: &Output,
+    names: NameArgs,
+    is_quiet: bool,
+) -> anyhow::Result<Exit> {
+    save_and_print(
+        recording,
+        provenance,
+        folder,
+        &|stored, folder| key_patterns::save(stored, traces, folder, names),
+        output.png.wanted(),
+        is_quiet,
+        &|recording, tables, folder, files| output.print(recording, tables, folder, files),
+    )
+}
+
+/// Prints the result of a recording with its tables, for which these files were written to a folder.
+type Print<'a> = &'a dyn Fn(&Recording, &[KeyTable], &Path, &[PathBuf]) -> anyhow::Result<()>;
+
+/// Like [`save_and_report`], with any way to print the result.
+pub(crate) fn save_and_print(
+    recording: &Recording,
+    provenance: &Provenance,
+    folder: &Path,
+    save_tables: &dyn Fn(&Recording, &Path) -> Vec<KeyTable>,
+    pngs: Pngs,
+    is_quiet: bool,
+    print: Print<'_>,
+) -> anyhow::Result<Exit> {
+    let folder = &folder_for(&recording.outcome, folder);
+    let saving = LongStep::begin("saving the results", is_quiet);
+    let saved = save(recording, provenance, folder)?;
+    let folder = saved.path.parent().unwrap_or(folder);
+    let exit = match &saved.instead {
+        Some(_) => Exit::CouldNot,
+        None => exit_of(recording),
+    };
+    let stored = match read::read(&saved.path) {
+        // The run is over, and its results must not be lost to a limit for reading.
+        Err(error @ read::ReadError::TooLarge { .. }) => {
+            terminal::warning(&format!(
+                "other commands cannot read these results: {error}"
+            ));
+            None
+        }
+        stored => Some(stored?),
+    };
+    let recording = stored.as_ref().unwrap_or(recording);
+    drop(saving);
+    let tables = save_tables(recording, folder);
+    let drawn = write_report(recording, &tables, folder, pngs, is_quiet);
+    let files: Vec<PathBuf> = [saved.path.clone()]
+        .into_iter()
+        .chain(drawn.iter().flatten().cloned())
+        .collect();
+    let printed = print(recording, &tables, folder, &files);
+    drawn?;
+    exit_code::unless_reader_left(printed)?;
+    if let Outcome::Failed(why) = &recording.outcome {
+        terminal::error(&anyhow::anyhow!(
+            "{why}; the results so far are in {}",
+            folder.display()
+        ));
+    }
+    Ok(exit)
+}
+
+/// Returns the exit code for the outcome and the expectations of `recording`.
+pub(crate) fn exit_of(recording: &Recording) -> Exit {
+    let mut unmet = recording.expectations.iter().filter(|one| !one.held);
+    match recording.outcome {
+        Outcome::Interrupted => Exit::Interrupted,
+        Outcome::Failed(_) if recording.has_warning(Kind::LimitCrossed) => Exit::ExpectationFailed,
+        Outcome::Failed(_) => Exit::CouldNot,
+        Outcome::Complete if unmet.clone().next().is_none() => Exit::Done,
+        Outcome::Complete if unmet.all(|one| recording.is_inconclusive(one)) => Exit::CannotTell,
+        Outcome::Complete => Exit::ExpectationFailed,
+    }
+}
+
+/// Returns the folder given with `--out`, or a new default folder.
+pub(crate) fn folder(asked: Option<&Path>, name: &str) -> PathBuf {
+    asked.map_or_else(|| default_folder(name), Path::to_owned)
+}
+
+/// Returns the folder for the results of a run. An incomplete run does not overwrite the results of a complete one.
+pub(crate) fn folder_for(outcome: &Outcome, asked: &Path) -> PathBuf {
+    let folder = write::folder_for(outcome, asked);
+    if folder != asked {
+        terminal::warning(&format!(
+            "{} contains the results of a complete run and is not overwritten; the results of this incomplete run are in {}",
+            asked.display(),
+            folder.display()
+        ));
+    }
+    folder
+}
+
+/// Saves the recording in `folder`. If that fails, saves it in a temporary folder and warns.
+///
+/// # Errors
+///
+/// When neither folder can be written.
+pub(crate) fn save(
+    recording: &Recording,
+    provenance: &Provenance,
+    folder: &Path,
+) -> Result<Saved, WriteError> {
+    let fallback = fallback_folder(&recording.plan.name);
+    let saved = write::save_with_provenance(recording, provenance, folder, &fallback)?;
+    if let (Some(error), Some(folder)) = (&saved.instead, saved.path.parent()) {
+        terminal::warning(&format!(
+            "{error}; the results were saved in {} instead",
+            folder.display()
+        ));
+    }
+    Ok(saved)
+}
+
+/// Returns the temporary folder that is used when the wanted one cannot be written.
+pub(crate) fn fallback_folder(name: &str) -> PathBuf {
+    std::env::temp_dir().join(format!("cachebench-{}", folder_name(name)))
+}
+
+/// Creates `reports/NAME-TIME`. A number is appended if that folder exists, so that a run never overwrites another one.
+fn default_folder(name: &str) -> PathBuf {
+    remove_temporary_files(Path::new(REPORTS_FOLDER));
+    let stem = folder_name(name);
+    let folders = (1_u32..).map(|number| {
+        let number = if number == 1 {
+            String::new()
+        } else {
+            format!("-{number}")
+        };
+        Path::new(REPORTS_FOLDER).join(format!("{stem}{number}"))
+    });
+    // If the folder cannot be created, the error is reported later, when the recording is saved.
+    let is_taken = |folder: &Path| {
+        let made =
+            std::fs::create_dir_all(REPORTS_FOLDER).and_then(|()| std::fs::create_dir(folder));
+        made.is_err_and(|error| error.kind() == ErrorKind::AlreadyExists)
+    };
+    folders
+        .into_iter()
+        .find(|folder| !is_taken(folder))
+        .unwrap_or_default()
+}
+
+/// Removes temporary files that killed runs have left in the folders of `reports`.
+fn remove_temporary_files(reports: &Path) {
+    // Other programs may name their unfinished files like ours.
+    let endings = [
+        ".json", ".html", ".svg", ".png", ".hlog", ".yaml", ".csv", ".csv.gz", ".csv.zst",
+    ];
+    let is_result = |name: &str| endings.iter().any(|ending| name.ends_with(ending));
+    // Abandoned temporary files do no harm, so errors are ignored.
+    for entry in std::fs::read_dir(reports).into_iter().flatten().flatten() {
+        let folder = entry.path();
+        write::remove_abandoned(&folder.join("plots"), is_result);
+        write::remove_abandoned(&folder, is_result);
+    }
+}
+
+/// Returns a folder name from the workload's name and the current time, without characters that some file systems
+/// forbid.
+fn folder_name(name: &str) -> String {
+    let is_safe = |character: char| character.is_ascii_alphanumeric() || "-_.".contains(character);
+    let name: String = name
+        .chars()
+        .map(|character| if is_safe(character) { character } else { '_' })
+        .take(80)
+        .collect();
+    format!(
+        "{name}-{}",
+        jiff::Timestamp::now().strftime("%Y%m%dT%H%M%SZ")
+    )
+}
+
+/// Returns the command line of this process without passwords. The report shows it, so that the run can be repeated.
+pub(crate) fn own_command() -> Vec<String> {
+    let words = std::env::args_os().skip(1);
+    let words = words.map(|word| word.to_string_lossy().into_owned());
+    let words: Vec<_> = ["cachebench".to_owned()].into_iter().chain(words).collect();
+    cachebench_support::mask::arguments(&password::without_misplaced(words))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn special_characters_in_a_name_are_replaced() {
+        let stem = folder_name("../a b/ü");
+        assert!(
+            stem.starts_with(".._a_b__-") && stem.ends_with('Z'),
+            "{stem}"
+        );
+    }
+}

@@ -1,0 +1,108 @@
+//! Tells after a run or a simulation whether its caches were warm.
+
+use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
+use cachebench_model::plan::{Capacity, Plan};
+use cachebench_model::recording::records::Recording;
+use cachebench_model::server_memory::ServerMemory;
+use cachebench_planning::steady::Caches;
+use cachebench_planning::steady::unsteady::{self, Answered};
+use cachebench_report::headline::{self, Topic};
+use cachebench_simulator::{CacheSetting, Policy, variants};
+use cachebench_workload::{POLICY, directive};
+
+fn is_embedded(plan: &Plan) -> bool {
+    !plan.target.is_external() && !plan.target.is_spawned()
+}
+
+/// Returns `None` unless the answer is a hit ratio or a memory figure of traffic that may have a steady state.
+fn answered(recording: &Recording) -> Option<Answered> {
+    let plan = &recording.plan;
+    let headline = unsteady::applies(recording).then(|| headline::of(recording))?;
+    let deciding = headline.series.first().and_then(|series| series.metric);
+    let metrics: Vec<_> = plan.answer_metrics().chain(deciding).collect();
+    let of_hits = metrics.iter().filter_map(|metric| match metric {
+        AnyMetric::Phase(phase, _, PhaseMeasure::HitRatio | PhaseMeasure::Misses) => Some(*phase),
+        _ => None,
+    });
+    let memory = metrics.iter().any(|metric| {
+        matches!(
+            metric,
+            AnyMetric::Run(RunMeasure::UsedMemory | RunMeasure::FinalMemory)
+        )
+    });
+    let hit_ratio = headline.topic == Topic::HitRatio || of_hits.clone().next().is_some();
+    // Of a cold and a warm phase, only the last has to be steady.
+    let measured = headline::measured_phases(plan);
+    let last = measured
+        .iter()
+        .rfind(|phase| !hit_ratio || phase.load().is_some_and(|load| load.reads()))?;
+    let phase = plan
+        .phases
+        .iter()
+        .position(|phase| phase.name == last.name)?;
+    (hit_ratio || memory).then_some(Answered {
+        phase,
+        hit_ratio,
+        memory,
+    })
+}
+
+/// The plan, the caches and the server of one pass of a simulation.
+pub(crate) type Simulated = (Plan, Vec<CacheSetting>, Option<ServerMemory>);
+
+/// The variants of `recording` are those of all `passes`.
+pub(crate) fn judge_simulation(recording: &mut Recording, passes: &[Simulated]) {
+    let all = passes.iter().flat_map(|(plan, settings, server)| {
+        (0..settings.len()).map(move |place| (Caches::new(plan, settings, *server), place))
+    });
+    // A sample can leave variants out.
+    if all.clone().count() == recording.variants.len()
+        && let Some(answered) = answered(recording)
+    {
+        unsteady::mark(recording, answered, |variant| all.clone().nth(variant));
+    }
+}
+
+pub(crate) fn judge_run(recording: &mut Recording, plan: &Plan) {
+    if !recording.parts.is_empty() {
+        return;
+    }
+    let Some(answered) = answered(recording) else {
+        return;
+    };
+    let all: Vec<_> = (0..recording.variants.len())
+        .map(|variant| {
+            let own = plan.of_variant(variant);
+            let shown = recording.server_of(&recording.variants[variant].label);
+            let server = Some(if is_embedded(own) {
+                ServerMemory::Embedded
+            } else {
+                ServerMemory::closest(&shown.name, &shown.version)
+            });
+            let mut settings = variants::of_workload(own, server).ok()?;
+            let setting = settings.get_mut(variant)?;
+            // What the workload leaves open is as the server has shown it.
+            if let (None, Some(policy)) = (
+                directive(own, own.variants.get(variant)?, POLICY),
+                shown.configuration.get(POLICY),
+            ) {
+                setting.policy = Policy::named(policy).ok()?;
+            }
+            if let (Capacity::AsConfigured, bytes @ 1..) = (
+                own.capacity,
+                recording.variants[variant]
+                    .repetitions
+                    .first()?
+                    .maxmemory_bytes,
+            ) && own.target.is_external()
+            {
+                setting.size = variants::size(Capacity::Bytes(bytes), server);
+            }
+            Some((own, settings, server))
+        })
+        .collect();
+    unsteady::mark(recording, answered, |variant| {
+        let (plan, settings, server) = all.get(variant)?.as_ref()?;
+        Some((Caches::new(plan, settings, *server), variant))
+    });
+}

@@ -1,0 +1,248 @@
+//! `simulate --objective`: which sizes are simulated, and which of them must meet it.
+
+use crate::command_line::terminal::long_step::LongStep;
+use cachebench_model::plan::{Capacity, Plan};
+use cachebench_model::recording::records::Recording;
+use cachebench_model::recording::size_search::{GIVEN, SEARCHED, SIZES, WARM_UP};
+use cachebench_model::recording::warning::Warning;
+use cachebench_model::server_memory::ServerMemory;
+use cachebench_planning::steady::{self, auto_warm_up, computed};
+use cachebench_simulator::smallest::{self, Search};
+use cachebench_simulator::{CacheSetting, CacheSize, SimulateError};
+use cachebench_support::input::BadInput;
+use cachebench_traces::Traces;
+use cachebench_workload::nominal_rate;
+use cachebench_workload::objectives::{add_objectives, objective};
+
+/// With fewer measured reads, the standard error of a hit ratio can exceed one point.
+const READS_MIN: u64 = 2500;
+
+/// Returns the caches with some sizes, and makes them the variants of a plan.
+type Caches<'a> = &'a dyn Fn(&mut Plan, &[Capacity]) -> anyhow::Result<Vec<CacheSetting>>;
+
+/// Adds the conditions in `texts` to the expectations of `plan`.
+fn add(texts: &[String], plan: &mut Plan) -> anyhow::Result<()> {
+    let mut all = Vec::new();
+    for text in texts {
+        all.extend(objective("--objective", text, plan)?);
+    }
+    add_objectives(plan, &all).map_err(BadInput)?;
+    Ok(())
+}
+
+/// How caches are simulated.
+#[derive(Clone, Copy)]
+pub(crate) struct Method {
+    /// The share of the keys.
+    pub(crate) share: f64,
+    pub(crate) server: Option<ServerMemory>,
+    /// Whether the user has asked for the steady state.
+    pub(crate) is_steady: bool,
+    pub(crate) counts_living_keys: bool,
+}
+
+impl Method {
+    pub(crate) fn caches<'a>(
+        self,
+        plan: &'a Plan,
+        settings: &'a [CacheSetting],
+    ) -> steady::Caches<'a> {
+        steady::Caches {
+            plan,
+            settings,
+            server: self.server,
+            counts_living_keys: self.counts_living_keys,
+        }
+    }
+}
+
+/// What a search has found out before the simulation that is reported.
+pub(crate) struct Findings {
+    /// The smallest size for each variant of the workload and policy; empty if the sizes are given.
+    least: Vec<Option<u64>>,
+    state: Option<&'static str>,
+    notes: Vec<String>,
+    /// Whether the caches are judged by their steady state.
+    pub(crate) is_steady: bool,
+}
+
+/// Gives `plan` the objectives in `texts` and the warm-up that they need, and returns the caches to report. These have the `given`
+/// sizes, or else the smallest that are enough.
+pub(crate) fn search(
+    texts: &[String],
+    given: &[Capacity],
+    plan: &mut Plan,
+    traces: &Traces,
+    caches: Caches<'_>,
+    method: Method,
+) -> anyhow::Result<(Vec<CacheSetting>, Findings)> {
+    add(texts, plan)?;
+    let begin = |title: &str| -> Box<dyn Fn(f64)> {
+        let step = LongStep::begin(title, false);
+        Box::new(move |share| step.reached(share))
+    };
+    let mut unit: fn(u64) -> Capacity = Capacity::Bytes;
+    loop {
+        let (mut trial, any) = (plan.clone(), [unit(1)]);
+        let settings = caches(&mut trial, if given.is_empty() { &any } else { given })?;
+        let is_steady = method.is_steady || computed::answers(method.caches(&trial, &settings));
+        let compute =
+            |plan: &Plan, settings: &[CacheSetting]| computed::trial(method.caches(plan, settings));
+        if !is_steady {
+            // The sizes are not known yet, and the largest cache needs the longest warm-up.
+            auto_warm_up::resolve(&mut trial, &unlimited(&settings), method.server, false);
+        }
+        let mut search = Search::new(
+            &trial,
+            traces,
+            &settings,
+            method.share,
+            &begin,
+            is_steady.then_some(&compute),
+        );
+        if method.is_steady {
+            search = search.without_margin();
+        }
+        let least = match given.is_empty() {
+            true => search.sizes(),
+            false => search.warm_given().map(|()| Vec::new()),
+        };
+        if matches!(
+            least,
+            Err(SimulateError::NoSizes | SimulateError::BeladyInBytes)
+        ) && given.is_empty()
+            && any == [Capacity::Bytes(1)]
+        {
+            unit = Capacity::Keys;
+            continue;
+        }
+        let least = least.map_err(BadInput::from)?;
+        let sizes = Vec::from_iter(
+            curve(&least)
+                .into_iter()
+                .map(unit)
+                .chain(given.iter().copied()),
+        );
+        let settings = reported(plan, search.plan(), &sizes, caches)?;
+        return Ok((
+            settings,
+            Findings {
+                least,
+                state: search.state(),
+                notes: search.notes(),
+                is_steady,
+            },
+        ));
+    }
+}
+
+fn unlimited(settings: &[CacheSetting]) -> Vec<CacheSetting> {
+    let without_limit = |setting: &CacheSetting| CacheSetting {
+        size: CacheSize::Unlimited,
+        ..*setting
+    };
+    settings.iter().map(without_limit).collect()
+}
+
+/// Gives `plan` the phases of the `searched` one and caches with these `sizes`.
+fn reported(
+    plan: &mut Plan,
+    searched: &Plan,
+    sizes: &[Capacity],
+    caches: Caches<'_>,
+) -> anyhow::Result<Vec<CacheSetting>> {
+    let settings = caches(
+        plan,
+        if sizes.is_empty() {
+            &[Capacity::AsConfigured]
+        } else {
+            sizes
+        },
+    )?;
+    *plan = Plan {
+        variants: std::mem::take(&mut plan.variants),
+        nominal_rate: plan.nominal_rate,
+        ..searched.clone()
+    };
+    // The unlimited cache stands for the largest one of the search, so it gets the same rate.
+    // So do all caches if the warm-up has made the plan longer than its TTL.
+    if !plan.has_given_rate() && (sizes.is_empty() || nominal_rate::can_expire(plan)) {
+        let rate = nominal_rate::for_caches(plan, std::iter::once(Capacity::Keys(u64::MAX)));
+        plan.nominal_rate = plan.nominal_rate.map(|_| rate);
+    }
+    for objective in &mut plan.expect {
+        objective.variants = (0..settings.len()).collect();
+    }
+    Ok(settings)
+}
+
+/// Returns the sizes that were found, and after them a smaller and a larger one, which show what memory is worth there.
+fn curve(least: &[Option<u64>]) -> Vec<u64> {
+    let mut sizes = Vec::from_iter(least.iter().flatten().copied());
+    sizes.sort_unstable();
+    sizes.dedup();
+    if let Some((&first, &last)) = sizes.first().zip(sizes.last()) {
+        sizes.extend([first.div_ceil(2), last.saturating_mul(2)]);
+    }
+    sizes
+}
+
+impl Findings {
+    /// Objectives ask for a size, so once a cache meets all of them, it is no failure that smaller ones do not. Only the verdicts of
+    /// the smallest such cache of each policy stay.
+    pub(crate) fn add_to(
+        self,
+        recording: &mut Recording,
+        plan: &Plan,
+        settings: &[CacheSetting],
+    ) -> Result<(), SimulateError> {
+        smallest::judge(recording, plan)?;
+        let size = |index: usize| match settings[index].size {
+            CacheSize::Keys(size) | CacheSize::Bytes { bytes: size, .. } => size,
+            CacheSize::Unlimited => u64::MAX,
+        };
+        // Each size has the same policies and directives, in the same order.
+        let policies = (0..settings.len())
+            .take_while(|index| size(*index) == size(0))
+            .count();
+        let chosen = Vec::from_iter((0..policies).filter_map(|policy| {
+            let least = self.least.get(policy).copied().flatten().unwrap_or(0);
+            let is_enough = |index: &usize| {
+                size(*index) >= least && smallest::is_met(recording, &plan.variants[*index].label)
+            };
+            let enough = (policy..settings.len()).step_by(policies).filter(is_enough);
+            Some(&plan.variants[enough.min_by_key(|index| size(*index))?].label)
+        }));
+        if !chosen.is_empty() {
+            recording
+                .expectations
+                .retain(|verdict| chosen.contains(&&verdict.variant));
+        }
+        let sizes = if self.least.is_empty() {
+            GIVEN
+        } else {
+            SEARCHED
+        };
+        let noted = &mut recording.server.configuration;
+        noted.insert(SIZES.to_owned(), sizes.to_owned());
+        noted.extend(
+            self.state
+                .map(|state| (WARM_UP.to_owned(), state.to_owned())),
+        );
+        let reads = recording
+            .variants
+            .first()
+            .map(|variant| variant.reads_in(|phase| !plan.is_warm_up(phase)));
+        let few = reads
+            .map(|reads| reads.hits + reads.misses)
+            .filter(|reads| !self.is_steady && (1..READS_MIN).contains(reads));
+        let chance = few.map(|reads| format!("only {reads} reads are measured, so the size depends on chance; measure at least {READS_MIN}"));
+        recording.warnings.extend(
+            chance
+                .iter()
+                .chain(&self.notes)
+                .map(|note| Warning::remark(note)),
+        );
+        Ok(())
+    }
+}

@@ -1,0 +1,351 @@
+//! The arguments that say how a trace is read that is given without a workload file.
+
+use std::path::{Path, PathBuf};
+
+use super::file_kind;
+use super::workload_source::{is_named_like_a_trace, is_workload};
+use crate::command_line::terminal;
+use cachebench_model::plan::{
+    NumberedFormat, Plan, RecordedTrace, Speed, TimeNotation, TraceFormat,
+};
+use cachebench_support::input::BadInput;
+use cachebench_support::input::{self, is_stdin};
+use cachebench_traces::TraceExt as _;
+use cachebench_traces::Traces;
+use cachebench_traces::trace::recognize;
+use cachebench_workload as workload;
+
+#[derive(Debug, Default, clap::Args)]
+pub(crate) struct TraceArgs {
+    /// MONITOR logs from other servers, merged with the first by time. After a capture, any other source that `plan` accepts. For
+    /// `simulate`, also more traces without commands, on which the policies are compared
+    #[arg(value_name = "LOG")]
+    more: Vec<PathBuf>,
+    #[command(flatten)]
+    reading: ReadingArgs,
+}
+
+#[derive(Debug, Clone, Default, clap::Args)]
+pub(crate) struct ReadingArgs {
+    /// Format of the trace [default: detected from its content]
+    #[arg(long, value_enum, value_name = "FORMAT")]
+    trace_format: Option<Known>,
+    /// Unit of the times in a table: s, ms, us, ns, 100ns or days, or for dates such as 01/02/2026 day_first or month_first
+    /// [default: detected from the heading or the first rows]
+    #[arg(long, value_name = "UNIT")]
+    time_unit: Option<TimeNotation>,
+    /// What to do when a read in the trace misses [default: learn for a log of commands and for a table with writes after its
+    /// misses, otherwise set]
+    #[arg(long, value_enum, value_name = "ACTION")]
+    on_miss: Option<OnMiss>,
+    /// Finding out how a trace is read already surveys it, so the command goes on with these.
+    #[arg(skip)]
+    pub(crate) traces: Traces,
+}
+
+#[derive(Debug, Clone, Copy, clap::ValueEnum)]
+pub(crate) enum OnMiss {
+    /// Send what the recorded application sends after such a miss
+    Learn,
+    /// Write the key, as an application does after querying its database
+    Set,
+    /// Only the writes in the trace create keys
+    Nothing,
+}
+
+impl OnMiss {
+    pub(crate) fn word(self) -> &'static str {
+        match self {
+            Self::Learn => "learn",
+            Self::Set => "set",
+            Self::Nothing => "nothing",
+        }
+    }
+}
+
+/// A trace on the command line, and how it is read.
+pub(crate) struct TraceSource {
+    /// The name of the workload that replays it.
+    pub(crate) name: String,
+    files: Vec<PathBuf>,
+    pub(crate) format: TraceFormat,
+    pub(crate) on_miss: OnMiss,
+}
+
+impl TraceSource {
+    /// Lets the phases of `plan` replay this trace.
+    pub(crate) fn replayed_by(&self, mut plan: Plan) -> Plan {
+        plan.change_all(|own| {
+            for trace in own.traces_mut() {
+                trace.files.clone_from(&self.files);
+                trace.format = self.format.clone();
+            }
+        });
+        plan
+    }
+}
+
+/// The trace formats that `--trace-format` accepts. A table is recognized by its headings, or needs a workload file.
+#[derive(Debug, Clone, Copy, clap::ValueEnum)]
+enum Known {
+    /// libCacheSim's oracleGeneral
+    OracleGeneral,
+    /// libCacheSim's lcs
+    Lcs,
+    /// Twitter's cache traces
+    Twitter,
+    /// The kvcache traces of Meta's CacheLib
+    Kvcache,
+    /// The traces of the ARC paper (.lis)
+    Arc,
+    /// The traces of cache2k
+    Cache2k,
+    /// A text file with one key per line
+    Ids,
+    /// The output of `redis-cli MONITOR`
+    Monitor,
+}
+
+impl From<Known> for TraceFormat {
+    fn from(known: Known) -> Self {
+        match known {
+            Known::OracleGeneral => Self::OracleGeneral,
+            Known::Lcs => Self::Lcs,
+            Known::Twitter => Self::Twitter,
+            Known::Kvcache => Self::Kvcache,
+            Known::Arc => Self::Numbered(NumberedFormat::Arc),
+            Known::Cache2k => Self::Numbered(NumberedFormat::Cache2k),
+            Known::Ids => Self::Ids,
+            Known::Monitor => Self::Monitor,
+        }
+    }
+}
+
+impl From<&ReadingArgs> for TraceArgs {
+    /// The result keeps nothing of other traces in memory.
+    fn from(reading: &ReadingArgs) -> Self {
+        Self {
+            more: Vec::new(),
+            reading: ReadingArgs {
+                traces: Traces::default(),
+                ..reading.clone()
+            },
+        }
+    }
+}
+
+impl TraceArgs {
+    /// The arguments for one trace of a study. Its formats may differ, so `--time-unit` applies only to its tables with times.
+    pub(crate) fn alone(&self, trace: &Path) -> Self {
+        let mut own = Self::from(&self.reading);
+        if own.reading.time_unit.is_some()
+            && !matches!(self.reading.format(trace), Ok(TraceFormat::Csv(columns)) if columns.time.is_some())
+        {
+            own.reading.time_unit = None;
+        }
+        own
+    }
+
+    /// Whether `first` and the further files are separate traces, and not the logs of one cache.
+    pub(crate) fn are_separate(&self, first: &Path) -> bool {
+        let is_log = |file: &Path| matches!(self.reading.format(file), Ok(TraceFormat::Monitor));
+        // An empty or broken first log must not turn the others into a study.
+        let first_readable = || {
+            std::iter::once(first)
+                .chain(self.more.iter().map(PathBuf::as_path))
+                .find(|file| self.reading.format(file).is_ok())
+        };
+        !self.more.is_empty() && first_readable().is_some_and(|file| !is_log(file))
+    }
+
+    /// Returns a plan that replays a trace in simulated caches.
+    pub(crate) fn plan(&self, trace: &Path) -> anyhow::Result<Plan> {
+        let source = self.reading.source(trace, &self.more)?;
+        // With a template for values, the sizes that the trace does not tell are unknown instead of those of generated values.
+        let yaml = format!(
+            r#"{{ values: {{ template: "{{i}}" }}, phases: [ replay: {{ file: trace, format: monitor, speed: as_fast_as_possible, on_miss: {} }} ] }}"#,
+            source.on_miss.word()
+        );
+        let mut plan = workload::parse(&yaml)?;
+        plan.name.clone_from(&source.name);
+        Ok(source.replayed_by(plan))
+    }
+
+    pub(crate) fn traces(&self) -> &Traces {
+        &self.reading.traces
+    }
+
+    pub(crate) fn more(&self) -> &[PathBuf] {
+        &self.more
+    }
+
+    /// Returns the arguments with other logs to merge.
+    pub(crate) fn with_more(&self, logs: &[PathBuf]) -> Self {
+        Self {
+            more: logs.to_vec(),
+            reading: self.reading.clone(),
+        }
+    }
+
+    /// Returns an error for arguments that would have no effect, because `source` is no trace.
+    pub(crate) fn refuse_for(&self, source: &Path) -> Result<(), BadInput> {
+        match self.more.first() {
+            Some(more) => Err(BadInput(format!(
+                "{} is one file too many; only logs of MONITOR can be merged, so give {} alone",
+                more.display(),
+                source.display()
+            ))),
+            None => self.reading.refuse_for(source),
+        }
+    }
+}
+
+impl ReadingArgs {
+    /// Finds out how `trace` is read, which the logs `more` are merged with.
+    pub(crate) fn source(&self, trace: &Path, more: &[PathBuf]) -> Result<TraceSource, BadInput> {
+        let format = self.format(trace);
+        for file in more.iter().map(PathBuf::as_path).chain([trace]) {
+            match file_kind::check(file) {
+                // A list that can be read as a trace is still good for filling a server.
+                Err(BadInput(what)) if format.is_ok() => terminal::warning(&what),
+                other => other?,
+            }
+        }
+        let format = match (format?, self.time_unit) {
+            (TraceFormat::Csv(mut columns), unit) if columns.time.is_some() => {
+                columns.time_unit = unit;
+                TraceFormat::Csv(columns)
+            }
+            (format, None) => format,
+            (_, Some(_)) => return Err(no_table(trace)),
+        };
+        let recorded = RecordedTrace {
+            files: [&[trace.to_owned()], more].concat(),
+            format,
+            speed: Speed::Unpaced,
+            prefix: String::new(),
+            content: None,
+            learns: true,
+        };
+        if let (Some(OnMiss::Learn), Some(why)) = (self.on_miss, recorded.why_unlearnable()) {
+            return Err(BadInput(format!("--on-miss: {why}")));
+        }
+        warn_of_unused_columns(&recorded, &self.traces)?;
+        let file_name = trace.file_name().unwrap_or_default().to_string_lossy();
+        Ok(TraceSource {
+            name: match is_stdin(trace) {
+                true => "stdin".to_owned(),
+                false => file_name.split('.').next().unwrap_or_default().to_owned(),
+            },
+            on_miss: self
+                .on_miss
+                .unwrap_or_else(|| usual_on_miss(&recorded, &self.traces)),
+            files: recorded.files,
+            format: recorded.format,
+        })
+    }
+
+    pub(crate) fn refuse_for(&self, source: &Path) -> Result<(), BadInput> {
+        match (self.time_unit, self.on_miss) {
+            (Some(_), _) => Err(no_table(source)),
+            (_, Some(_)) => Err(BadInput(format!(
+                "--on-miss is for a trace without a workload, but {} is none; leave it out, or in a workload write `on_miss`",
+                source.display()
+            ))),
+            (None, None) if self.trace_format.is_some() => {
+                let why = format!(
+                    "it is for a trace without a workload, but {} is none; leave it out, or in a workload write `format`",
+                    source.display()
+                );
+                terminal::ignored("--trace-format", &why);
+                Ok(())
+            }
+            (None, None) => Ok(()),
+        }
+    }
+
+    pub(crate) fn is_any(&self) -> bool {
+        self.trace_format.is_some() || self.time_unit.is_some() || self.on_miss.is_some()
+    }
+
+    pub(crate) fn has_known_format(&self, file: &Path) -> bool {
+        self.is_trace(file) && self.format(file).is_ok()
+    }
+
+    /// Whether `file`, which is no valid workload, is meant as a trace.
+    pub(crate) fn is_trace(&self, file: &Path) -> bool {
+        let can_reread = file.is_file() || is_stdin(file);
+        can_reread
+            && !is_workload(file)
+            && (is_named_like_a_trace(file)
+                || self.format(file).is_ok()
+                || file_kind::check(file).is_err())
+    }
+
+    fn format(&self, trace: &Path) -> Result<TraceFormat, BadInput> {
+        if let Some(format) = self.trace_format {
+            return Ok(format.into());
+        }
+        let name = trace.display().to_string();
+        let bytes = input::open(trace).map_err(|error| {
+            BadInput(format!(
+                "cannot read the trace {name}: {error}; check the path"
+            ))
+        })?;
+        let format = recognize(&name, bytes);
+        if !matches!(format, Ok(Some(_))) && name.ends_with(".toml") {
+            return Err(BadInput(format!(
+                "{name}: workloads are written in YAML, not TOML; `cachebench simulate --keys 10M --print-workload > cache.yaml` gives \
+                 you one to edit"
+            )));
+        }
+        let format = format.map_err(|error| BadInput(error.to_string()))?;
+        format.ok_or_else(|| {
+            BadInput(format!(
+                "{name} is empty, or a table whose column with the keys is unknown; give a table a first line with headings such as \
+                 time,key,size,op, or write a workload file that names the columns, for example `phases: [ replay: {{ file: {name}, \
+                 format: csv, columns: {{ key: id, size: size }}, on_miss: set }} ]`. If each line is a key, add --trace-format ids"
+            ))
+        })
+    }
+}
+
+fn usual_on_miss(recorded: &RecordedTrace, traces: &Traces) -> OnMiss {
+    /// The number of rows that are searched for writes after misses.
+    const ROWS: u64 = 1 << 16;
+    // An error is reported when the trace is replayed.
+    let has_refills = || {
+        traces
+            .analyse(recorded, ROWS, None)
+            .is_ok_and(|table| table.has_refills())
+    };
+    let is_table =
+        matches!(recorded.format, TraceFormat::Csv(_)) && recorded.why_unlearnable().is_none();
+    match recorded.format == TraceFormat::Monitor || is_table && has_refills() {
+        true => OnMiss::Learn,
+        false => OnMiss::Set,
+    }
+}
+
+fn no_table(source: &Path) -> BadInput {
+    BadInput(format!(
+        "--time-unit is for a table with a column `time`, but {} is none; leave it out, or in a workload write `time_unit`",
+        source.display()
+    ))
+}
+
+/// Names the columns of a table that are not used, because one of them may be needed under another heading.
+fn warn_of_unused_columns(recorded: &RecordedTrace, traces: &Traces) -> Result<(), BadInput> {
+    let TraceFormat::Csv(_) = recorded.format else {
+        return Ok(());
+    };
+    let unused = traces.open(recorded).map_err(BadInput)?.unused_columns();
+    if !unused.is_empty() {
+        terminal::warning(&format!(
+            "{}: these columns are not used: `{}`; if one is needed, give it the heading key, time, size, op or ttl",
+            recorded.name(),
+            unused.join("`, `")
+        ));
+    }
+    Ok(())
+}
