@@ -9,17 +9,16 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use tempfile::TempDir;
 
-use super::options::output_format::Format;
-use super::{Exit, signals, terminal};
+use super::options::{Options, output_format::Format, shared::Replicas};
+use super::{exit_code::Exit, signals, terminal};
+use cachebench_workload::Setting;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
-    /// Number of masters; they share the 16384 hash slots
-    #[arg(long, default_value_t = 3)]
-    masters: usize,
-    /// Number of replicas per master
-    #[arg(long, default_value_t = 1)]
-    replicas: usize,
+    #[command(flatten)]
+    options: Options,
+    #[command(flatten)]
+    replicas: Replicas,
     /// Port of the first node; the other nodes use the ports after it. With 0, every node uses a free port. Each node's cluster
     /// bus uses its port plus 10000
     #[arg(long, default_value_t = 7000)]
@@ -28,8 +27,8 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "FOLDER")]
     folder: Option<PathBuf>,
     /// Set a configuration directive on every node, for example cluster-node-timeout=5000; may be repeated
-    #[arg(long, value_name = "DIRECTIVE=VALUE", value_parser = directive)]
-    set: Vec<(String, String)>,
+    #[arg(long, visible_alias = "set", value_name = "DIRECTIVE=VALUE", value_parser = directive)]
+    directive: Vec<(String, String)>,
     #[command(flatten)]
     format: Format,
 }
@@ -96,10 +95,14 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         }
     };
     let options = ClusterOptions {
-        masters: arguments.masters,
-        replicas: arguments.replicas,
+        masters: arguments
+            .options
+            .only(Setting::Masters)?
+            .unwrap_or("3")
+            .parse()?,
+        replicas: *arguments.replicas as usize,
         port: arguments.port,
-        directives: arguments.set.clone(),
+        directives: arguments.directive.clone(),
         ..ClusterOptions::in_folder(folder)
     };
     let cluster = EmbeddedCluster::start(&options)?;

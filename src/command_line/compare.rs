@@ -2,10 +2,12 @@
 
 use std::path::PathBuf;
 
+use super::exit_code::Exit;
 use super::options::output_format::ReportFormat;
 use super::options::png_args::PngArgs;
+use super::options::shared::Out;
 use super::report::output;
-use super::{Exit, run::runs};
+use super::run::runs;
 use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_report::ComparisonFiguresExt as _;
 use cachebench_report::ComparisonFiguresSectionsExt as _;
@@ -24,11 +26,15 @@ pub(super) struct Arguments {
     #[arg(value_name = "RESULTS", required = true, num_args = 2..=RECORDINGS_MAX)]
     recordings: Vec<PathBuf>,
     /// Compare the results even if they differ in this respect
-    #[arg(long, value_name = "ASPECT", value_delimiter = ',')]
+    #[arg(
+        long = "allow-different",
+        visible_alias = "allow",
+        value_name = "ASPECT",
+        value_delimiter = ','
+    )]
     allow: Vec<Allowed>,
-    /// Folder for the report and the plots [default: reports/compare-NAME-TIME]
-    #[arg(long, value_name = "DIR")]
-    out: Option<PathBuf>,
+    #[command(flatten)]
+    out: Out,
     #[command(flatten)]
     png: PngArgs,
     #[command(flatten)]

@@ -1,14 +1,15 @@
 //! `cachebench completions` and `cachebench man`, both generated from the definition of the command line.
 
 use std::io::Write as _;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use clap::CommandFactory as _;
 use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::options::output_format::Format;
-use super::{Arguments as CommandLine, Exit, terminal};
+use super::options::shared::Out;
+use super::{Arguments as CommandLine, exit_code::Exit, terminal};
 use cachebench_files::write::write_file;
 
 #[derive(Debug, clap::Args)]
@@ -21,9 +22,8 @@ pub(super) struct Completions {
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Man {
-    /// Write cachebench.1 and one page per subcommand into this folder, instead of one page to stdout
-    #[arg(long, value_name = "DIR")]
-    out: Option<PathBuf>,
+    #[command(flatten)]
+    out: Out,
     #[command(flatten)]
     format: Format,
 }
@@ -73,7 +73,7 @@ pub(super) fn man(arguments: &Man) -> anyhow::Result<Exit> {
     let mut command = CommandLine::command();
     // Only after `build` do the subcommands have their full names, such as `cachebench run`.
     command.build();
-    let Some(folder) = &arguments.out else {
+    let Some(folder) = &*arguments.out else {
         return print_output(arguments.format, page(&command)?, Vec::new());
     };
     let shown = command.get_subcommands().filter(|one| !one.is_hide_set());

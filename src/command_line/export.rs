@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use super::exit_code::Exit;
 use super::options::output_format::Format;
+use super::options::shared::Metrics;
 use super::terminal;
 use cachebench_model::plan::Better;
 use cachebench_model::plan::metric::AnyMetric;
@@ -19,11 +20,15 @@ pub(super) struct Arguments {
     #[arg(value_name = "RESULTS")]
     recording: PathBuf,
     /// Output format
-    #[arg(long, value_name = "FORMAT", ignore_case = true)]
+    #[arg(
+        long = "service",
+        visible_alias = "to",
+        value_name = "FORMAT",
+        ignore_case = true
+    )]
     to: Service,
-    /// Export only this metric, named as under `expect` in a workload, for example mix.hit_ratio; may be repeated
-    #[arg(long, value_name = "METRIC")]
-    metric: Vec<String>,
+    #[command(flatten)]
+    metric: Metrics,
     /// Ignored, because the output is always JSON
     #[command(flatten)]
     format: Format,
@@ -58,7 +63,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         Service::BiggerIsBetter => Some(Better::Higher),
     };
     let mut metrics = Vec::new();
-    for text in &arguments.metric {
+    for text in &*arguments.metric {
         let metric = asked(text, &recording, better)?;
         if !metrics.contains(&metric) {
             metrics.push(metric);

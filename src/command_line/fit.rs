@@ -2,7 +2,7 @@
 
 use std::fs::{self, File};
 use std::io::Write as _;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use anyhow::Context as _;
 use schemars::JsonSchema;
@@ -10,6 +10,7 @@ use serde::Serialize;
 
 use super::exit_code::Exit;
 use super::options::output_format::Format;
+use super::options::shared::Out;
 use super::plan::sources::SourceArgs;
 use super::terminal;
 use super::terminal::long_step::LongStep;
@@ -27,9 +28,8 @@ const SCHEMA: &str = "cachebench.fit/1";
 pub(super) struct Arguments {
     #[command(flatten)]
     sources: SourceArgs,
-    /// Workload file to create; it must not exist yet
-    #[arg(long, value_name = "FILE.yaml", default_value = "traffic.yaml")]
-    out: PathBuf,
+    #[command(flatten)]
+    out: Out,
     #[command(flatten)]
     format: Format,
 }
@@ -48,7 +48,11 @@ pub(super) struct Written {
 }
 
 pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
-    let (path, file) = (&arguments.out, arguments.out.display().to_string());
+    let path = arguments
+        .out
+        .as_deref()
+        .unwrap_or(Path::new("traffic.yaml"));
+    let file = path.display().to_string();
     if fs::symlink_metadata(path).is_ok() {
         let message =
             format!("{file} exists already, so nothing was written; name another file with --out");

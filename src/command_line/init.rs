@@ -10,11 +10,11 @@ use serde::Serialize;
 
 use super::exit_code::Exit;
 use super::options::output_format::Format;
-use super::source::workload_args::read_example;
+use super::source::Source;
 use super::terminal;
 use cachebench_support::input::BadInput;
 use cachebench_workload::examples::{self, BuiltIn};
-use cachebench_workload::{Overrides, schema};
+use cachebench_workload::{Changes, schema};
 
 /// The name and version of the JSON format that `cachebench init` prints.
 const SCHEMA: &str = "cachebench.init/1";
@@ -54,8 +54,9 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         let (advice, name) = (examples::advice(name), name.display());
         BadInput(format!("there is no example {name}; {advice}"))
     })?;
-    let (_, needed) = read_example(example, &Overrides::default())?;
-    let missing = missing_files(example, &needed)?;
+    let source = Source::example(example);
+    source.resolve(&Changes::default())?;
+    let missing = missing_files(example, &source.built_in_files())?;
     let mut files: Vec<_> = missing.iter().map(|file| (file.path, file.text)).collect();
     let schema = serde_json::to_string_pretty(&schema::workload())? + "\n";
     // The workload runs without its schema, so another file with this name is no obstacle.

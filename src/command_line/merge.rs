@@ -5,10 +5,13 @@ use std::fs::File;
 use std::io;
 use std::path::{Component, Path, PathBuf};
 
+use super::exit_code::{self, Exit};
 use super::gate::CiFiles;
+use super::options::shared::Out;
 use super::report::key_patterns::NameArgs;
 use super::report::output::Output;
-use super::{Exit, exit_code, run::runs, run::test_runs, terminal};
+use super::run::{runs, test_runs};
+use super::terminal;
 use cachebench_files::write::{RECORDING_FILE, WriteError, write_file};
 use cachebench_model::recording::merge::{add_recording, have_common_run};
 use cachebench_model::recording::records::{MergedRecord, PartRecord, Recording};
@@ -31,9 +34,8 @@ pub(super) struct Arguments {
     /// Results of the same workload, as recording.json files or their folders; or the results of all jobs of `--shard`
     #[arg(value_name = "RESULTS", required = true, num_args = 2..=RECORDINGS_MAX)]
     recordings: Vec<PathBuf>,
-    /// Folder for the results [default: reports/NAME-TIME]
-    #[arg(long, value_name = "DIR")]
-    out: Option<PathBuf>,
+    #[command(flatten)]
+    out: Out,
     #[command(flatten)]
     output: Output,
     #[command(flatten)]

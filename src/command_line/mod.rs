@@ -44,7 +44,7 @@ use report::stale_files;
 /// Benchmark Redis, Valkey and memcached: hit ratio, eviction, latency and memory
 #[derive(Debug, Parser)]
 #[command(name = "cachebench", version, arg_required_else_help = true, before_help = FIRST_STEPS, after_help = EXIT_CODES)]
-#[command(help_template = help::template())]
+#[command(help_template = help::template(), mut_subcommands(options::shared::describe))]
 struct Arguments {
     #[command(subcommand)]
     command: Command,

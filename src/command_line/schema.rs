@@ -8,7 +8,7 @@ use super::fit::Written;
 use super::init::Copied;
 use super::options::output_format::Format;
 use super::simulate::SimulationOutput;
-use super::{Exit, terminal};
+use super::{exit_code::Exit, terminal};
 use cachebench_report::comparison::WithAnswer;
 use cachebench_report::contents::ContentsReport;
 use cachebench_report::gate::Explained;

@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 
 use super::options::output_format::ReportFormat;
 use super::options::png_args::PngArgs;
-use super::{Exit, terminal};
+use super::options::shared::{Metrics, Out, Variants};
+use super::{exit_code::Exit, terminal};
 use cachebench_files::write::RECORDING_FILE;
 use cachebench_model::recording::provenance::Provenance;
 use cachebench_model::recording::records::Recording;
@@ -21,22 +22,21 @@ use cachebench_workload::objectives;
 const RECORDINGS_MAX: usize = 1000;
 
 #[derive(Debug, clap::Args)]
+#[command(mut_arg("metric", |option| option.required(true).action(clap::ArgAction::Set)))]
+#[command(mut_arg("variant", |option| option.action(clap::ArgAction::Set)))]
 pub(super) struct Arguments {
     /// A folder with results files, or with one subfolder per run
     #[arg(value_name = "DIR")]
     folder: PathBuf,
-    /// The metric, named as under `expect` in a workload, for example hit_ratio, mix.p99, survival.read or server.evicted_keys
-    #[arg(long, value_name = "METRIC")]
-    metric: String,
-    /// The variant of the workload's `compare` matrix, for example allkeys-lru [default: the first]
-    #[arg(long, alias = "cell", value_name = "LABEL")]
-    variant: Option<String>,
+    #[command(flatten)]
+    metric: Metrics,
+    #[command(flatten)]
+    variant: Variants,
     /// Use only the results from this branch
     #[arg(long, value_name = "NAME")]
     branch: Option<String>,
-    /// File for the plot; trend.html is written next to it [default: DIR/trend.svg]
-    #[arg(long, value_name = "FILE.svg")]
-    out: Option<PathBuf>,
+    #[command(flatten)]
+    out: Out,
     #[command(flatten)]
     png: PngArgs,
     #[command(flatten)]
@@ -64,9 +64,9 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         return Err(BadInput(message).into());
     };
     let question = Question {
-        metric: objectives::any_metric("--metric", &arguments.metric, &newest.plan)?,
-        text: &arguments.metric,
-        variant: variant(arguments.variant.as_deref(), newest)?,
+        metric: objectives::any_metric("--metric", &arguments.metric[0], &newest.plan)?,
+        text: &arguments.metric[0],
+        variant: variant(arguments.variant.first().map(String::as_str), newest)?,
     };
     let Some(figures) = TrendFigures::of_any(&recordings, &question) else {
         return Ok(Exit::Done);

@@ -15,6 +15,8 @@ pub mod stats;
 pub mod trace_profile;
 pub mod usage;
 
+pub use eviction::kind::{Family, PolicyKind};
+
 pub use command_table::lookup::OperationLookupExt;
 pub use plan::SurvivalExt;
 pub use plan::keys::{GeneratedValuesExt, ValuesExt};

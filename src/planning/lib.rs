@@ -9,9 +9,11 @@ pub mod files;
 pub mod loaded;
 pub mod log;
 pub mod patterns;
+pub mod size_search;
 mod sizes;
 pub mod stale_logs;
 pub mod steady;
 pub mod workload_writer;
+pub mod zipf_keys;
 
 pub use described::ranks::zipf_share;

@@ -12,7 +12,7 @@ use cachebench_support::input::BadInput;
 use cachebench_support::words;
 use cachebench_traces::key_pattern;
 use cachebench_traces::key_pattern::matching::as_glob;
-use cachebench_workload::{objectives, share};
+use cachebench_workload::{share, time_to_live};
 
 /// The pattern of the keys that fit no other.
 const OTHERS: &str = "*";
@@ -67,7 +67,7 @@ impl PatternRules {
     pub fn ttl(&mut self, given: &[String]) -> Result<(), BadInput> {
         self.add_with_values(("--ttl", "TTL", "page:*=10m"), given, |ttl| match ttl {
             "none" => Ok(Statement::Ttl(f64::INFINITY)),
-            time => objectives::length(time).map(|time| Statement::Ttl(time.as_secs_f64())),
+            time => time_to_live(time).map(|time| Statement::Ttl(time.as_secs_f64())),
         })
     }
 

@@ -577,7 +577,7 @@ fn next_step(contents: &Contents) -> Option<String> {
                 .filter(is_large)
                 .any(PatternContents::is_rough) =>
         {
-            "For smaller margins, give a dump.rdb, or capture with a higher `--rate` (100 by default), which loads the server more.".to_owned()
+            "For smaller margins, give a dump.rdb, or capture with a higher `--keys-per-second` (100 by default), which loads the server more.".to_owned()
         }
         Some(counters)
             if is_redis && counters.evicted_per_s > Some(0.0) && contents.watched_stores.is_none() =>

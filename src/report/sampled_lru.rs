@@ -2,6 +2,7 @@
 
 use cachebench_model::recording::records::{Recording, VariantRecord};
 use cachebench_model::stats::Summary;
+use cachebench_model::{Family, PolicyKind};
 
 /// The default value of `maxmemory-samples` in Redis.
 pub(super) const SAMPLES: &str = "5";
@@ -32,7 +33,7 @@ pub(super) fn differs_from_lru(recording: &Recording, variant: &VariantRecord) -
         .iter()
         .filter_map(|one| one.survival.as_ref());
     let agreement: Vec<f64> = survivals.map(|survival| survival.fidelity).collect();
-    policy.is_some_and(|policy| policy.ends_with("-lru"))
+    policy.is_some_and(|policy| PolicyKind::of(&policy).family == Family::Lru)
         && Summary::of(&agreement).is_some_and(|agreement| agreement.mean < AGREEMENT_MAX)
 }
 

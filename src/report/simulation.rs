@@ -1,5 +1,6 @@
 //! The results of simulated caches as a table and as JSON.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use schemars::JsonSchema;
@@ -59,7 +60,7 @@ impl Simulation {
     /// Formats a table with a row for each cache, in lines of at most `columns` characters.
     #[must_use]
     pub fn text(&self, columns: usize) -> String {
-        terminal::render(&self.describe("", None, &[]), columns)
+        terminal::render(&self.describe("", None, &[], &[]), columns)
     }
 }
 
@@ -87,15 +88,24 @@ pub impl Simulation {
         }
     }
 
-    /// `ranged` has the same caches with their ranges, or is empty.
+    /// `ranged` has the same caches with their ranges, and `variants` their labels. Both may be empty.
     fn describe(
         &self,
         answer: &str,
         memory_note: Option<&str>,
         ranged: &[RangedCache],
+        variants: &[VariantRecord],
     ) -> Document {
+        let different = BTreeSet::from_iter(
+            self.caches
+                .iter()
+                .map(|cache| (cache.size(), &cache.policy)),
+        );
         let range = |index: usize| ranged.get(index).and_then(RangedCache::range);
         let table = TableOf::new(Vec::from_iter(self.caches.iter().enumerate()))
+            .column_if(different.len() < variants.len(), "variant", |(index, _)| {
+                variants[*index].label.clone()
+            })
             .column("capacity", |(_, cache)| cache.size())
             .column("policy", |(_, cache)| cache.policy.clone())
             .column("requests", |_| format::count(self.requests))

@@ -9,7 +9,10 @@ use serde::Serialize;
 use super::{key_memory, threads};
 use cachebench_loadgen::key_statistics::{FORESEEN_MAX, KEYS_MAX, RETRACED_MAX};
 use cachebench_model::limits::{FOLLOWED_KEYS, SURVIVAL_BYTES_PER_KEY};
-use cachebench_model::plan::{Capacity, KeyDistribution, Load, Plan, Rate, SurvivalCsv, Variant};
+use cachebench_model::plan::{
+    Capacity, GeneratedValues, KeyDistribution, Load, Operation, Plan, Rate, SizeDistribution,
+    SurvivalCsv, Ttl, Values, Variant,
+};
 use cachebench_model::stats::format;
 use cachebench_support::system;
 use cachebench_traces::traces;
@@ -95,6 +98,103 @@ pub fn check_caps(plan: &Plan, threads: u64) -> Result<(), String> {
         system::address_space_bytes(),
         system::container_memory_bytes(),
     )
+}
+
+/// What is done with a plan. Each number is the fewest copies of a large value that this work was measured to hold at once. A simulation
+/// executes samples of the commands to learn the memory of their keys.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Work {
+    Run = 2,
+    Simulation = 8,
+    SteadyState = 16,
+}
+
+/// Like [`check_caps`], for the memory that the values of `plan` need at least. It does not allocate any of them.
+pub fn check_values(plan: &Plan, work: Work) -> Result<(), String> {
+    let caps = [
+        (system::address_space_bytes(), "`ulimit`"),
+        (system::container_memory_bytes(), "the container or cgroup"),
+    ];
+    for (cap, source) in caps
+        .into_iter()
+        .filter_map(|(cap, source)| Some((cap? as f64, source)))
+    {
+        let needed = plan
+            .own_plans()
+            .iter()
+            .map(|own| least_value_bytes(own, work))
+            .fold(0.0, f64::max);
+        if needed > cap {
+            let [needed, cap] = [needed, cap].map(format::bytes);
+            return Err(format!(
+                "the values need at least {needed} of memory, but {source} allows only {cap}; raise that limit, or use fewer or smaller values"
+            ));
+        }
+    }
+    Ok(())
+}
+
+/// The values of a request or their copies, and the values that the embedded server is certain to hold.
+fn least_value_bytes(plan: &Plan, work: Work) -> f64 {
+    let writing = || {
+        plan.loads()
+            .filter(|load| load.recorded.is_none() && load.fan_out.is_none() && load.writes())
+    };
+    let of_spaces = plan.keys.spaces.iter().map(|space| &space.values);
+    let sizes = of_spaces
+        .chain(plan.keys.spaces.is_empty().then_some(&plan.values))
+        .map(|values| match values {
+            Values::Sized(GeneratedValues {
+                sizes: SizeDistribution::Fixed(bytes),
+                ..
+            }) => *bytes as f64,
+            Values::Sized(GeneratedValues {
+                sizes: SizeDistribution::Uniform { min, max },
+                ..
+            }) => min.midpoint(*max) as f64,
+            _ => 0.0,
+        });
+    let Some(value) = sizes
+        .reduce(f64::min)
+        .filter(|_| writing().next().is_some())
+    else {
+        return 0.0;
+    };
+    // A run has the length of an automatic warm-up simulated.
+    let has_auto = plan.phases.iter().any(|phase| phase.lasts_until_steady);
+    let work = if work == Work::Run && has_auto {
+        Work::Simulation
+    } else {
+        work
+    };
+    let is_certain = |load: &&Load| {
+        matches!(
+            load.order,
+            KeyDistribution::Sequential | KeyDistribution::Uniform
+        ) && load.until.elapsed().is_none()
+            && load.ttl == Ttl::None
+            && load
+                .operations
+                .iter()
+                .all(|one| one.words == Operation::set(false).words)
+    };
+    let keys = writing()
+        .filter(is_certain)
+        .map(different_keys)
+        .fold(0.0, f64::max);
+    let held = |variant: &Variant| match workload::eviction::written_limit(plan, variant) {
+        Capacity::AsConfigured => value * keys,
+        Capacity::Bytes(limit) => (value * keys).min(limit as f64),
+        // The calibration fills the server even if the phases do not.
+        Capacity::Keys(fitting) => value * fitting.min(plan.keys.count) as f64,
+    };
+    let is_in_process = work == Work::Run && plan.target.is_embedded();
+    let held = plan.variants.iter().filter(|_| is_in_process).map(held);
+    let in_request = writing()
+        .flat_map(|load| &load.operations)
+        .map(Operation::values);
+    let copies = in_request.fold(u32::from(work as u8), u32::max);
+    value * f64::from(copies) + held.fold(0.0, f64::max)
 }
 
 fn check_within(
@@ -338,6 +438,20 @@ mod tests {
         assert_eq!(fits("100M", "survival: {}"), [false, false, true]);
         assert_eq!(fits("1M", "survival: {}"), [true; 3]);
         assert_eq!(fits("100M", ""), [true; 3]);
+    }
+
+    #[test]
+    fn only_values_that_are_certain_to_be_held_count_against_a_cap() {
+        let least_mib = |rest: &str, work| {
+            let plan = workload::parse(&format!("keys: 100\nvalues: 1mb\n{rest}")).unwrap();
+            least_value_bytes(&plan, work) as u64 >> 20
+        };
+        assert_eq!(least_mib("phases: [save]", Work::Run), 102);
+        assert_eq!(least_mib("phases: [save]", Work::Simulation), 8);
+        assert_eq!(least_mib("phases: [save]\ncapacity: 9mb", Work::Run), 11);
+        assert_eq!(least_mib("phases: [save]\ncapacity: 30", Work::Run), 32);
+        assert_eq!(least_mib("phases: [save: { ttl: 1ms }]", Work::Run), 2);
+        assert_eq!(least_mib("phases: [read]", Work::SteadyState), 0);
     }
 
     #[test]

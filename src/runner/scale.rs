@@ -1,5 +1,6 @@
 //! Scales a workload to the memory limit of an external server, for `capacity` with `scale: true`.
 
+use cachebench_model::PolicyKind;
 use cachebench_targets::CleanUpExt as _;
 use cachebench_targets::FillExt as _;
 use cachebench_targets::FreeMemoryExt as _;
@@ -68,7 +69,7 @@ fn scale(
         .check_same_policy()
         .inspect_err(|_| server.refuse())?;
     let ttls = match server.policy()? {
-        Some(policy) if policy.starts_with("volatile-") => {
+        Some(policy) if PolicyKind::of(&policy).evicts_only_with_ttl() => {
             format!("; its policy `{policy}` evicts only keys with a TTL")
         }
         Some(_) => String::new(),

@@ -10,6 +10,7 @@ use cachebench_model::recording::records::{FigureKind, PhaseRecord, Sample, Surv
 use cachebench_model::recording::starved::{BUSY, Competitor};
 use cachebench_model::recording::warning::{EVERYTHING, Kind, Warning};
 use cachebench_model::stats::format;
+use cachebench_model::{Family, PolicyKind};
 use cachebench_support::words::counted;
 use cachebench_targets::Info;
 use cachebench_targets::calibrate_maxmemory::Calibration;
@@ -88,8 +89,10 @@ pub(super) fn about_keys(kind: Kind, variant: &str, text: Option<String>) -> Opt
 /// Warns that a full server rejected writes under its own eviction `policy`, which is none if the server does not tell it.
 pub(super) fn unchosen_policy(policy: Option<&String>, target: &Target) -> Option<String> {
     let why = match policy.map(String::as_str) {
-        Some("noeviction") => "`noeviction`, evicts no keys".to_owned(),
-        Some(policy) if policy.starts_with("volatile-") => {
+        Some(policy) if PolicyKind::of(policy).evicts_nothing() => {
+            format!("`{policy}`, evicts no keys")
+        }
+        Some(policy) if PolicyKind::of(policy).evicts_only_with_ttl() => {
             format!("`{policy}`, evicts only keys with a TTL")
         }
         Some(_) => return None,
@@ -396,8 +399,7 @@ impl LruClockCheck<'_> {
     pub(super) fn warnings(&self) -> Vec<Warning> {
         let policy = self.directive("maxmemory-policy").unwrap_or("noeviction");
         let lru = self.few_ticks(policy);
-        let lfu = policy
-            .ends_with("-lfu")
+        let lfu = (PolicyKind::of(policy).family == Family::Lfu)
             .then(|| self.minute_crossed(policy))
             .flatten();
         let found = [(Kind::CoarseLruClock, lru), (Kind::LfuDecay, lfu)].into_iter();

@@ -10,6 +10,7 @@ mod accesses;
 mod by_key;
 mod cache;
 mod caches;
+pub mod choices;
 mod command_shape;
 mod command_uses;
 mod contents;

@@ -35,11 +35,7 @@ impl ServerPolicy {
             policy,
             rng: Rng::new(seed),
             keys: Keys {
-                scope: match name {
-                    PolicyName::NoEviction => None,
-                    _ if name.name().starts_with("volatile-") => Some(KeyScope::Volatile),
-                    _ => Some(KeyScope::AllKeys),
-                },
+                scope: name.kind().scope,
                 metadata: Vec::new(),
                 tables: DatabaseTables::new(),
                 expire_ms: ByKey::default(),

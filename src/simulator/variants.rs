@@ -77,13 +77,9 @@ pub fn choose(
     }
     let chosen = combine(plan, server, policies, &sizes)?;
     let labels = labels(&chosen);
-    let (settings, directives): (Vec<_>, Vec<_>) = chosen.into_iter().unzip();
-    let variants = labels.into_iter().zip(directives);
-    let variants = variants.map(|(label, directives)| Variant {
-        label,
-        directives,
-        ..Variant::default()
-    });
+    let (settings, variants): (Vec<_>, Vec<_>) = chosen.into_iter().unzip();
+    let variants = labels.into_iter().zip(variants);
+    let variants = variants.map(|(label, variant)| Variant { label, ..variant });
     let before = std::mem::replace(&mut plan.variants, variants.collect());
     for expectation in &mut plan.expect {
         expectation.variants = matching(&expectation.variants, &before, &plan.variants);
@@ -121,14 +117,14 @@ pub(super) fn assume_rate(plan: &mut Plan, sizes: &[CacheSize]) {
     }
 }
 
-/// Returns all combinations of `sizes`, the variants of `plan` and `policies`, each with its directives. An empty list stands for
+/// Returns all combinations of `sizes`, the variants of `plan` and `policies`, each with its variant. An empty list stands for
 /// the values in the workload.
 fn combine(
     plan: &Plan,
     server: Option<ServerMemory>,
     policies: &[Policy],
     sizes: &[CacheSize],
-) -> Result<Vec<(CacheSetting, Vec<Directive>)>, SimulateError> {
+) -> Result<Vec<(CacheSetting, Variant)>, SimulateError> {
     let is_replaced = |directive: &Directive| match directive.name.as_str() {
         POLICY => !policies.is_empty(),
         "maxmemory" | "memory-limit" => !sizes.is_empty(),
@@ -153,8 +149,14 @@ fn combine(
                 let is_new =
                     |one: &Directive| !kept.directives.iter().any(|own| own.name == one.name);
                 all.extend(directives(setting).into_iter().filter(is_new));
-                if !chosen.contains(&(setting, all.clone())) {
-                    chosen.push((setting, all));
+                let variant = Variant {
+                    directives: all,
+                    masters: kept.masters,
+                    replicas: kept.replicas,
+                    ..Variant::default()
+                };
+                if !chosen.contains(&(setting, variant.clone())) {
+                    chosen.push((setting, variant));
                 }
             }
         }
@@ -174,8 +176,8 @@ fn or_none<T: Copy>(values: &[T]) -> Vec<Option<T>> {
 /// expectation for all variants applies to all new ones.
 fn matching(named: &[usize], before: &[Variant], after: &[Variant]) -> Vec<usize> {
     let is_in = |old: &Variant, new: &Variant| {
-        let mut directives = old.directives.iter();
-        directives.all(|one| new.directives.contains(one))
+        let of_new = differences(new);
+        differences(old).iter().all(|one| of_new.contains(one))
     };
     let named_variants = named.iter().filter_map(|index| before.get(*index));
     let applies = |new: &Variant| {
@@ -284,7 +286,11 @@ pub fn parameters(plan: &Plan, variant: &Variant) -> PolicyParameters {
 }
 
 /// Returns the server whose memory counts in a variant: that of its directive `memory-like`, or else `server`.
-fn server_of(plan: &Plan, variant: &Variant, server: Option<ServerMemory>) -> Option<ServerMemory> {
+pub fn server_of(
+    plan: &Plan,
+    variant: &Variant,
+    server: Option<ServerMemory>,
+) -> Option<ServerMemory> {
     let like = directive(plan, variant, MEMORY_LIKE);
     like.and_then(ServerMemory::named).or(server)
 }
@@ -361,15 +367,30 @@ fn rounded(size: CacheSize) -> String {
     }
 }
 
+/// The directives of a variant, and its numbers of nodes in the same form.
+fn differences(variant: &Variant) -> Vec<Directive> {
+    let nodes = [("masters", variant.masters), ("replicas", variant.replicas)];
+    let nodes = nodes.into_iter().filter_map(|(name, count)| {
+        let (name, value) = (name.to_owned(), count?.to_string());
+        Some(Directive { name, value })
+    });
+    nodes.chain(variant.directives.clone()).collect()
+}
+
 /// Returns the labels of variants: what differs between them.
-fn labels(all: &[(CacheSetting, Vec<Directive>)]) -> Vec<String> {
-    let first = all.first();
-    let differ = |is_same: fn(&CacheSetting, &CacheSetting) -> bool| {
+fn labels(all: &[(CacheSetting, Variant)]) -> Vec<String> {
+    // A size that only follows from the number of masters says nothing new.
+    let has_sizes = all.iter().any(|(setting, variant)| {
+        let mut alike = all
+            .iter()
+            .filter(|(_, other)| other.masters == variant.masters);
+        alike.any(|(other, _)| capacity(other.size) != capacity(setting.size))
+    });
+    let all = Vec::from_iter(
         all.iter()
-            .any(|(one, _)| first.is_some_and(|(first, _)| !is_same(first, one)))
-    };
-    let has_policies = differ(|a, b| a.policy == b.policy);
-    let has_sizes = differ(|a, b| capacity(a.size) == capacity(b.size));
+            .map(|(setting, variant)| (*setting, differences(variant))),
+    );
+    let has_policies = all.iter().any(|(one, _)| one.policy != all[0].0.policy);
     let is_common = |one: &Directive| all.iter().all(|(_, directives)| directives.contains(one));
     let label = |(setting, directives): &(CacheSetting, Vec<Directive>)| {
         let others = directives
@@ -430,6 +451,18 @@ expect:
         let labels = plan.variants.into_iter().map(|one| one.label).collect();
         let expected = plan.expect.into_iter().map(|one| one.variants).collect();
         (settings, labels, expected)
+    }
+
+    #[test]
+    fn compared_masters_stay_beside_other_policies() {
+        let mut plan = workload::parse(
+            "target: embedded-cluster\nkeys: 10\ncapacity: 40mb\ncompare: { masters: [6, 12] }\nphases: [ read ]",
+        )
+        .unwrap();
+        choose(&mut plan, &Traces::default(), None, &[LRU], &[], 1.0).unwrap();
+        let variants = plan.variants.iter();
+        let masters = Vec::from_iter(variants.map(|one| (one.label.as_str(), one.masters)));
+        assert_eq!(masters, [("masters 6", Some(6)), ("masters 12", Some(12))]);
     }
 
     #[test]

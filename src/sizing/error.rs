@@ -4,6 +4,7 @@ use thiserror::Error;
 
 use super::advice::ServerKind;
 use cachebench_model::stats::format;
+use cachebench_model::{Family, PolicyKind};
 use cachebench_support::words::monitor_risk;
 
 /// The data do not allow an answer.
@@ -137,7 +138,7 @@ pub enum SizingError {
 
 /// Says which `maxmemory-policy` the sampled server has, if that can be why it has no idle times.
 fn with_policy(policy: &str) -> String {
-    match policy.is_empty() || policy.ends_with("-lru") {
+    match policy.is_empty() || PolicyKind::of(policy).family == Family::Lru {
         true => String::new(),
         false => format!(", because the server has the policy `{policy}`"),
     }

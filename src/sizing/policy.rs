@@ -1,5 +1,7 @@
 //! What a `maxmemory-policy` means for a plan.
 
+use cachebench_model::{Family, PolicyKind};
+
 /// The name of a `maxmemory-policy`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Policy(pub String);
@@ -25,7 +27,7 @@ impl Policy {
     pub(crate) fn lfu_among(names: &[String]) -> Option<Self> {
         names
             .iter()
-            .find(|name| name.ends_with("-lfu"))
+            .find(|name| PolicyKind::of(name).family == Family::Lfu)
             .cloned()
             .map(Self)
     }
@@ -53,25 +55,25 @@ impl Policy {
 
     /// Whether a full server rejects writes instead.
     pub fn evicts_nothing(&self) -> bool {
-        self.0 == "noeviction"
+        PolicyKind::of(&self.0).evicts_nothing()
     }
 
     pub fn evicts_only_with_ttl(&self) -> bool {
-        self.0.starts_with("volatile-")
+        PolicyKind::of(&self.0).evicts_only_with_ttl()
     }
 
     /// Whether keys without a TTL are evicted too.
     pub fn evicts_all(&self) -> bool {
-        !self.evicts_nothing() && !self.evicts_only_with_ttl()
+        PolicyKind::of(&self.0).evicts_all()
     }
 
     /// Whether it chooses keys in another way than the model, which evicts the least recently used one.
     pub fn differs_from_lru(&self) -> bool {
-        !self.evicts_nothing() && !self.0.ends_with("-lru")
+        !self.evicts_nothing() && PolicyKind::of(&self.0).family != Family::Lru
     }
 
     /// Whether the idle time of a key is the time since its last write.
     pub fn ignores_reads(&self) -> bool {
-        self.0.ends_with("-lrm")
+        PolicyKind::of(&self.0).family == Family::Lrm
     }
 }

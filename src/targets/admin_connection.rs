@@ -21,6 +21,7 @@ use cachebench_loadgen::cluster::Map;
 use cachebench_loadgen::info_fields::InfoFields;
 use cachebench_loadgen::resp::value::{FromReply, Value};
 use cachebench_loadgen::server_address::{LoginCommand, Peer};
+use cachebench_model::PolicyKind;
 use cachebench_traffic::phase::encode::append_command;
 
 /// Time limit for the reply to an administrative command.
@@ -527,7 +528,8 @@ impl Info {
     /// Whether the server evicts keys when it reaches its memory limit.
     #[must_use]
     pub fn evicts(&self) -> bool {
-        self.count("maxmemory") > 0 && self.text("maxmemory_policy") != "noeviction"
+        self.count("maxmemory") > 0
+            && !PolicyKind::of(self.text("maxmemory_policy")).evicts_nothing()
     }
 
     /// Returns the server's CPU time (user and system) in seconds, or `None` if the server does not report it.

@@ -10,10 +10,10 @@ use cachebench_loadgen::AccessWireExt as _;
 use cachebench_loadgen::allowance::Slabs;
 use cachebench_loadgen::server_address::Peer;
 use cachebench_loadgen::{Access, StopFlag};
+use cachebench_model::PolicyKind;
 use cachebench_model::plan::memcached_options::PAGE_BYTES;
 use cachebench_model::plan::{Endpoint, Plan, Timeouts};
 
-const NO_EVICTION: &str = "noeviction";
 /// Dragonfly in cache mode keeps this part of its limit free, as a divisor: its `eviction_memory_budget_threshold` is 0.1 by default.
 const KEPT_FREE_IN_CACHE_MODE: u64 = 10;
 
@@ -229,7 +229,8 @@ fn look_at(node: &Access, own: &Own) -> Result<Option<Shared>, TargetError> {
     Ok(Some(Shared {
         peer: node.peer.clone(),
         others,
-        evicts: policy(&mut control, &info)?.is_none_or(|one| one != NO_EVICTION)
+        evicts: policy(&mut control, &info)?
+            .is_none_or(|one| !PolicyKind::of(&one).evicts_nothing())
             || memory.is_none(),
         memory,
         has_own_keys: others.is_none_or(|others| others < info.keys()),
@@ -274,7 +275,7 @@ pub(super) fn limit(control: &mut Control, info: &Info) -> Result<Option<u64>, T
         return Ok(shown);
     }
     let has_evicted = info.count("evicted_keys") > 0;
-    let never_evicts = info.text("maxmemory_policy") == NO_EVICTION;
+    let never_evicts = PolicyKind::of(info.text("maxmemory_policy")).evicts_nothing();
     match control.configuration("maxmemory") {
         Ok(told) => {
             let limit = told.get("maxmemory").and_then(|text| text.parse().ok());

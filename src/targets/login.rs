@@ -32,6 +32,15 @@ pub fn set_password(endpoint: &mut Endpoint, password: String, timeouts: &Timeou
     }
 }
 
+/// Takes its password from a server that needs none, and would reject it.
+pub fn drop_needless_password(endpoint: &mut Endpoint, timeouts: &Timeouts) {
+    let is_of_default_user = endpoint.user.is_empty() && !endpoint.password.is_empty();
+    if is_of_default_user && accepts(endpoint, "", timeouts) == Some(true) {
+        endpoint.password.clear();
+        endpoint.password_env.clear();
+    }
+}
+
 /// Whether the server serves the default user with `password`. The result is none if it cannot be reached, which the next connection
 /// will report.
 fn accepts(endpoint: &Endpoint, password: &str, timeouts: &Timeouts) -> Option<bool> {

@@ -3,6 +3,7 @@
 use cachebench_model::plan::{Action, Plan, Variant};
 use cachebench_model::recording::records::Repetition;
 use cachebench_model::stats::format;
+use cachebench_model::{Family, PolicyKind};
 use cachebench_workload::{directive, has_times};
 
 /// Returns a message for each way in which the assumed `rate`, in requests per second, has decided the result of `repetition`.
@@ -22,7 +23,8 @@ pub fn effects(plan: &Plan, variant: &Variant, repetition: &Repetition, rate: f6
         return Vec::new();
     }
     let policy = directive(plan, variant, "maxmemory-policy").unwrap_or_default();
-    let has_decayed = policy.ends_with("-lfu") && decays(plan, variant, requests_s);
+    let has_decayed =
+        PolicyKind::of(policy).family == Family::Lfu && decays(plan, variant, requests_s);
     let effects = [
         plan.timed_goals()
             .iter()

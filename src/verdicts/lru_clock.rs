@@ -1,6 +1,7 @@
 //! Tells whether the clock of an LRU policy could distinguish the idle times of keys, in a run or a simulation.
 
 use cachebench_model::stats::format;
+use cachebench_model::{Family, PolicyKind};
 
 /// An LRU policy needs at least this many ticks of its clock to distinguish keys by their idle time.
 const TICKS_MIN: f64 = 2.0;
@@ -22,7 +23,7 @@ impl Turnover {
         let exchanged = self.keys as f64 / self.evicted.max(1) as f64;
         let stay_s = self.span_s * exchanged.min(1.0);
         let ticks = stay_s * 1e3 / resolution_ms.max(1.0);
-        (policy.ends_with("-lru") && self.evicted > 0 && ticks < TICKS_MIN).then(|| {
+        (PolicyKind::of(policy).family == Family::Lru && self.evicted > 0 && ticks < TICKS_MIN).then(|| {
             format!(
                 "eviction was almost random. \
                  {policy} compares the times of the last accesses with a resolution of {}, but keys without accesses were \

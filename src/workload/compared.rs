@@ -6,15 +6,16 @@
 mod entry;
 
 use super::check::label_of_directive;
+use super::edits::places;
 use super::from_yaml::ProblemList;
-use super::overrides::{self, Overrides};
+use super::paths;
 use super::quantity;
 use super::yaml::{Content, Node};
 use cachebench_model::limits;
 use cachebench_model::plan::compared::{Dimension, Matrix, Position};
 use cachebench_model::plan::{Action, Directive, Operation, Plan, Ttl};
-pub(super) use entry::Combination;
 use entry::Entry;
+pub(super) use entry::{Combination, name_of_entry, target_in};
 
 const COMPARE: &str = "compare";
 
@@ -24,56 +25,56 @@ pub(super) struct Compared {
     entries: Vec<Entry>,
     /// All entries of `compare`, including directives.
     dimensions: Vec<Dimension>,
-    /// Says which entries the command line has replaced.
-    pub(super) warnings: Vec<String>,
 }
 
 impl Compared {
     /// Takes the entries out of `tree`, and leaves their labels there.
-    pub(super) fn take(tree: &mut Node, overrides: &Overrides, problems: &ProblemList) -> Self {
+    pub(super) fn take(tree: &mut Node, problems: &ProblemList) -> Self {
         let mut compared = Self::default();
-        let spaces = entry::spaces(tree);
-        let Some(Content::Map(written)) =
-            overrides::child(tree, COMPARE).map(|node| &mut node.content)
+        let spaces = places::spaces(tree);
+        let Some(Content::Map(written)) = paths::child(tree, COMPARE).map(|node| &mut node.content)
         else {
             return compared;
         };
         written.retain_mut(|(key, values)| {
-            *key = Node::scalar(key.span, super::directives::full_name(key.text().unwrap_or_default()));
+            *key = Node::scalar(
+                key.span,
+                super::directives::full_name(key.text().unwrap_or_default()),
+            );
             let text = key.text().unwrap_or_default();
-            // `--set compare.NAME=` removes the entry.
-            if values.content == Content::Nothing && values.span.source > 0 {
-                return false;
-            }
-            let Some(name) = entry::setting_named(text, &spaces) else {
+            let Some(name) = name_of_entry(text, &spaces) else {
                 if compared.has_in_variants(text) {
-                    problems.report(key.span, format!("`compare` has `{text}` twice; remove one of the two"));
+                    problems.report(
+                        key.span,
+                        format!("`compare` has `{text}` twice; remove one of the two"),
+                    );
                     return false;
                 }
                 compared.dimensions.push(of_directive(text, values));
                 return true;
             };
             let name = name.as_str();
-            if let Some(option) = replacing_option(name, overrides) {
-                let warning = format!("{option} replaces the values of `{name}` in `compare`; to compare them, leave {option} out");
-                compared.warnings.push(warning);
-                return false;
-            }
             if compared.entries.iter().any(|one| one.name == name) {
-                problems.report(key.span, format!("`compare` has `{name}` twice; remove one of the two"));
+                problems.report(
+                    key.span,
+                    format!("`compare` has `{name}` twice; remove one of the two"),
+                );
                 return false;
             }
             let Some(entry) = Entry::read(name, values, problems) else {
                 return false;
             };
             *key = Node::scalar(key.span, name);
-            let labels = entry.items.iter().map(|one| Node::scalar(one.node.span, &one.label));
+            let labels = entry
+                .items
+                .iter()
+                .map(|one| Node::scalar(one.node.span, &one.label));
             values.content = Content::List(labels.collect());
             compared.dimensions.push(entry.dimension());
             compared.entries.push(entry);
             true
         });
-        if let Some(expectations) = overrides::child(tree, "expect") {
+        if let Some(expectations) = paths::child(tree, "expect") {
             compared.mask_labels(expectations);
         }
         compared
@@ -107,6 +108,12 @@ impl Compared {
 
     pub(super) fn has(&self, name: &str) -> bool {
         self.entries.iter().any(|one| one.name == name)
+    }
+
+    /// The entry that gives a setting on this `path` its values.
+    pub(super) fn entry_for(&self, path: &[&str]) -> Option<&str> {
+        let mut names = self.entries.iter().map(|one| one.name.as_str());
+        names.find(|name| path.contains(&Dimension::setting(name)))
     }
 
     /// An application ignores the `pipeline` of a phase, so a ranking of its values would show only noise.
@@ -227,38 +234,6 @@ fn digits(mut number: usize, lengths: impl DoubleEndedIterator<Item = usize>) ->
         number /= length.max(1);
     }
     digits
-}
-
-/// The option of the command line that gives the setting `name` one value.
-fn replacing_option(name: &str, overrides: &Overrides) -> Option<String> {
-    let of_measured = format!("{}{name}=", overrides::MEASURED_PHASES);
-    let is_set = |setting: &String| {
-        let path = overrides::split(setting).ok().map(|(path, _)| path);
-        path.and_then(|path| path.strip_prefix(overrides::EVERY_PHASE)) == Some(name)
-    };
-    match name {
-        Dimension::TARGET if overrides.target.is_some() => Some("--target".to_owned()),
-        Dimension::CLIENTS if overrides.clients.is_some() => Some("--clients".to_owned()),
-        _ if overrides
-            .set
-            .iter()
-            .any(|setting| setting.starts_with(&of_measured)) =>
-        {
-            Some(overrides::option_of_measured(name))
-        }
-        _ if name.starts_with(Dimension::OF_KEYS) => {
-            let sets_path =
-                |setting: &String| overrides::split(setting).is_ok_and(|(path, _)| path == name);
-            overrides
-                .set
-                .iter()
-                .any(sets_path)
-                .then(|| format!("--set {name}"))
-        }
-        _ if !overrides.set.iter().any(is_set) => None,
-        Dimension::PIPELINE => Some("--pipeline".to_owned()),
-        _ => Some(format!("--set {}{name}", overrides::EVERY_PHASE)),
-    }
 }
 
 fn of_directive(name: &str, values: &Node) -> Dimension {

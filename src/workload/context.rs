@@ -15,7 +15,7 @@ pub(super) struct Context<'a> {
     pub(super) problems: &'a ProblemList,
     /// Warnings about settings that the run ignores or completes.
     pub(super) warnings: RefCell<Vec<String>>,
-    /// The values of `--set` that have no effect, each with the reason. They become warnings.
+    /// The values from the command line that have no effect, each with the reason. They become warnings.
     pub(super) unused: ProblemList,
     /// The CSV files that the workload names.
     pub(super) files: &'a CsvFiles<'a>,
@@ -25,9 +25,10 @@ pub(super) struct Context<'a> {
     pub(super) folder: PathBuf,
     /// The default name of the workload, which is derived from its file name.
     pub(super) name: String,
+    pub(super) origin: super::changes::Origin,
     /// Whether the workload is only simulated, and no server is contacted.
     pub(super) is_simulated: bool,
-    /// The number of clients from the command line. It overrides the `clients` of every phase.
+    /// The number of clients from the command line, for a search that has no `clients` and no `pipeline`.
     pub(super) clients: Option<u32>,
     /// Whether the `ttl` of the phases comes from `compare`.
     pub(super) compares_ttl: bool,
@@ -40,7 +41,7 @@ pub(super) struct Context<'a> {
     pub(super) protocol: Option<plan::Protocol>,
     /// The permissions from the command line, which apply to `target`.
     pub(super) permissions: Vec<Permission>,
-    /// The values of `--set`. It is empty if `compare` has targets, since a value may be for one of the others.
+    /// The values from the command line. It is empty if `compare` has targets, since a value may be for one of the others.
     pub(super) given: &'a [Given],
     /// Asks the embedded server whether it accepts a directive.
     pub(super) try_directive: &'a DirectiveSupport<'a>,

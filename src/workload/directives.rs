@@ -105,6 +105,15 @@ pub fn full_policy(short: &str) -> Option<&'static str> {
         .find(|name| name.replace('-', "") == letters)
 }
 
+/// Puts `allkeys-` before a name that does not say which keys the policy may evict.
+pub(super) fn with_scope(name: &str) -> String {
+    if full_policy(name).is_some() || name == NO_EVICTION || may_be_policy(name) {
+        name.to_owned()
+    } else {
+        format!("allkeys-{name}")
+    }
+}
+
 /// Checks the name of a directive for the server `target`, and the eviction policy in `maxmemory-policy`. The result is none for a
 /// directive with a problem, and for one that the run ignores.
 pub(super) fn directive(

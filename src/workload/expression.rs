@@ -559,10 +559,14 @@ fn with_goal(text: &str) -> Option<PhaseMeasure> {
     Some(measure.with_goal(goal))
 }
 
-/// The percentile in a name such as `p99.9` or `latency.p99.9`.
+/// The percentile in a name such as `p99.9` or `latency.p99.9`, or `p(99.9)` as in k6.
 fn percentile(text: &str) -> Option<f64> {
     let text = text.strip_prefix("latency.").unwrap_or(text);
-    decimal(text.strip_prefix('p')?).filter(|number| *number <= 100.0)
+    let number = text.strip_prefix('p')?;
+    let in_brackets = number
+        .strip_prefix('(')
+        .and_then(|rest| rest.strip_suffix(')'));
+    decimal(in_brackets.unwrap_or(number)).filter(|number| *number <= 100.0)
 }
 
 /// The names of the values that are measured in a phase, such as `hit_ratio`. Those about deliveries are listed only if
@@ -623,6 +627,17 @@ survival: { groups: { read: 0..5, unread: 5..10 } }
             .in_variants(String::new(), Vec::new()),
         );
         (stored.left, comparison, stored.right)
+    }
+
+    #[test]
+    fn a_percentile_can_be_written_as_in_k6() {
+        let plan = crate::parse("keys: 9\nphases: [ read ]").unwrap();
+        for (k6, own) in [
+            ("read.p(95) < 2ms", "read.p95 < 2ms"),
+            ("read: p(99.9)<2ms", "read: p99.9<2ms"),
+        ] {
+            assert_eq!(sides_of(k6, &plan).unwrap(), sides_of(own, &plan).unwrap());
+        }
     }
 
     #[test]

@@ -6,9 +6,9 @@
 use super::examples::BuiltIn;
 use super::given::Given;
 use super::problem::{Problems, Span};
+use super::resolved::Resolved;
 use super::unused;
 use super::yaml::{Content, Node};
-use cachebench_model::plan::Plan;
 
 /// The settings that say how requests are timed or read, and which can be left out. Other settings
 /// never give way: without `expect` a gate would pass, and without `capacity` a server would fill.
@@ -25,7 +25,7 @@ const YIELDING: [&str; 6] = [
 const DESCRIBING: [(&str, &str); 1] = [("time_unit", "file")];
 
 /// Loads a text with the user's options, but without the settings whose keys have these positions.
-type LoadWithout<'a> = dyn Fn(&str, &[Span]) -> Result<Plan, Problems> + 'a;
+type LoadWithout<'a> = dyn Fn(&str, &[Span]) -> Result<Resolved, Problems> + 'a;
 
 /// A setting of the example that may give way.
 struct YieldingSetting {
@@ -35,20 +35,20 @@ struct YieldingSetting {
     describes_replaced_value: bool,
 }
 
-/// Loads `example`, whose `tree` has the values of `--set`.
+/// Loads `example`, whose `tree` has the values from the command line.
 pub(super) fn load(
     example: &BuiltIn,
     tree: &Node,
     load: &LoadWithout<'_>,
-) -> Result<Plan, Problems> {
+) -> Result<Resolved, Problems> {
     without_conflicts(example, tree, load).or_else(|problems| {
         // An option may name a phase that only the earlier version has.
         let earlier = example
             .earlier()
             .and_then(|earlier| load(earlier.text, &[]).ok());
-        let mut plan = earlier.ok_or(problems)?;
-        unused::add_for_earlier_example(&mut plan);
-        Ok(plan)
+        let mut resolved = earlier.ok_or(problems)?;
+        unused::add_for_earlier_example(&mut resolved.plan);
+        Ok(resolved)
     })
 }
 
@@ -56,7 +56,7 @@ fn without_conflicts(
     example: &BuiltIn,
     tree: &Node,
     load: &LoadWithout<'_>,
-) -> Result<Plan, Problems> {
+) -> Result<Resolved, Problems> {
     let (mut left_out, mut kept): (Vec<_>, Vec<_>) = yielding_settings(tree, "")
         .into_iter()
         .partition(|setting| setting.describes_replaced_value);
@@ -81,11 +81,11 @@ fn without_conflicts(
         left_out.push(kept.remove(index));
         result = next;
     }
-    let mut plan = result?;
+    let mut resolved = result?;
     for setting in left_out {
-        unused::add_for_example(&mut plan, &setting.path);
+        unused::add_for_example(&mut resolved.plan, &setting.path);
     }
-    Ok(plan)
+    Ok(resolved)
 }
 
 /// The settings below `node` that may give way. `prefix` is the path of `node` with a final dot.
@@ -119,7 +119,7 @@ fn yielding_settings(node: &Node, prefix: &str) -> Vec<YieldingSetting> {
                     .any(|(setting, described)| *setting == name && is_replaced(*described)),
             });
         } else if name != "compare" {
-            let step = super::overrides::name_of(node).unwrap_or(name);
+            let step = super::paths::name_of(node).unwrap_or(name);
             settings.extend(yielding_settings(value, &format!("{prefix}{step}.")));
         }
     }

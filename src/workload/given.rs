@@ -1,4 +1,4 @@
-//! The values that `--set` has written into a workload.
+//! The values that the command line has written into a workload.
 //!
 //! A node of the YAML tree knows its source, so a value from the command line is recognized wherever its path has put it.
 

@@ -1,13 +1,14 @@
 //! Reads a workload file and turns it into a [`Plan`].
 //!
-//! A file passes through three stages. [`yaml`] parses the text into a tree whose nodes know their positions; [`ycsb`]
-//! does the same for YCSB's property files. [`syntax`] declares all settings, and [`from_yaml`] reads the tree into
+//! A file passes through four stages. [`yaml`] parses the text into a tree whose nodes know their positions; [`ycsb`]
+//! does the same for YCSB's property files. [`edits`] writes the options of the command line into it. [`syntax`] declares all settings, and [`from_yaml`] reads the tree into
 //! these types. [`check`] applies the rules that concern several settings, and creates the plan. Later code uses only
 //! the plan.
 //!
 //! Nothing in this module opens files or sockets, reads the environment, or asks for the time. Its callers pass
 //! functions that read files.
 
+mod changes;
 mod check;
 mod client_libraries;
 mod command_template;
@@ -17,6 +18,7 @@ mod context;
 mod csv_files;
 pub mod describe;
 mod directives;
+mod edits;
 pub mod eviction;
 pub mod examples;
 pub mod expression;
@@ -26,10 +28,11 @@ mod given;
 mod guesses;
 mod json_schema;
 pub mod lengths;
+mod loader;
 mod manual;
 pub mod nominal_rate;
 pub mod objectives;
-mod overrides;
+mod paths;
 pub mod permission;
 pub mod prerequisites;
 mod problem;
@@ -39,6 +42,7 @@ mod rate;
 pub mod redis_test;
 mod replaced;
 mod reply_check;
+mod resolved;
 pub mod schema;
 mod short_forms;
 pub mod simulated_policy;
@@ -48,6 +52,7 @@ pub mod target_url;
 #[cfg(test)]
 mod tests;
 pub mod tolerance;
+pub mod trace_workload;
 pub mod traffic_commands;
 mod ttl;
 mod type_conflicts;
@@ -58,17 +63,17 @@ mod ycsb;
 
 pub use problem::ProblemsExt;
 pub use tolerance::AmountExt;
-pub use ttl::shortest as shortest_ttl;
+pub use ttl::{shortest as shortest_ttl, time_to_live};
 
+pub use changes::{Changes, Edit, Origin, Overrides, Setting};
 pub use check::cluster_conflicts;
 pub use csv_files::ReadFile;
 pub use describe::{describe, known_length, outline};
 pub use directives::TryDirective;
 pub use eviction::directive;
-pub use overrides::Overrides;
-pub use overrides::{EVERY_PHASE, MEASURED_PHASES};
 pub use problem::{Problem, Problems, Source, Span};
 pub use quantity::{bytes, capacity, duration, rate, share};
+pub use resolved::Resolved;
 pub use warnings::{default_sizes, warnings, warnings_without_server};
 pub use warnings::{has_times, snapshots};
 
@@ -86,8 +91,10 @@ use compared::{Combination, Compared};
 use context::Context;
 use csv_files::CsvFiles;
 use directives::DirectiveSupport;
+use edits::Applied;
 use from_yaml::{FromText, FromYaml};
 use given::Given;
+use loader::Loader;
 use problem::ProblemList;
 use quantity::Name;
 use syntax::{Permission, Workload};
@@ -140,25 +147,25 @@ pub fn load_with_files(
     try_directive: &TryDirective<'_>,
 ) -> Result<Plan, Problems> {
     let support = |target: &_, directive: &_| try_directive(target, directive).map(|()| None);
-    load_with_support(file, text, overrides, read, &support)
+    Ok(resolve(file, text, &overrides.into(), read, &support)?.plan)
 }
 
 /// Like [`load_with_files`], but directives without effect on the embedded server get a warning where the results stay true.
-pub fn load_with_support(
+pub fn resolve(
     file: &str,
     text: &str,
-    overrides: &Overrides,
+    changes: &Changes,
     read: &ReadFile<'_>,
     support: &DirectiveSupport<'_>,
-) -> Result<Plan, Problems> {
+) -> Result<Resolved, Problems> {
     let load_without = |text: &str, keys: &[Span]| {
         let mut loader = Loader::new(file, text);
-        let plan = loader.tree(file, text).and_then(|mut tree| {
+        let resolved = loader.tree(file, text).and_then(|mut tree| {
             give_way::remove(&mut tree, keys);
-            loader.plan(file, tree, overrides, read, support)
+            loader.resolve(file, tree, changes, read, support)
         });
-        match plan {
-            Some(plan) if loader.problems.count() == 0 => Ok(plan),
+        match resolved {
+            Some(resolved) if loader.problems.count() == 0 => Ok(resolved),
             _ => Err(Problems::new(
                 loader.sources,
                 loader.problems.into_problems(),
@@ -169,7 +176,7 @@ pub fn load_with_support(
     if let Some(example) = examples::all().find(|example| example.text == text)
         && let Ok(mut tree) = yaml::read(text, 0)
     {
-        Loader::new(file, text).apply(&overrides.set, &mut tree);
+        Loader::new(file, text).apply(changes, &mut tree);
         return give_way::load(example, &tree, &load_without);
     }
     load_without(text, &[])
@@ -178,7 +185,8 @@ pub fn load_with_support(
 /// What is the same for the checks of all variants of a workload.
 struct Setup<'a> {
     file: &'a str,
-    overrides: &'a Overrides,
+    changes: &'a Changes,
+    clients: Option<u32>,
     permissions: Vec<Permission>,
     read: &'a ReadFile<'a>,
     try_directive: &'a DirectiveSupport<'a>,
@@ -187,64 +195,39 @@ struct Setup<'a> {
     needs_real_clock: bool,
 }
 
-/// The texts, problems and warnings that are collected while a workload is loaded.
-struct Loader {
-    /// The texts that can contain problems: the workload file and the options of the command line.
-    sources: Vec<Source>,
-    problems: ProblemList,
-    /// Warnings about YCSB properties that are not supported, and about values in `compare` that the command line replaces.
-    warnings: Vec<String>,
-}
-
 impl Loader {
-    fn new(file: &str, text: &str) -> Self {
-        let source = Source {
-            name: file.to_owned(),
-            text: text.to_owned(),
-            is_file: true,
-        };
-        Self {
-            sources: vec![source],
-            problems: ProblemList::default(),
-            warnings: Vec::new(),
-        }
-    }
-
-    fn plan(
+    fn resolve(
         &mut self,
         file: &str,
         mut tree: Node,
-        overrides: &Overrides,
+        changes: &Changes,
         read: &ReadFile<'_>,
         try_directive: &DirectiveSupport<'_>,
-    ) -> Option<Plan> {
+    ) -> Option<Resolved> {
         if tree.content == Content::Nothing {
             let message = "the file is empty; write at least `keys` and `phases`";
             self.problems.report(Span::default(), message);
             return None;
         }
-        self.apply(&overrides.set, &mut tree);
-        let given = Given::all_in(&tree);
-        if let Some(seed) = overrides.seed {
-            self.set("--seed".to_owned(), "seed", &seed.to_string(), &mut tree);
-        }
-        let compared = Compared::take(&mut tree, overrides, &self.problems);
-        let replaced = replaced::find(&given, (&tree, &compared), overrides);
-        self.warnings.extend(self.warnings_about(&replaced));
-        self.warnings.extend_from_slice(&compared.warnings);
-        if overrides.target.is_none()
-            && !compared.has(Dimension::TARGET)
-            && !overrides.allow.is_empty()
+        let edits = self.apply(changes, &mut tree);
+        let edited = tree.clone();
+        let compared = Compared::take(&mut tree, &self.problems);
+        let (given, defaults) = self.sort_out(&edits, [&edited, &tree], &compared, changes);
+        if changes.target.is_none() && !compared.has(Dimension::TARGET) && !changes.allow.is_empty()
         {
             let span = self.option("--allow".to_owned(), String::new());
             let message = "this option applies only to the server of --target; add --target redis://HOST:PORT, or write the \
                 permission in the workload file, as in target: { endpoint: { url: redis://HOST:PORT, allow: [config] } }";
             self.problems.report(span, message);
         }
+        let clients = edits
+            .iter()
+            .find(|one| one.edit.setting == Setting::Clients);
         let mut setup = Setup {
             file,
-            overrides,
-            permissions: self.permissions(&overrides.allow),
+            changes,
+            clients: clients.and_then(|one| one.edit.values.first()?.parse().ok()),
+            permissions: self.permissions(&changes.allow),
             read,
             try_directive,
             given: match compared.has(Dimension::TARGET) {
@@ -264,7 +247,47 @@ impl Loader {
         if plans.iter().any(|plan| plan.application.is_some()) {
             compared.refuse_for_application(&self.problems);
         }
-        compared.join(plans, &self.problems)
+        let plan = compared.join(plans, &self.problems)?;
+        Some(Resolved {
+            plan,
+            defaults,
+            tree: edited,
+        })
+    }
+
+    /// Warns of the options that no variant gets. Returns the values that the user has given, and the defaults that are in effect.
+    /// In the second of the trees, `compare` has only labels.
+    fn sort_out(
+        &mut self,
+        edits: &[Applied],
+        [edited, tree]: [&Node; 2],
+        compared: &Compared,
+        changes: &Changes,
+    ) -> (Vec<Given>, Vec<Setting>) {
+        let edit_at = |span: Span| edits.iter().find(|one| one.span.source == span.source);
+        let option_of = |name: &str| {
+            let edit = &edit_at(paths::field(paths::field(edited, "compare")?, name)?.span)?.edit;
+            (edit.setting != Setting::Path).then(|| edit.option.clone())
+        };
+        let mut given = Given::all_in(tree);
+        let mut replaced = replaced::find(
+            &given,
+            (tree, compared),
+            changes.target.is_some(),
+            &option_of,
+        );
+        let is_used = |one: &&Applied| {
+            let is_own = |span: Span| span.source == one.span.source;
+            given.iter().any(|value| is_own(value.span))
+                && !replaced.iter().any(|problem| is_own(problem.span))
+        };
+        let defaults = edits.iter().filter(|one| one.is_default()).filter(is_used);
+        let defaults = defaults.map(|one| one.edit.setting).collect();
+        let is_typed = |span: Span| !edit_at(span).is_some_and(Applied::is_default);
+        replaced.retain(|problem| is_typed(problem.span));
+        given.retain(|value| is_typed(value.span));
+        self.warnings.extend(self.warnings_about(&replaced));
+        (given, defaults)
     }
 
     /// The plans of all combinations of the compared settings, up to the first one with a problem.
@@ -289,10 +312,8 @@ impl Loader {
         Combination { tree, target }: Combination,
         setup: &Setup<'_>,
     ) -> Option<Plan> {
-        let Setup {
-            file, overrides, ..
-        } = *setup;
-        let option = overrides.target.clone();
+        let Setup { file, changes, .. } = *setup;
+        let option = changes.target.clone();
         let named =
             target.or_else(|| Some((option?, self.option("--target".to_owned(), String::new()))));
         let target = named
@@ -311,8 +332,9 @@ impl Loader {
             target,
             protocol: named.and_then(|(text, _)| target_url::named_protocol(&text)),
             permissions: setup.permissions.clone(),
-            is_simulated: overrides.is_simulated,
-            clients: overrides.clients,
+            origin: changes.origin,
+            is_simulated: changes.is_simulated,
+            clients: setup.clients,
             given: setup.given,
             compares_ttl: setup.compares_ttl,
             needs_real_clock: setup.needs_real_clock,
@@ -348,67 +370,6 @@ impl Loader {
         }
         let tree = yaml::read(text, 0).map(without_extensions);
         tree.map_err(|problem| self.problems.add(problem)).ok()
-    }
-
-    /// Applies the values of `--set`, each of which is `PATH=VALUE`.
-    fn apply(&mut self, settings: &[String], tree: &mut Node) {
-        for setting in settings {
-            match overrides::split(setting) {
-                Ok((path, value)) => match path.strip_prefix(MEASURED_PHASES) {
-                    Some(key) => {
-                        self.replace(overrides::option_of_measured(key), path, value, tree)
-                    }
-                    None => self.set(format!("--set {path}"), path, value, tree),
-                },
-                Err(message) => {
-                    let span = self.option(format!("--set {setting}"), String::new());
-                    self.problems.report(span, message);
-                }
-            }
-        }
-    }
-
-    /// Like [`Self::set`], with a warning for each value of `--set` that is lost.
-    fn replace(&mut self, option: String, path: &str, value: &str, tree: &mut Node) {
-        let why = format!("{option} replaces it; remove one of the two");
-        let before = Given::all_in(tree);
-        self.set(option, path, value, tree);
-        let left = Given::all_in(tree);
-        let lost: Vec<_> = before
-            .iter()
-            .filter(|given| {
-                left.iter()
-                    .all(|kept| kept.span.source != given.span.source)
-            })
-            .map(|given| Problem::new(given.span, why.clone()))
-            .collect();
-        self.warnings.extend(self.warnings_about(&lost));
-    }
-
-    fn set(&mut self, option: String, path: &str, value: &str, tree: &mut Node) {
-        let span = self.option(option, value.to_owned());
-        let result = yaml::read(value, span.source).and_then(|node| {
-            overrides::set(tree, path, node, span).map_err(|message| Problem::new(span, message))
-        });
-        if let Err(problem) = result {
-            self.problems.add(problem);
-        }
-    }
-
-    /// Stores the text of a command line option, so that problems can point to it. The result is the position of the
-    /// whole text.
-    fn option(&mut self, name: String, text: String) -> Span {
-        let span = Span {
-            source: self.sources.len(),
-            start: 0,
-            length: text.len(),
-        };
-        self.sources.push(Source {
-            name,
-            text,
-            is_file: false,
-        });
-        span
     }
 
     /// The target from the command line or from `compare`, with the permissions from the command line. Error messages do not print

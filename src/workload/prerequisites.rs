@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::directives::{NO_EVICTION, POLICY};
 use cachebench_model::plan::{Plan, Variant};
+use cachebench_model::{Family, PolicyKind};
 
 /// A directive without which others do nothing.
 struct Prerequisite {
@@ -47,19 +48,24 @@ const ALL: [Prerequisite; 6] = [
         &["appendfsync", "no-appendfsync-", "aof-", "auto-aof-"],
     ),
     switch("activedefrag", &["active-defrag-"]),
-    policy(&["lfu-"], |policy| policy.ends_with("lfu"), "allkeys-lfu"),
+    policy(
+        &["lfu-"],
+        |policy| PolicyKind::of(policy).family == Family::Lfu,
+        "allkeys-lfu",
+    ),
     policy(
         &["maxmemory-samples"],
         |policy| {
-            ["lru", "lrm", "lfu", "ttl"]
-                .iter()
-                .any(|sampled| policy.ends_with(sampled))
+            matches!(
+                PolicyKind::of(policy).family,
+                Family::Lru | Family::Lrm | Family::Lfu | Family::Ttl
+            )
         },
         "allkeys-lru",
     ),
     policy(
         &["maxmemory-eviction-tenacity", "lazyfree-lazy-eviction"],
-        |policy| policy != NO_EVICTION,
+        |policy| !PolicyKind::of(policy).evicts_nothing(),
         "allkeys-lru",
     ),
     Prerequisite {

@@ -127,7 +127,7 @@ pub struct Source {
 impl Source {
     /// The places of the passwords in the text.
     fn passwords(&self) -> Vec<Range<usize>> {
-        let Some(path) = self.name.strip_prefix("--set ").filter(|_| !self.is_file) else {
+        let Some((_, path)) = self.name.split_once("-set ").filter(|_| !self.is_file) else {
             return mask::in_file(&self.text);
         };
         // In `--set target.spawn.masterauth=VALUE`, only the path says that the value is a password.
@@ -272,23 +272,6 @@ pub impl Problems {
             problem.span.source = usize::MAX;
             !std::mem::replace(&mut is_told, true)
         });
-    }
-
-    /// Lets messages say that the last `count` values of `--set` came from `option`.
-    fn rename_last_settings(&mut self, count: usize, option: &str) {
-        let settings = self.sources.iter_mut().rev();
-        let settings = settings.filter(|one| !one.is_file && one.name.starts_with("--set "));
-        for source in settings.take(count) {
-            source.name = source.name.replacen("--set", option, 1);
-        }
-    }
-
-    /// Lets messages say that the value of `--set` for `path` came from `option`.
-    fn rename_setting(&mut self, path: &str, option: &str) {
-        let name = format!("--set {path}");
-        if let Some(source) = self.sources.iter_mut().rfind(|one| one.name == name) {
-            option.clone_into(&mut source.name);
-        }
     }
 
     /// Lets the problems of a workload that was written for a command line name its `options`, which are given by their keys.

@@ -4,9 +4,9 @@ use super::from_yaml::{
     Content, FromText, FromYaml, Node, ProblemList, Spanned, Value, from_text, json, key, settings,
 };
 use super::json_schema::Definitions;
-use super::quantity::{Fraction, PerSecond, PositiveDuration};
+use super::quantity::{Fraction, PerSecond, PositiveDuration, per_second};
 use cachebench_model::limits;
-use cachebench_model::plan::{Rate, RateStep};
+use cachebench_model::plan::{PhaseEnd, Rate, RateStep};
 
 settings! {
     /// A random rate, or a rate that changes over time.
@@ -14,9 +14,9 @@ settings! {
         /// The mean rate of requests at random, independent times (a Poisson process), such as `50k/s`.
         poisson: PerSecond;
         /// The rate at the start of the phase, such as `1k/s`.
-        from: PerSecond;
-        /// The rate at the end of the change, such as `100k/s`. The rate then stays constant.
-        to: PerSecond;
+        from: Level;
+        /// The rate at the end of the change, such as `100k/s`. The rate then stays constant; at `0/s`, the phase ends.
+        to: Level;
         /// The time in which the rate changes from `from` to `to`, such as `60s`.
         over: PositiveDuration;
         /// Ramps and constant rates, one after another, as in `[{ to: 10k/s, over: 10s }, { rate: 10k/s, for: 1m }]`. The last
@@ -43,15 +43,61 @@ settings! {
     /// A constant rate that lasts for some time, or a ramp.
     Step "step", "a map with `rate` and `for`, or with `to` and `over`" {
         /// The number of requests per second over all clients, such as `10k/s`.
-        rate: PerSecond;
+        rate: Level;
         /// How long this step lasts, such as `10s`.
         for_ as "for": PositiveDuration;
         /// The rate at the start of a ramp. The default is the rate at the end of the step before, or 0 in the first step.
-        from: PerSecond;
+        from: Level;
         /// The rate at the end of a ramp, such as `20k/s`.
-        to: PerSecond;
+        to: Level;
         /// The same as `for`.
         over: PositiveDuration;
+    }
+}
+
+/// A rate within a changing one, where it may also be `0/s`.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Level(f64);
+
+impl FromYaml for Level {
+    fn from_yaml(node: &Node, problems: &ProblemList) -> Option<Self> {
+        if node.text().is_some_and(|text| per_second(text) == Ok(0.0)) {
+            return Some(Self(0.0));
+        }
+        PerSecond::from_yaml(node, problems).map(|PerSecond(rate)| Self(rate))
+    }
+
+    fn schema(definitions: &mut Definitions) -> Value {
+        definitions.of::<PerSecond>()
+    }
+}
+
+fn profile(steps: Vec<RateStep>, node: &Node, problems: &ProblemList) -> Option<Rate> {
+    if !steps.is_empty() && steps.iter().all(|step| step.from + step.to == 0.0) {
+        problems.report(
+            node.span,
+            "this rate is 0/s all the time; raise it, or write a `pause`",
+        );
+    }
+    Some(Rate::Profile(steps))
+}
+
+/// The last rate continues until the end of a phase, so a phase whose `pace` goes down to 0/s ends there at the latest.
+pub(super) fn ended_by(pace: &Rate, until: PhaseEnd) -> PhaseEnd {
+    let Rate::Profile(steps) = pace else {
+        return until;
+    };
+    let length = steps.iter().map(|step| step.length).sum();
+    match (
+        steps.last().is_some_and(|step| step.to == 0.0),
+        until.count(),
+    ) {
+        (false, _) => until,
+        (true, None) => PhaseEnd::Elapsed(until.elapsed().map_or(length, |time| time.min(length))),
+        (true, Some(count)) => PhaseEnd::Either {
+            count,
+            elapsed: until.elapsed().map_or(length, |time| time.min(length)),
+        },
     }
 }
 
@@ -96,11 +142,12 @@ impl FromYaml for Rate {
         let message = match kinds {
             (true, false, false) => return Some(Self::Poisson(rate.poisson.value().0)),
             (false, true, false) if ramp == [true; 3] => {
-                return Some(Self::Profile(vec![RateStep {
+                let ramp = RateStep {
                     from: rate.from.value().0,
                     to: rate.to.value().0,
                     length: rate.over.value().0,
-                }]));
+                };
+                return profile(vec![ramp], node, problems);
             }
             (false, false, true) => {
                 let mut steps: Vec<RateStep> = Vec::new();
@@ -108,7 +155,7 @@ impl FromYaml for Rate {
                     let before = steps.last().map_or(0.0, |last| last.to);
                     steps.extend(step_after(before, &step, problems));
                 }
-                return Some(Self::Profile(steps));
+                return profile(steps, node, problems);
             }
             (false, true, false) => {
                 "a changing rate needs `from`, `to` and `over`, as in { from: 1k/s, to: 100k/s, over: 60s }"
@@ -263,6 +310,33 @@ mod tests {
         let expected = [(0.0, 5.0), (7.0, 7.0), (7.0, 2.0), (8.0, 9.0)]
             .map(|(from, to)| RateStep { from, to, length });
         assert_eq!(pace(steps), Ok(Rate::Profile(expected.into())));
+    }
+
+    #[test]
+    fn a_phase_ends_with_a_ramp_down_to_nothing() {
+        let elapsed = std::time::Duration::from_secs(3);
+        for (end, until) in [
+            ("for: 1m", PhaseEnd::Elapsed(elapsed)),
+            (
+                "count: 1M",
+                PhaseEnd::Either {
+                    count: 1_000_000,
+                    elapsed,
+                },
+            ),
+        ] {
+            let rate = "{ steps: [{ to: 9/s, over: 1s }, { to: 0/s, over: 2s }] }";
+            let plan = crate::parse(&format!(
+                "keys: 9\nphases: [read: {{ rate: {rate}, {end} }}]"
+            ))
+            .unwrap();
+            assert_eq!(plan.loads().next().unwrap().until, until);
+        }
+        assert!(
+            pace("{ rate: 0/s, for: 1s }")
+                .unwrap_err()
+                .contains("0/s all the time")
+        );
     }
 
     #[test]

@@ -946,7 +946,7 @@ text_or_map! {
     Spawn "spawn", "a program such as redis-server, or a map with `program` and directives":
         Program(Program) | Settings(Box<SpawnSettings>);
 
-    /// The memory limit of the server.
+    /// The memory limit of the server, or of all its masters together.
     Capacity "capacity", "a capacity such as { keys: 6000 } or { bytes: 2mb }, or as_configured":
         AsConfigured(AsConfigured) | Limit(Box<MemoryLimit>);
 
@@ -1381,22 +1381,25 @@ pub(super) enum Keys {
     Spaces(Entries<Space>),
 }
 
+/// Whether an entry of `keys` is a key space. The settings `existing` and `ttl` can be maps too, but a key space of that name says how many
+/// keys it has.
+pub(super) fn is_key_space((name, value): &(Node, Node)) -> bool {
+    let is = |key: &Node, words: &[&str]| key.text().is_some_and(|text| words.contains(&text));
+    let Content::Map(settings) = &value.content else {
+        return false;
+    };
+    !is(name, &["existing", "ttl"])
+        || settings
+            .iter()
+            .any(|(key, _)| is(key, &["count", "new", "classes"]))
+}
+
 impl FromYaml for Keys {
     const NAME: &'static str = "keys";
 
     fn from_yaml(node: &Node, problems: &ProblemList) -> Option<Self> {
-        let is = |key: &Node, words: &[&str]| matches!(&key.content, Content::Scalar(text) if words.contains(&text.as_str()));
-        // The settings `existing` and `ttl` can be maps too, but a key space of that name says how many keys it has.
-        let is_space = |(name, value): &(Node, Node)| match &value.content {
-            Content::Map(settings) => {
-                let mut settings = settings.iter();
-                !is(name, &["existing", "ttl"])
-                    || settings.any(|(key, _)| is(key, &["count", "new", "classes"]))
-            }
-            _ => false,
-        };
         match &node.content {
-            Content::Map(entries) if entries.first().is_some_and(is_space) => {
+            Content::Map(entries) if entries.first().is_some_and(is_key_space) => {
                 Entries::from_yaml(node, problems).map(Self::Spaces)
             }
             _ => OneKind::from_yaml(node, problems).map(|one| Self::One(Box::new(one))),

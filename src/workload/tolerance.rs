@@ -57,6 +57,15 @@ pub impl Amount {
     }
 }
 
+/// Writes a percentile of k6, such as `p(99)`, without its brackets.
+pub fn plain_name(name: &str) -> String {
+    if name.contains("p(") {
+        name.replace(['(', ')'], "")
+    } else {
+        name.to_owned()
+    }
+}
+
 /// Parses `text`, the value of the command line option `option`. `known` has the names that it may use, with their units.
 pub fn parse(option: &str, text: &str, known: &[(&str, Unit)]) -> Result<Allowance, Problems> {
     let problem = |start, length, message: String| {
@@ -72,7 +81,8 @@ pub fn parse(option: &str, text: &str, known: &[(&str, Unit)]) -> Result<Allowan
     };
     // A/B tests name this metric `memory`, so other gates accept that as an alias of `used_memory`.
     let has = |name| known.iter().any(|(known, _)| *known == name);
-    let name = match written.trim() {
+    let plain = plain_name(written.trim());
+    let name = match plain.as_str() {
         "memory" if !has("memory") && has("used_memory") => "used_memory",
         name => name,
     };

@@ -36,6 +36,11 @@ impl FromText for Lifetime {
     }
 }
 
+/// Parses a time to live such as `90d`. The error is a message for the user.
+pub fn time_to_live(text: &str) -> Result<Duration, String> {
+    Lifetime::from_text(text).map(|Lifetime(time)| time)
+}
+
 scalar!(Lifetime, "time_to_live", "A time to live: `1200ms`, `30s`, `5m`, `1h`.", {
     "type": "string", "pattern": DURATION_PATTERN
 });

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use super::directives::NO_EVICTION;
 use super::eviction::{self, directive};
 use super::{commands, ttl};
 use cachebench_model::command_table::{Command, Flag};
@@ -13,6 +12,7 @@ use cachebench_model::plan::{
     Action, Capacity, ClockKind, GeneratedValues, LRU_TICK, Load, Operation, Phase, Plan,
     SizeDistribution, Target, TraceFormat, Values, Variant,
 };
+use cachebench_model::{Family, PolicyKind};
 use cachebench_model::{GeneratedValuesExt as _, OperationExt as _};
 use cachebench_support::words;
 
@@ -128,7 +128,8 @@ pub fn snapshots(plan: &Plan) -> impl Iterator<Item = PathBuf> {
 }
 
 fn lru_without_ticks(plan: &Plan) -> Option<String> {
-    let is_sampled_lru = |variant: &Variant| eviction::policy(plan, variant).ends_with("-lru");
+    let is_sampled_lru =
+        |variant: &Variant| PolicyKind::of(eviction::policy(plan, variant)).family == Family::Lru;
     let loads = plan
         .phases
         .iter()
@@ -181,7 +182,8 @@ fn nothing_is_evicted(plan: &Plan) -> Option<String> {
         return Some("the server has no memory limit, so it evicts no keys; write capacity: { keys: 6000 } or capacity: { bytes: \
             2mb }".to_owned());
     }
-    let evicts = |variant: &Variant| eviction::policy(plan, variant) != NO_EVICTION;
+    let evicts =
+        |variant: &Variant| !PolicyKind::of(eviction::policy(plan, variant)).evicts_nothing();
     if is_ours && plan.asks_for_survival() && !plan.variants.iter().any(evicts) {
         return Some("no variant has an eviction policy, so the server evicts no keys; write one, as in compare: { \
             maxmemory-policy: [allkeys-lru] }".to_owned());

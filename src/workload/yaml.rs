@@ -11,6 +11,7 @@ use serde_json::Value;
 use super::problem::{Problem, Span};
 use cachebench_model::limits;
 use cachebench_support::words;
+use cachebench_support::yaml_text::{Map, Yaml};
 
 /// A YAML value and its position.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -125,6 +126,45 @@ impl From<&Value> for Node {
             content,
         }
     }
+}
+
+/// The text of a workload file with this `tree`. Each key space, phase and entry of `compare` gets a line of its own.
+pub(super) fn write(tree: &Node) -> String {
+    fn value(node: &Node, is_block: bool) -> Yaml {
+        match &node.content {
+            Content::Nothing => Yaml::Scalar("~".to_owned()),
+            Content::Scalar(text) => text.as_str().into(),
+            Content::List(items) => {
+                Yaml::List(items.iter().map(|item| value(item, is_block)).collect())
+            }
+            Content::Map(entries) => map(entries, is_block, &[]).into(),
+        }
+    }
+    fn map(entries: &[(Node, Node)], is_block: bool, blocks: &[&str]) -> Map {
+        let empty = if is_block && !entries.is_empty() {
+            Map::block()
+        } else {
+            Map::default()
+        };
+        entries.iter().fold(empty, |map, (key, node)| {
+            let key = key.text().unwrap_or_default();
+            map.with(key, value(node, blocks.contains(&key)))
+        })
+    }
+    let Content::Map(mut entries) = tree.content.clone() else {
+        return String::new();
+    };
+    // Options add their settings at the end, but a reader looks for them before the phases.
+    let first = [
+        "name", "question", "answer", "seed", "target", "capacity", "policy",
+    ];
+    entries.sort_by_key(|(key, _)| {
+        first
+            .iter()
+            .position(|name| key.text() == Some(name))
+            .unwrap_or(first.len())
+    });
+    map(&entries, true, &["keys", "phases", "compare"]).text()
 }
 
 /// Parses a YAML text. `source` is the index of the text in the list of all sources, for the positions of the nodes.

@@ -203,3 +203,23 @@ fn bench_gives_two_servers_the_same_test_each_with_its_own_password() {
         .must_end(2, &format!("{line} embedded"))
         .must_be(2, &["at most two"]);
 }
+
+#[test]
+fn a_password_is_only_for_the_compared_server_that_needs_one() {
+    let [open, closed] = [(); 2].map(|()| Server::start(Kind::Cachebench, &[]).unwrap());
+    redis::cmd("CONFIG")
+        .arg(&["SET", "requirepass", "Hush"])
+        .exec(&mut closed.connect())
+        .unwrap();
+    let line = format!(
+        "bench {} {} -a Hush -t set -n 20 -c 1",
+        open.url(),
+        closed.url()
+    );
+    let ending = Place::with("").must_end(0, &format!("{line} --output-format json"));
+    let output: serde_json::Value = serde_json::from_str(&ending.stdout).unwrap();
+    for server in [open, closed] {
+        let address = format!("127.0.0.1:{}", server.port);
+        assert_eq!(output["metrics"][&address]["set.operations"], 20.0);
+    }
+}

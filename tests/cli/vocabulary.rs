@@ -177,3 +177,156 @@ fn a_hit_ratio_beside_a_workload_is_said_to_be_no_goal() {
         ending.stdout
     );
 }
+
+fn miss_ratios(place: &Place, line: &str) -> Vec<f64> {
+    let said = place
+        .must_end(0, &format!("{line} --output-format json"))
+        .stdout;
+    let answer: serde_json::Value = serde_json::from_str(&said).expect("JSON");
+    let caches = answer["caches"].as_array().expect("caches").iter();
+    caches
+        .filter_map(|cache| cache["miss_ratio"].as_f64())
+        .collect()
+}
+
+#[test]
+fn a_printed_workload_has_the_options_and_set() {
+    let place = Place::with(READS);
+    let line = "simulate --keys 20k --values 30b --type hash --set keys.item.elements=20 --masters 2 --capacity 8mb";
+    let printed = place
+        .must_end(0, &format!("{line} --print-workload"))
+        .stdout;
+    assert!(
+        printed.starts_with("# cachebench simulate FILE --steady\n"),
+        "{printed}"
+    );
+    std::fs::write(place.workload(), printed).unwrap();
+    assert_eq!(
+        miss_ratios(&place, "simulate workload.yaml --steady"),
+        miss_ratios(&place, line)
+    );
+    for line in [
+        "run lru_flood",
+        "gate lru_flood",
+        "bench embedded",
+        "memtier embedded",
+        "plan --keys 5",
+    ] {
+        let printed = place
+            .must_end(0, &format!("{line} --set seed=77 --print-workload"))
+            .stdout;
+        std::fs::write(place.workload(), &printed).unwrap();
+        place.must_end(0, "check workload.yaml");
+        assert!(printed.contains("seed: 77"), "{printed}");
+    }
+}
+
+#[test]
+fn the_exponent_is_fitted_to_the_first_variant_of_the_edited_workload() {
+    let line = "simulate --keys 50k --hit-ratio 85% --maxmemory 16mb --capacity 16mb --set keys.item.values=4kb --ttl 1h,1s";
+    let place = Place::with("");
+    let ratios = miss_ratios(&place, line);
+    assert!(
+        (ratios[0] - 0.15).abs() < 0.01 && ratios[1] > 0.17,
+        "{ratios:?}"
+    );
+    let printed = place
+        .must_end(0, &format!("{line} --print-workload"))
+        .stdout;
+    assert!(
+        printed.contains("The first variant, `ttl 1h`, is taken for today's."),
+        "{printed}"
+    );
+}
+
+#[test]
+fn plan_takes_keys_without_a_file_and_counts_a_new_ttl_as_the_workload_does() {
+    let needed = |options: &str| {
+        let line = format!(
+            "plan --keys 30k --values 20b --zipf 0 --rate 500/s --traffic 2x {options} --output-format json"
+        );
+        let plan: serde_json::Value =
+            serde_json::from_str(&Place::with("").must_end(0, &line).stdout).unwrap();
+        plan["needed_cache_bytes"].as_f64().unwrap()
+    };
+    let [none, written, planned] = ["--ttl none", "--ttl 90d", "--ttl *=90d"].map(needed);
+    assert!(
+        (planned - written).abs() < 0.2 * (written - none),
+        "{none} {written} {planned}"
+    );
+}
+
+#[test]
+fn options_for_tls_and_passwords_go_to_the_servers_that_can_use_them() {
+    let place = Place::with("");
+    let printed = |line: &str| {
+        place
+            .must_end(0, &format!("bench {line} --print-workload"))
+            .stdout
+    };
+    let mixed = printed("redis://a rediss://b --cacert ca.crt");
+    assert!(
+        mixed.contains("{ url: 'redis://a' }")
+            && mixed.contains("url: 'rediss://b', tls: { ca: ca.crt }"),
+        "{mixed}"
+    );
+    assert!(
+        printed("embedded redis://b --password-env MINE")
+            .contains("url: 'redis://b', password_env: MINE")
+    );
+    place
+        .must_end(2, "bench redis://a --cacert ca.crt")
+        .must_be(2, &["--cacert: it applies only to an encrypted connection"]);
+}
+
+#[test]
+fn a_printed_workload_has_no_password() {
+    let place = Place::with(&format!(
+        "{READS}\ntarget: {{ endpoint: {{ url: 'redis://:Hush1@a' }} }}"
+    ));
+    let printed = place.must_end(0, "run workload.yaml --print-workload");
+    assert!(
+        printed.stdout.contains("redis://:***@a"),
+        "{}",
+        printed.stdout
+    );
+    let place = Place::with(&format!(
+        "{READS}\ntarget: {{ embedded: {{ requirepass: Hush1 }} }}"
+    ));
+    let printed = place.must_end(0, "simulate workload.yaml --print-workload");
+    assert!(!printed.stdout.contains("Hush1"), "{}", printed.stdout);
+}
+
+#[test]
+fn plan_refuses_a_list_because_it_has_no_variants() {
+    Place::with("")
+        .must_end(2, "plan --keys 100k,20M --traffic 3x")
+        .must_be(2, &["--keys takes one value here"]);
+}
+
+#[test]
+fn a_simulation_of_a_trace_names_its_variants_and_the_options_without_effect() {
+    let place = Place::with("");
+    std::fs::write(place.folder().join("t.txt"), "a\nb\na\n").unwrap();
+    let ending = place.must_end(0, "simulate t.txt --capacity 5 --ttl 1s,1h --keys 5");
+    let rows = ending.stdout.lines();
+    assert_eq!(
+        rows.filter(|row| row.starts_with("ttl 1")).count(),
+        2,
+        "{}",
+        ending.stdout
+    );
+    ending.must_be(0, &["--keys", "a trace has its own keys"]);
+}
+
+#[test]
+fn a_simulated_cluster_gets_the_size_of_the_option_in_place_of_the_workloads() {
+    let place = Place::with(&format!("{READS}\ncapacity: 50"));
+    assert_eq!(
+        labels(
+            &place,
+            "simulate workload.yaml --masters 3,4 --capacity 20mb"
+        ),
+        ["masters 3", "masters 4"]
+    );
+}

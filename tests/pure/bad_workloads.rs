@@ -1398,7 +1398,7 @@ phases: [ save: { keys: all } ]
 target: embedded-cluster
 capacity: { keys: 100 }"#,
         r#"
-w.yaml:3:9: `capacity` works only on a single server; remove `capacity`, or limit the memory of each node, as in target: { embedded-cluster: { maxmemory: 2mb } }
+w.yaml:3:9: `capacity` in keys works only on a single server; write the size of all masters together, as in capacity: 6mb
   |
 3 | target: embedded-cluster
   |         ^^^^^^^^^^^^^^^^

@@ -23,6 +23,8 @@ mod ghost_table;
 mod hill_climber;
 mod key_list;
 mod key_queues;
+#[doc(hidden)]
+pub mod kind;
 mod lfu;
 mod lfu_counter;
 mod lirs;

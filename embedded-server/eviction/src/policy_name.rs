@@ -5,6 +5,7 @@ use std::str::FromStr;
 
 use thiserror::Error;
 
+use crate::kind::{Family, PolicyKind};
 use crate::policy::{EvictionPolicy, KeyScope, PolicyParameters};
 use crate::{allkeys_s3_fifo, exact_lru, lfu, lrm, lru, noeviction, random, sieve, volatile_ttl};
 
@@ -36,10 +37,10 @@ macro_rules! names {
 }
 pub(crate) use names;
 
-/// Declares the eviction policies of a server. Each row has an enum variant, a name, the keys that the policy may evict, and the
-/// function that creates it, which is in the module of the policy.
+/// Declares the eviction policies of a server. Each row has an enum variant, a name, the family, the keys that the policy may evict,
+/// and the function that creates it, which is in the module of the policy.
 macro_rules! policies {
-    ($($policy:ident $name:literal $scope:ident $create:path;)*) => {
+    ($($policy:ident $name:literal $family:ident $($scope:ident)?, $create:path;)*) => {
         names! {
             /// An eviction policy by its `maxmemory-policy` name. The module of each policy describes it.
             PolicyName: $($policy $name;)*
@@ -48,26 +49,33 @@ macro_rules! policies {
         impl PolicyName {
             /// Creates the eviction policy of this name for an empty cache.
             pub fn create(self, parameters: &PolicyParameters) -> Box<dyn EvictionPolicy> {
-                match self { $(Self::$policy => $create(parameters, KeyScope::$scope),)* }
+                match self { $(Self::$policy => $create(parameters, self.kind().scope.unwrap_or(KeyScope::AllKeys)),)* }
+            }
+
+            /// Returns the family and the scope of this eviction policy.
+            #[doc(hidden)]
+            #[inline]
+            pub fn kind(self) -> PolicyKind {
+                match self { $(Self::$policy => PolicyKind { family: Family::$family, scope: None$(.or(Some(KeyScope::$scope)))? },)* }
             }
         }
     };
 }
 
 policies! {
-    VolatileLru "volatile-lru" Volatile lru::create;
-    VolatileLrm "volatile-lrm" Volatile lrm::create;
-    VolatileLfu "volatile-lfu" Volatile lfu::create;
-    VolatileRandom "volatile-random" Volatile random::create;
-    VolatileTtl "volatile-ttl" Volatile volatile_ttl::create;
-    AllKeysLru "allkeys-lru" AllKeys lru::create;
-    AllKeysLrm "allkeys-lrm" AllKeys lrm::create;
-    AllKeysLfu "allkeys-lfu" AllKeys lfu::create;
-    AllKeysRandom "allkeys-random" AllKeys random::create;
-    AllKeysLruExact "allkeys-lru-exact" AllKeys exact_lru::create;
-    AllKeysSieve "allkeys-sieve" AllKeys sieve::create;
-    AllKeysS3Fifo "allkeys-s3fifo" AllKeys allkeys_s3_fifo::create;
-    NoEviction "noeviction" AllKeys noeviction::create;
+    VolatileLru "volatile-lru" Lru Volatile, lru::create;
+    VolatileLrm "volatile-lrm" Lrm Volatile, lrm::create;
+    VolatileLfu "volatile-lfu" Lfu Volatile, lfu::create;
+    VolatileRandom "volatile-random" Random Volatile, random::create;
+    VolatileTtl "volatile-ttl" Ttl Volatile, volatile_ttl::create;
+    AllKeysLru "allkeys-lru" Lru AllKeys, lru::create;
+    AllKeysLrm "allkeys-lrm" Lrm AllKeys, lrm::create;
+    AllKeysLfu "allkeys-lfu" Lfu AllKeys, lfu::create;
+    AllKeysRandom "allkeys-random" Random AllKeys, random::create;
+    AllKeysLruExact "allkeys-lru-exact" ExactLru AllKeys, exact_lru::create;
+    AllKeysSieve "allkeys-sieve" Other AllKeys, sieve::create;
+    AllKeysS3Fifo "allkeys-s3fifo" Other AllKeys, allkeys_s3_fifo::create;
+    NoEviction "noeviction" Other, noeviction::create;
 }
 
 impl PolicyName {

@@ -1,5 +1,6 @@
 //! The table of all policies that the simulator runs. A policy is one file and one row here.
 
+use crate::kind::Family;
 use crate::policy::PolicyParameters;
 use crate::policy_name::PolicyName;
 use crate::simulated::UsePolicy;
@@ -49,10 +50,10 @@ pub struct TunedPolicy {
     values: [Option<f64>; PARAMETERS_MAX],
 }
 
-/// A row has an identifier, the name and the parameters. In `simulator`, an expression follows that creates the policy.
+/// A row has an identifier, the name and the parameters. In `simulator`, the family follows the name, and an expression at the end creates the policy.
 macro_rules! table {
     (
-        simulator($tuned:ident, $room:ident) { $($own:ident $name:literal $parameters:tt $create:expr;)* }
+        simulator($tuned:ident, $room:ident) { $($own:ident $name:literal $family:ident $parameters:tt $create:expr;)* }
         server { $($server:ident $directives:tt;)* }
     ) => {
         #[derive(Clone, Copy, Debug, PartialEq)]
@@ -66,6 +67,13 @@ macro_rules! table {
                 match self.row {
                     $(Row::$own => $name,)*
                     $(Row::$server => PolicyName::$server.name(),)*
+                }
+            }
+
+            pub(crate) fn family(self) -> Family {
+                match self.row {
+                    $(Row::$own => Family::$family,)*
+                    $(Row::$server => PolicyName::$server.kind().family,)*
                 }
             }
 
@@ -91,23 +99,23 @@ macro_rules! table {
 
 table! {
     simulator(tuned, room) {
-        Lru "lru" [] fifo::create_lru();
-        Fifo "fifo" [] fifo::create();
-        Clock "clock" [] clock::create();
-        Sieve "sieve" [] sieve::create_simulated();
-        S3Fifo "s3-fifo" [s3_fifo::SMALL_SHARE, s3_fifo::GHOST_SHARE, s3_fifo::PROMOTION] s3_fifo::create(tuned);
-        Slru "slru" [slru::SEGMENTS] slru::create(tuned, room);
-        ExactLfu "lfu-exact" [] exact_lfu::create();
-        Arc "arc" [] arc::create();
-        TwoQ "2q" [two_q::NEW_SHARE, two_q::GHOST_SHARE] two_q::create(tuned);
-        Lirs "lirs" [] lirs::create();
-        WTinyLfu "w-tinylfu" [w_tiny_lfu::WINDOW_SHARE, w_tiny_lfu::PROTECTED_SHARE] w_tiny_lfu::create(tuned);
-        Gdsf "gdsf" [] gdsf::create();
-        Caffeine "caffeine-3" [] w_tiny_lfu::create_caffeine();
-        Moka "moka-0.12" [] w_tiny_lfu::create_moka();
-        FoyerLfu "foyer-0.22-lfu" [] w_tiny_lfu::create_foyer();
-        FoyerS3Fifo "foyer-0.22-s3-fifo" [] s3_fifo::create_foyer();
-        QuickCache "quick_cache-0.8" [] s3_fifo::create_quick_cache();
+        Lru "lru" ExactLru [] fifo::create_lru();
+        Fifo "fifo" Other [] fifo::create();
+        Clock "clock" Other [] clock::create();
+        Sieve "sieve" Other [] sieve::create_simulated();
+        S3Fifo "s3-fifo" Other [s3_fifo::SMALL_SHARE, s3_fifo::GHOST_SHARE, s3_fifo::PROMOTION] s3_fifo::create(tuned);
+        Slru "slru" Other [slru::SEGMENTS] slru::create(tuned, room);
+        ExactLfu "lfu-exact" Frequency [] exact_lfu::create();
+        Arc "arc" Other [] arc::create();
+        TwoQ "2q" Other [two_q::NEW_SHARE, two_q::GHOST_SHARE] two_q::create(tuned);
+        Lirs "lirs" Other [] lirs::create();
+        WTinyLfu "w-tinylfu" Frequency [w_tiny_lfu::WINDOW_SHARE, w_tiny_lfu::PROTECTED_SHARE] w_tiny_lfu::create(tuned);
+        Gdsf "gdsf" Other [] gdsf::create();
+        Caffeine "caffeine-3" Frequency [] w_tiny_lfu::create_caffeine();
+        Moka "moka-0.12" Frequency [] w_tiny_lfu::create_moka();
+        FoyerLfu "foyer-0.22-lfu" Frequency [] w_tiny_lfu::create_foyer();
+        FoyerS3Fifo "foyer-0.22-s3-fifo" Other [] s3_fifo::create_foyer();
+        QuickCache "quick_cache-0.8" Other [] s3_fifo::create_quick_cache();
     }
     server {
         AllKeysLru [SAMPLES];

@@ -131,7 +131,7 @@ impl Keyspace {
         let keys = Keys {
             dicts: &self.dicts,
             found: Cell::new(None),
-            needs_ttl: self.settings.policy.name().starts_with("volatile-"),
+            needs_ttl: self.settings.policy.kind().evicts_only_with_ttl(),
         };
         let Some(victim) = self.evictor.evict(&keys) else {
             return false;

@@ -1,6 +1,7 @@
 //! Questions that change which keys a server evicts if they are repeated, so that a watch must do without them.
 
 use crate::node::Question;
+use cachebench_model::{Family, PolicyKind};
 use cachebench_targets::{Info, product};
 
 /// Returns such a question, and a remark for the user. `decay_minutes` asks the server for its `lfu-decay-time`.
@@ -20,8 +21,9 @@ pub(super) fn harmful_question(
     let numbers = version
         .split('.')
         .map_while(|number| number.parse::<u32>().ok());
-    let restarts_decay =
-        name == "valkey" && numbers.ge([9, 1]) && info.text("maxmemory_policy").ends_with("-lfu");
+    let restarts_decay = name == "valkey"
+        && numbers.ge([9, 1])
+        && PolicyKind::of(info.text("maxmemory_policy")).family == Family::Lfu;
     (restarts_decay && decay_minutes().is_none_or(|minutes| minutes > 1)).then_some((
         Question::Frequency,
         "The watch has not read LFU counters, so it cannot compare policies. On this Valkey, reading them stops their decay if \

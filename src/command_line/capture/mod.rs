@@ -11,9 +11,10 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 
-use super::source::file_kind;
-use super::source::workload_source::is_server;
-use super::{Exit, options::password, signals, terminal};
+use super::options::password;
+use super::options::shared::{Length, Out};
+use super::source::{file_kind, workload_source::is_server};
+use super::{exit_code::Exit, signals, terminal};
 use cachebench_capture::server::{KEYS_MAX, Pace, capture_all};
 use cachebench_capture::topology::Topology;
 use cachebench_capture::watch::Watcher;
@@ -21,6 +22,7 @@ use cachebench_capture::{CaptureError, monitor, rdb};
 use cachebench_files::write::Saved;
 use cachebench_model::plan::{Address, Endpoint, Timeouts};
 use cachebench_model::stats::format;
+use cachebench_model::{Family, PolicyKind};
 use cachebench_runner::StopFlag;
 use cachebench_sizing::fit::sampled_keys::KEYS_MIN;
 use cachebench_sizing::fit::today::Disagreement;
@@ -31,7 +33,6 @@ use cachebench_support::shell;
 use cachebench_support::words::monitor_risk;
 use cachebench_traces::trace::decompressed;
 use cachebench_workload as workload;
-use cachebench_workload::objectives;
 
 /// Time between two updates of the progress line in the terminal.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(500);
@@ -48,14 +49,12 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "TIME|FACTOR", num_args = 0..=1, default_missing_value = "2x", value_parser = watch::End::parse, conflicts_with = "monitor")]
     watch: Option<watch::End>,
 
-    /// How long to sample keys and to log commands [default: 60s; less before a watch of under 5m]
-    #[arg(long = "for", visible_alias = "duration", value_name = "TIME", value_parser = objectives::length)]
-    length: Option<Duration>,
-    /// Output file [default: capture-HOST-TIME.json]
-    #[arg(long, value_name = "FILE")]
-    out: Option<PathBuf>,
+    #[command(flatten)]
+    length: Length,
+    #[command(flatten)]
+    out: Out,
     /// Keys to sample per second; each key costs 5 commands [default: 100]
-    #[arg(long, value_name = "KEYS", value_parser = keys_per_second)]
+    #[arg(long = "keys-per-second", visible_alias = "rate", value_name = "KEYS", value_parser = keys_per_second)]
     rate: Option<u32>,
     /// Instead of sampling keys, record the commands of all clients with MONITOR, as a trace for `cachebench simulate` and
     /// `plan`. The log ends early if it slows the clients down or takes too much memory. It contains names and values of keys
@@ -224,7 +223,10 @@ fn sample_memcached(
         .into());
     }
     if arguments.rate.is_some() {
-        terminal::ignored("--rate", "memcached lists its keys at its own pace");
+        terminal::ignored(
+            "--keys-per-second (or --rate)",
+            "memcached lists its keys at its own pace",
+        );
     }
     let path = out(arguments, &host(endpoint), "json");
     let (capture, logs) = memcached::sample(
@@ -389,7 +391,7 @@ fn summary(capture: &Capture, path: &Path, logs: &[Saved]) -> String {
         );
     }
     let has_idle_times = sample.sampled.iter().any(|key| key.idle_s.is_some());
-    if !has_idle_times || sample.maxmemory_policy.ends_with("-lrm") {
+    if !has_idle_times || PolicyKind::of(&sample.maxmemory_policy).family == Family::Lrm {
         text.push_str(&format!(
             "\nThe server does not report when keys were last read. For a reliable plan, record the commands of all clients too: \
              cachebench capture redis://HOST --with-log --out {}\n{}. Where it is blocked, give `cachebench plan` the dump.rdb \

@@ -4,8 +4,10 @@ use std::path::Path;
 use std::time::Duration;
 
 use super::length;
+use crate::command_line::options::password;
+use crate::command_line::options::shared::{Metrics, Variants};
 use crate::command_line::source::workload_args::WorkloadArgs;
-use crate::command_line::{options::password, terminal};
+use crate::command_line::terminal;
 use cachebench_model::plan::Plan;
 use cachebench_model::stats::format;
 use cachebench_report::gate::ab::word;
@@ -27,24 +29,23 @@ const HEADING: &str = "A/B test (these need --candidate)";
 
 /// The options of the A/B test.
 #[derive(Debug, clap::Args)]
+#[command(mut_arg("variant", |option| option.requires("candidate").help_heading(HEADING)))]
+#[command(mut_arg("metric", |option| option.requires("candidate").help_heading(HEADING).value_parser(metric)))]
 pub(super) struct AbArguments {
     /// Compare the speed of this phase, while those in parallel with it run too; may be repeated [default: all phases except warm-ups and
     /// those that only fill the cache]
     #[arg(long, value_name = "PHASE", requires = "candidate", help_heading = HEADING)]
     phase: Vec<String>,
-    /// Compare the speed of this variant of the workload's `compare`, for example allkeys-lru; may be repeated [default: all]
-    #[arg(long, alias = "cell", value_name = "LABEL", requires = "candidate", help_heading = HEADING)]
-    variant: Vec<String>,
+    #[command(flatten)]
+    variant: Variants,
     /// Change a setting of the workload file for the baseline only, written as for --set; may be repeated
     #[arg(long, value_name = "PATH=VALUE", requires = "candidate", help_heading = HEADING)]
     baseline_set: Vec<String>,
     /// Change a setting of the workload file for the candidate only, written as for --set; may be repeated
     #[arg(long, value_name = "PATH=VALUE", requires = "candidate", help_heading = HEADING)]
     candidate_set: Vec<String>,
-    /// Judge only this metric of the A/B test: hit_ratio, throughput, mean, p50, p99, stall, cpu_per_request, memory or
-    /// resident_memory; may be repeated [default: all]
-    #[arg(long, value_name = "METRIC", value_parser = metric, requires = "candidate", help_heading = HEADING)]
-    pub(super) metric: Vec<AbMetric>,
+    #[command(flatten)]
+    pub(super) metric: Metrics,
     /// Maximum duration of the A/B test, which stops earlier once the verdict is clear. At most half of this time is spent on
     /// full runs of the workload
     #[arg(long, value_name = "TIME", value_parser = length, requires = "candidate", help_heading = HEADING)]
@@ -113,11 +114,10 @@ impl Pair {
     }
 }
 
-fn metric(text: &str) -> Result<AbMetric, String> {
-    AbMetric::named(text).ok_or_else(|| {
-        let known = AbMetric::ALL.map(AbMetric::short_name);
-        words::unknown("metric", text, &known)
-    })
+/// Returns the short name of the metric.
+fn metric(text: &str) -> Result<String, String> {
+    let named = AbMetric::named(&tolerance::plain_name(text)).map(|metric| metric.short_name());
+    named.ok_or_else(|| words::unknown("metric", text, &AbMetric::ALL.map(AbMetric::short_name)))
 }
 
 impl AbArguments {
@@ -171,7 +171,12 @@ impl AbArguments {
             are_phases_chosen: !self.phase.is_empty(),
             left_out,
             time_limit: self.time_limit,
-            rules: Rules::judging(self.metric.clone()),
+            rules: Rules::judging(
+                self.metric
+                    .iter()
+                    .filter_map(|name| AbMetric::named(name))
+                    .collect(),
+            ),
         })
     }
 

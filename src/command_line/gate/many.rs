@@ -7,13 +7,13 @@ use std::path::{Path, PathBuf};
 
 use super::folder_baseline::{Baselines, FolderBaseline};
 use super::{Arguments, Company, inputs, judge};
+use crate::command_line::run::{runs, test_runs};
 use crate::command_line::source::test_files::{Chosen, TestFile};
 use crate::command_line::source::workload_source::has_ending;
-use crate::command_line::{Exit, run::runs, run::test_runs, signals};
+use crate::command_line::{exit_code::Exit, signals};
 use cachebench_files::write::RECORDING_FILE;
 use cachebench_report::gate::many::{Ending, TestResult, TestResults};
 use cachebench_support::input::BadInput;
-use cachebench_verdicts::AbMetricExt as _;
 
 /// The chosen workloads and their baselines, if the options suit several.
 pub(super) fn files(
@@ -107,7 +107,7 @@ fn criteria(arguments: &Arguments) -> Vec<String> {
             .turns
             .metric
             .iter()
-            .map(|metric| format!("--metric {}", metric.short_name())),
+            .map(|metric| format!("--metric {metric}")),
     );
     options
 }
@@ -129,7 +129,7 @@ pub(super) fn run(
     let out = runs::folder(arguments.out.as_deref(), &results.name);
     test_runs::begin(&mut results, "gate", chosen, &out);
     let output = arguments.output.split_off();
-    let is_quiet = std::mem::replace(&mut arguments.quiet, true);
+    let is_quiet = std::mem::replace(&mut arguments.quiet.quiet, true);
     let interrupt = signals::on_signals();
     let judge_all = |arguments: &mut Arguments, files: &[TestFile], stage: &str, suites: usize| {
         arguments.company = Some(Company {
@@ -173,7 +173,7 @@ fn judge_file(
     baselines: Option<&Baselines>,
 ) -> anyhow::Result<TestResult> {
     arguments.subject.clone_from(&file.path);
-    arguments.out = Some(out.join(&file.name));
+    arguments.out.out = Some(out.join(&file.name));
     let Some(baselines) = baselines else {
         return result_of(arguments, file);
     };

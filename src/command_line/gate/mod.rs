@@ -21,16 +21,16 @@ use std::time::Duration;
 
 pub(super) use self::output::CiFiles;
 use super::options::objective_args::{self, ObjectiveArgs};
-use super::report::key_patterns;
-use super::run::open_files_limit::raise_open_files_limit;
+use super::options::password;
+use super::options::shared::{Out, PrintWorkload, Quiet};
+use super::report::key_patterns::{self, NameArgs};
+use super::run::{open_files_limit::raise_open_files_limit, provenance, runs, test_runs};
 use super::source::test_files::Selection;
 use super::source::workload_args::WorkloadArgs;
 use super::source::workload_source::WorkloadSource;
 use super::terminal::long_step::LongStep;
 use super::terminal::progress::Progress;
-use super::{
-    Exit, options::password, run::provenance, run::runs, run::test_runs, signals, terminal,
-};
+use super::{exit_code::Exit, signals, terminal};
 use cachebench_files::write::RECORDING_FILE;
 use cachebench_model::plan::Plan;
 use cachebench_model::recording::provenance::Provenance;
@@ -53,6 +53,7 @@ use cachebench_workload::tolerance::Allowance;
 use cachebench_workload::{objectives, unused};
 
 #[derive(Debug, clap::Args)]
+#[command(mut_arg("print_workload", |option| option.conflicts_with("more")))]
 pub(super) struct Arguments {
     /// A workload or example to run, a folder of workloads, the results of an earlier run, or a trace of your application
     #[arg(value_name = "WORKLOAD.yaml|RESULTS|TRACE")]
@@ -62,6 +63,8 @@ pub(super) struct Arguments {
     more: Vec<PathBuf>,
     #[command(flatten)]
     changes: WorkloadArgs,
+    #[command(flatten)]
+    print_workload: PrintWorkload,
     #[command(flatten)]
     selection: Selection,
     /// Present if this is one of several gates.
@@ -94,22 +97,19 @@ pub(super) struct Arguments {
     /// command (KEYS); may be repeated
     #[arg(long, value_name = "NAME")]
     accept: Vec<String>,
-    /// Name the hottest key of each changed pattern of a trace. It may contain personal data
-    #[arg(long)]
-    show_names: bool,
+    #[command(flatten)]
+    names: NameArgs,
     #[command(flatten)]
     turns: ab::AbArguments,
     /// Exit with 4 instead of 0 if a check is inconclusive, also if a busy machine is the reason
     #[arg(long)]
     strict: bool,
-    /// Folder for the results [default: reports/NAME-TIME; for existing results or two traces, no files are written]
-    #[arg(long, value_name = "DIR")]
-    out: Option<PathBuf>,
+    #[command(flatten)]
+    out: Out,
     #[command(flatten)]
     output: output::Output,
-    /// Do not print the progress and warnings; the result still contains the warnings
-    #[arg(long)]
-    quiet: bool,
+    #[command(flatten)]
+    quiet: Quiet,
 }
 
 /// What the gates of several workloads share.
@@ -148,6 +148,11 @@ struct GateResult {
 }
 
 pub(super) fn run(mut arguments: Arguments) -> anyhow::Result<Exit> {
+    if *arguments.print_workload {
+        return arguments
+            .changes
+            .print(&arguments.subject, &arguments.goals.objective);
+    }
     let baselines = arguments
         .baseline
         .iter()
@@ -279,7 +284,7 @@ fn refuse_options_of_traces(arguments: &Arguments) -> Result<(), BadInput> {
         "--accept is for two traces, as in `cachebench gate new.trace --baseline main.trace`; use --tolerance instead"
     } else if arguments.baseline.len() > 1 {
         "only traces can have several baselines; give --baseline once, and use `repeat` in the workload"
-    } else if arguments.show_names {
+    } else if arguments.names.show_names {
         "--show-names is for the gate of two traces; leave it out"
     } else {
         return Ok(());
@@ -305,7 +310,7 @@ fn judge_traces(arguments: &Arguments) -> anyhow::Result<Option<Explained>> {
                 && subject(arguments).is_err()
         });
         return Ok(objectives
-            .map(|objectives| traces::without_baseline(file, &objectives, arguments.quiet))
+            .map(|objectives| traces::without_baseline(file, &objectives, *arguments.quiet))
             .transpose()?);
     };
     if arguments.candidate.is_some() || !traces::are_meant(file, baseline) {
@@ -322,7 +327,7 @@ fn judge_traces(arguments: &Arguments) -> anyhow::Result<Option<Explained>> {
         &arguments.baseline,
         &leeway,
         &objectives?,
-        (arguments.quiet, arguments.show_names),
+        (*arguments.quiet, arguments.names.show_names),
     )?))
 }
 
@@ -574,7 +579,7 @@ fn run_checks(
         runs::drive(
             plan,
             traces,
-            &mut Progress::new(plan, arguments.quiet),
+            &mut Progress::new(plan, *arguments.quiet),
             interrupt,
         )
     };
@@ -582,7 +587,7 @@ fn run_checks(
         plan,
         traces: traces.clone(),
         interrupt: interrupt.clone(),
-        is_quiet: arguments.quiet,
+        is_quiet: *arguments.quiet,
     };
     match subject {
         Subject::Stored(recording, _, notes) => Ok(GateResult {
@@ -614,7 +619,7 @@ fn run_checks(
                 runs: &mut runs,
                 have_failed: &|runs| have_failed(runs, basis),
             };
-            let contested = ab::drive(&pair, traces, whole, arguments.quiet, &interrupt);
+            let contested = ab::drive(&pair, traces, whole, *arguments.quiet, &interrupt);
             // A run that the time limit has ended is an inconclusive check, and no interrupted gate.
             let is_kept =
                 |run: &Recording| run.outcome != Outcome::Interrupted || interrupt.is_stopped();
@@ -738,7 +743,7 @@ fn publish(
     folder: Option<&Path>,
     kept_verdict: &mut Option<Explained>,
 ) -> anyhow::Result<Exit> {
-    let step = LongStep::begin("writing the results", arguments.quiet);
+    let step = LongStep::begin("writing the results", *arguments.quiet);
     let subject = arguments.subject.as_path();
     let kept = arguments.output.keep(
         &mut verdict,

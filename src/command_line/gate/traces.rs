@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
-use crate::command_line::{
-    report::key_patterns, source::file_kind, source::workload_source, terminal,
-};
+use crate::command_line::report::key_patterns;
+use crate::command_line::source::{file_kind, workload_source};
+use crate::command_line::terminal;
 use cachebench_report::gate::Explained;
 use cachebench_support::input::BadInput;
 use cachebench_support::shell;

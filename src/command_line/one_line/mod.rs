@@ -9,24 +9,21 @@ mod template;
 mod totals;
 mod unsupported;
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::SystemTime;
 
 use server::Server;
 use shown_address::{Shown, Source};
 
-use super::exit_code::Exit;
-use super::options::password::PasswordArgs;
+use super::exit_code::{self, Exit};
+use super::options::shared::{MetricsAddress, Out, PrintWorkload, TargetArgs};
+use super::options::{Options, option_values, password};
 use super::report::key_patterns::{self, NameArgs};
 use super::report::output::{Output, describe_files};
 use super::run::runs::{self, Observers};
-use super::run::steadiness;
-use super::{
-    exit_code, options::option_values, options::password, run::open_files_limit, run::provenance,
-    run::resources, terminal,
-};
+use super::run::{open_files_limit, provenance, resources, steadiness};
+use super::{source, terminal};
 use anstream::adapter::strip_str;
-use cachebench_model::limits;
 use cachebench_model::plan::{Plan, Target};
 use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_report::text::wrap;
@@ -34,15 +31,13 @@ use cachebench_report::{headline, stalls_text};
 use cachebench_runner::needs::Needs;
 use cachebench_runner::{RunError, StopFlag};
 use cachebench_support::input::BadInput;
-use cachebench_support::input::read_text;
 use cachebench_support::mask;
 use cachebench_support::yaml_text::{Map, Yaml};
 use cachebench_targets as targets;
 use cachebench_traces::Traces;
 use cachebench_workload as workload;
-use cachebench_workload::Overrides;
-use cachebench_workload::ProblemsExt as _;
 use cachebench_workload::permission::prefix_of;
+use cachebench_workload::{Edit, Origin, Resolved};
 
 /// The pipeline of a search for the highest rate, if the user gives none. An open loop needs room for requests that are due together.
 const SEARCH_PIPELINE: u64 = 16;
@@ -54,18 +49,15 @@ const COMPARISON_REPEAT: u64 = 3;
 #[derive(Debug, clap::Args)]
 #[command(next_help_heading = "Options of cachebench")]
 struct OwnArgs {
-    /// Server to use instead of host and port: embedded (cachebench's own server), embedded-cluster, spawn:PROGRAM, or a URL
-    #[arg(long, value_name = "TARGET")]
-    target: Vec<String>,
+    #[command(flatten)]
+    servers: TargetArgs,
     /// Find the highest rate at which a condition such as "p99 < 2ms" holds; may be repeated
     #[arg(long, value_name = "CONDITION")]
     highest_rate: Vec<String>,
-    /// Print the equivalent workload for `cachebench run`, and exit
-    #[arg(long)]
-    print_workload: bool,
-    /// Change a setting of the workload that --print-workload shows, for example keys.ttl=1h or phases.mix.on_miss=set; may be repeated
-    #[arg(long, value_name = "PATH=VALUE", conflicts_with = "print_workload")]
-    set: Vec<String>,
+    #[command(flatten)]
+    print_workload: PrintWorkload,
+    #[command(flatten)]
+    options: Options,
     /// Leave the written keys on the server. The next run finds them, and deletes them at its end unless it has this option too
     #[arg(long)]
     keep_keys: bool,
@@ -73,27 +65,17 @@ struct OwnArgs {
     /// and replaces other applications' values under these names
     #[arg(long)]
     no_prefix: bool,
-    /// What cachebench may do on the server: `scripts` allows scripts and functions, and `modules`
-    /// commands that cachebench does not know. Three permissions cost other applications' data:
-    /// `evict` allows writes that could evict their keys, `overwrite` allows changing them with
-    /// --no-prefix, and `flush` empties the database after the run (of a cluster, only if needed)
-    #[arg(long, value_name = "PERMISSION", value_delimiter = ',')]
-    allow: Vec<String>,
-    #[command(flatten)]
-    password: PasswordArgs,
     /// The name of the workload, which is part of the prefix of its keys. Runs at the same time need different names
     #[arg(long, value_name = "NAME")]
     name: Option<String>,
-    /// Folder for the results and the report [default: reports/NAME-TIME; none with quiet output]
-    #[arg(long, value_name = "DIR")]
-    out: Option<PathBuf>,
+    #[command(flatten)]
+    out: Out,
     #[command(flatten)]
     output: Output,
     #[command(flatten)]
     names: NameArgs,
-    /// Serve Prometheus metrics at http://ADDRESS/metrics during the run
-    #[arg(long, value_name = "ADDRESS")]
-    metrics: Option<String>,
+    #[command(flatten)]
+    metrics: MetricsAddress,
 }
 
 /// A command line as the parts of a workload.
@@ -107,7 +89,6 @@ struct Translation {
     versus: Option<String>,
     /// The loads to compare.
     compared: Map,
-    repeat: Option<u64>,
     seed: Option<u64>,
     keys: Map,
     /// Further settings of the workload, such as `values`.
@@ -133,7 +114,7 @@ type Table<'a> = &'a dyn Fn(&Recording) -> anyhow::Result<Option<String>>;
 impl OwnArgs {
     /// If --target is repeated, the last one counts, as with the options of redis-benchmark.
     fn target(&self) -> Option<String> {
-        self.target.last().cloned()
+        self.servers.target.last().cloned()
     }
 
     fn is_search(&self) -> bool {
@@ -152,7 +133,10 @@ impl OwnArgs {
     }
 
     fn source(&self) -> Source<'_> {
-        match (self.password.variable(), self.password.command()) {
+        match (
+            self.servers.password.variable(),
+            self.servers.password.command(),
+        ) {
             (Some(name), _) => Source::Variable(name),
             (None, Some(_)) => Source::Command,
             (None, None) => Source::None,
@@ -163,14 +147,20 @@ impl OwnArgs {
     fn workload(&self, translation: &Translation) -> Result<String, BadInput> {
         let servers = translation.servers();
         // Compared addresses get their TLS settings from `target`.
-        let server = servers
-            .iter()
-            .find(|server| server.url().is_some())
+        let encrypted = servers.iter().find(|server| server.is_encrypted());
+        let server = encrypted
+            .or_else(|| servers.iter().find(|server| server.url().is_some()))
             .unwrap_or(&translation.server);
-        let targets = servers
-            .iter()
-            .map(|server| server.setting(&self.allow, self.source()))
-            .collect::<Result<Vec<_>, _>>()?;
+        if let (None, Some(option)) = (encrypted, server.option_of_tls()) {
+            let why = "it applies only to an encrypted connection; write the address with rediss://, or add --tls";
+            if server.url().is_some() {
+                return Err(BadInput(format!("{option}: {why}")));
+            }
+            terminal::ignored(option, why);
+        }
+        let setting =
+            |one: &Server| one.setting(&self.servers.allow, self.source(), server.url().is_some());
+        let targets = servers.iter().map(setting).collect::<Result<Vec<_>, _>>()?;
         let is_comparison = targets.len() > 1;
         let is_external = server.url().is_some();
         if self.keep_keys && !is_external {
@@ -185,7 +175,7 @@ impl OwnArgs {
         };
         let keys = translation.keys.clone();
         let workload = Map::of("name", self.name.as_deref().unwrap_or(translation.name))
-            .with("target", server.setting(&self.allow, self.source())?)
+            .with("target", setting(server)?)
             .maybe(
                 "clean_up",
                 (is_external && !is_existing).then_some(clean_up),
@@ -207,15 +197,13 @@ impl OwnArgs {
             )
             .maybe(
                 "repeat",
-                translation
-                    .repeat
-                    .or((is_comparison && !self.is_search()).then_some(COMPARISON_REPEAT)),
+                (is_comparison && !self.is_search()).then_some(COMPARISON_REPEAT),
             );
         Ok(workload.text())
     }
 
-    /// Checks the workload in `text`, and tells its plan where the password comes from.
-    fn plan(&self, text: &str, translation: &Translation) -> anyhow::Result<Plan> {
+    /// Returns the workload with the options of cachebench. Only `with_passwords`, the compared addresses are as the user has typed them.
+    fn resolve(&self, translation: &Translation, with_passwords: bool) -> anyhow::Result<Resolved> {
         let own = [
             ("target", "the server"),
             ("highest", "--highest-rate"),
@@ -223,55 +211,36 @@ impl OwnArgs {
             ("phases", "the test"),
             ("mix", "the test"),
         ];
-        let options = [translation.options, &own].concat();
-        let mut overrides = Overrides {
-            allow: self.allow.clone(),
-            ..Overrides::default()
-        };
-        // The addresses in the text lack their passwords.
-        match &translation.servers()[..] {
-            [only] => overrides.target = only.url(),
-            compared => {
-                overrides.set = compared
-                    .iter()
-                    .enumerate()
-                    .filter_map(|(index, server)| {
-                        Some(format!(
-                            "compare.target.{index}={}",
-                            serde_json::Value::from(server.url()?)
-                        ))
-                    })
-                    .collect()
+        let source = source::Source::written(
+            Origin::Tool,
+            self.workload(translation)?,
+            [translation.options, &own].concat(),
+        );
+        let mut changes = source.changes(&self.options, false);
+        changes.allow.clone_from(&self.servers.allow);
+        let urls: Vec<Option<String>> = translation.servers().iter().map(Server::url).collect();
+        if let [only] = urls.as_slice() {
+            changes.target.clone_from(only);
+        } else if with_passwords {
+            for (index, (name, url)) in ["the first server", "the second server"]
+                .into_iter()
+                .zip(urls)
+                .enumerate()
+            {
+                changes.edits.extend(url.map(|url| {
+                    Edit::at(
+                        name,
+                        &format!("compare.target.{index}"),
+                        &option_values::quoted(&url),
+                    )
+                }));
             }
         }
-        overrides.set.extend(self.set.iter().cloned());
-        let read = |name: &str| {
-            read_text(
-                Path::new(name),
-                limits::FILE_BYTES,
-                "a file that a workload names",
-            )
-            .map_err(|error| error.to_string())
-        };
-        let support = &targets::directive_support;
-        let mut plan =
-            workload::load_with_support("--print-workload", text, &overrides, &read, support)
-                .map_err(|mut problems| {
-                    problems.rename_setting("compare.target.0", "the first server");
-                    problems.rename_setting("compare.target.1", "the second server");
-                    problems.in_options(&options)
-                })?;
-        plan.change_all(|own| {
-            if let Target::Endpoint(endpoint) = &mut own.target {
-                endpoint.password_env.clear();
-                self.password.apply(endpoint);
-            }
-        });
-        Ok(plan)
+        source.resolve(&changes)
     }
 
     /// Each credential that was left out gets a YAML comment, and a warning on stderr because stdout is often redirected.
-    fn print(&self, text: &str, servers: &[Server]) -> anyhow::Result<()> {
+    fn print(&self, resolved: &Resolved, servers: &[Server]) -> anyhow::Result<()> {
         let shown = |server: &Server| {
             Some(Shown::of(
                 &server.url()?,
@@ -285,37 +254,38 @@ impl OwnArgs {
             .flat_map(|shown| shown.missing)
             .collect();
         missing.dedup();
-        if mask::result(text) != text {
-            missing.push("`***` stands for text that looks like a password; write it there again");
-        }
-        let mut comments = String::new();
-        for advice in missing {
-            terminal::warning(advice);
-            comments += &format!("# Note: {advice}.\n");
-        }
-        Ok(terminal::result(&format!("{comments}{text}"))?)
+        missing.iter().for_each(|advice| terminal::warning(advice));
+        workload::unused::warnings(&resolved.plan).for_each(terminal::warning);
+        let comments: Vec<String> = missing
+            .iter()
+            .map(|advice| format!("Note: {advice}."))
+            .collect();
+        source::print(resolved, &comments).map(drop)
     }
 
     /// Returns the plan of `translation`, or prints its workload if the user has asked for that.
     fn prepare(&self, translation: &Translation, is_quiet: bool) -> anyhow::Result<Option<Plan>> {
-        if self.target.len() > 1 {
+        if self.servers.target.len() > 1 {
             warn(
                 "only the last --target counts; to compare two servers, write `cachebench bench A B`",
             );
         }
-        let text = self.workload(translation)?;
-        let mut plan = self.plan(&text, translation)?;
-        if self.print_workload {
-            self.print(&text, &translation.servers())?;
+        let resolved = self.resolve(translation, !*self.print_workload)?;
+        if *self.print_workload {
+            self.print(&resolved, &translation.servers())?;
             return Ok(None);
         }
+        let mut plan = resolved.plan;
         if plan.own_plans().iter().all(|own| own.target.is_external()) {
             cachebench_support::system::decline_huge_pages();
         }
         plan.change_all(|own| {
-            if let (Target::Endpoint(endpoint), Some(password)) =
-                (&mut own.target, &translation.server.password)
-            {
+            let Target::Endpoint(endpoint) = &mut own.target else {
+                return;
+            };
+            endpoint.password_env.clear();
+            self.servers.password.apply(endpoint);
+            if let Some(password) = &translation.server.password {
                 mask::remember(password);
                 match translation.server.user {
                     Some(_) => endpoint.password.clone_from(password),

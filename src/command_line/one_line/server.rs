@@ -1,11 +1,12 @@
 //! The server of a command line, as the `target` of a workload. Its password stays out of the workload's text.
 
+use super::shown_address::{Shown, Source};
 use crate::command_line::options::password;
+use cachebench_model::plan::Tls;
 use std::path::PathBuf;
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
-use super::shown_address::{Shown, Source};
 use cachebench_support::input::BadInput;
 use cachebench_support::url::{Url, decoded_or_literal, host_and_port};
 use cachebench_support::yaml_text::{Map, Yaml};
@@ -134,14 +135,43 @@ impl Server {
         Some(url)
     }
 
-    /// The setting `target` of the workload.
+    pub(super) fn is_encrypted(&self) -> bool {
+        self.url().is_some_and(|url| {
+            workload::endpoint(&url).is_ok_and(|endpoint| endpoint.tls != Tls::Off)
+        })
+    }
+
+    /// A given option that only an encrypted connection can use.
+    pub(super) fn option_of_tls(&self) -> Option<&'static str> {
+        let TlsArgs {
+            cacert, cert, sni, ..
+        } = &self.tls;
+        let all = [
+            (cacert.is_some(), "--cacert"),
+            (cert.is_some(), "--cert"),
+            (sni.is_some(), "--sni"),
+            (self.accepts_any_certificate, "accepting any certificate"),
+        ];
+        all.into_iter()
+            .find_map(|(is_given, option)| is_given.then_some(option))
+    }
+
+    /// The setting `target` of the workload. If the command line `has_external` servers, passwords, TLS and permissions are for those.
     ///
     /// # Errors
     ///
     /// When the address is not valid, or an option needs a server that is already running.
-    pub(super) fn setting(&self, allow: &[String], source: Source<'_>) -> Result<Yaml, BadInput> {
+    pub(super) fn setting(
+        &self,
+        allow: &[String],
+        source: Source<'_>,
+        has_external: bool,
+    ) -> Result<Yaml, BadInput> {
         let Some(url) = self.url() else {
-            return self.started(matches!(source, Source::Variable(_)) || !allow.is_empty());
+            let has_login = self.user.is_some()
+                || self.password.is_some()
+                || matches!(source, Source::Variable(_));
+            return self.started(!has_external && (has_login || self.tls.tls || !allow.is_empty()));
         };
         // Only in a valid address is it certain where a password ends.
         workload::endpoint(&url).map_err(BadInput)?;
@@ -154,7 +184,10 @@ impl Server {
         let allow: Vec<String> = allow.to_vec();
         let endpoint = Map::of("url", shown.url)
             .maybe("password_env", variable)
-            .maybe("tls", self.tls_settings().if_any())
+            .maybe(
+                "tls",
+                self.tls_settings().if_any().filter(|_| self.is_encrypted()),
+            )
             .maybe("cluster", self.is_cluster.then_some("true"))
             .maybe("allow", (!allow.is_empty()).then_some(allow));
         Ok(Map::of("endpoint", endpoint).into())
@@ -162,9 +195,8 @@ impl Server {
 
     fn started(&self, has_other_options: bool) -> Result<Yaml, BadInput> {
         let name = self.named().unwrap_or_default();
-        let has_login = self.user.is_some() || self.password.is_some() || self.is_resp3;
         let has_database = self.database.is_some_and(|number| number > 0);
-        if has_other_options || has_login || has_database || self.tls.tls {
+        if has_other_options || has_database || self.is_resp3 {
             return Err(BadInput(format!(
                 "cachebench starts {name} itself, without a password, TLS, RESP3, other databases or permissions; remove these options, \
                  or start the server, for example with `cachebench serve`, and give its address"
@@ -265,7 +297,7 @@ mod tests {
             "redis://u:p@w/x tail@h",
             "redis+sentinel://h/m?sentinel_password=p&tail",
         ] {
-            let BadInput(message) = at(torn).setting(&[], Source::None).unwrap_err();
+            let BadInput(message) = at(torn).setting(&[], Source::None, true).unwrap_err();
             assert!(!message.contains("tail"), "{message}");
         }
     }

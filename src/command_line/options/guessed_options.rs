@@ -10,7 +10,7 @@ use cachebench_support::words;
 /// Options with similar meanings in cachebench and in other tools, and a setting of workloads if that is the only way. The first that a
 /// subcommand has is suggested.
 #[rustfmt::skip]
-const ALIKE: [(&str, Option<&str>); 41] = [
+const ALIKE: [(&str, Option<&str>); 42] = [
     ("--target --to --url --uri --host --hostname --port --server --address --addr --endpoint --redis -u -p", None),
     ("--objective --assert --threshold --thresholds --expect --slo --sla --check --fail-if --goal --max-p99 --max-latency --p99 \
       --min-hit-ratio --target-hit-ratio --target-hit-rate --hit-target", None),
@@ -36,11 +36,12 @@ const ALIKE: [(&str, Option<&str>); 41] = [
     ("--key-size --key-length --key-len --key-bytes", Some("\"keys.name='{i:040}'\"")),
     ("--requests --count --iterations -n", Some("phases.NAME.count=100k")),
     ("--zipf --key-zipf-exp --zipfian --alpha --skew --theta --distribution", Some("'phases.NAME.order={ zipfian: { exponent: 0.8 } }'")),
-    ("--ratio --read-ratio --write-ratio --get-ratio --set-ratio --reads --writes --mix", Some("'phases.NAME.operations={ get: 90%, set: 10% }'")),
+    ("--ratio --writes --read-ratio --write-ratio --get-ratio --set-ratio --reads --mix", Some("'phases.NAME.operations={ get: 90%, set: 10% }'")),
     ("--memory-like --engine --flavor", None),
     ("--nodes --node-size --node-memory --instance-memory", None),
     ("--masters --shards", Some("'target={ embedded-cluster: { masters: 6 } }'")),
-    ("--type --data-type --fields --elements --members --items", Some("'keys={ count: 1M, type: hash, elements: 10 }'")),
+    ("--type --data-type", Some("'keys={ count: 1M, type: hash, elements: 10 }'")),
+    ("--elements --fields --members --items", Some("'keys={ count: 1M, type: hash, elements: 10 }'")),
     ("--ttl --expiry-range --expire --expiry", Some("keys.ttl=1h")),
     ("--sliding --sliding-ttl --refresh-ttl --touch", None),
     ("--on-miss --cache-aside --read-through --look-aside --refill --set-on-miss", Some("phases.NAME.on_miss=set")),
@@ -58,13 +59,10 @@ const ALIKE: [(&str, Option<&str>); 41] = [
 /// What to do where a subcommand has none of the options in a row of [`ALIKE`]: the subcommands, the first options of the rows, and the
 /// advice.
 #[rustfmt::skip]
-const DETOURS: [(&str, &str, &str); 16] = [
+const DETOURS: [(&str, &str, &str); 11] = [
     ("plan", "--masters", "`plan` chooses the number of masters; give the available nodes with --nodes, and their speed with --node-rate"),
-    ("plan", "--keys --zipf --values --key-size", "without a file, `cachebench simulate --keys 10M --print-workload > cache.yaml` writes one"),
-    ("plan", "--keys --objective", "`cachebench simulate --keys 10M --objective \"hit_ratio >= 95%\"` finds the smallest size for a hit ratio, also with a file in place of --keys. \
+    ("plan", "--objective", "`cachebench simulate --keys 10M --objective \"hit_ratio >= 95%\"` finds the smallest size for a hit ratio, also with a file in place of --keys. \
       For more traffic than today, give `plan` the allowed misses, as in `--traffic 3x --database-limit 500/s`"),
-    ("bench", "--ratio", "without -t or a command, `bench` sends 90% GET and 10% SET"),
-    ("bench", "--type", "`cachebench init leaderboard` writes a workload that fills a collection and sends commands to it"),
     ("compare", "--keys --zipf --values --duration --rate --clients", "`compare` reads finished runs; `cachebench bench URL_A URL_B` measures two servers"),
     ("capture report", "--by-prefix", "leave the option out; `cachebench report FILE` groups the keys by the patterns of their names"),
     ("capture", "--trace", "add --with-log to log the commands beside the sample, or --monitor to write only a log"),
@@ -72,9 +70,7 @@ const DETOURS: [(&str, &str, &str); 16] = [
     ("simulate plan fit report run", "--trace", "write the file without an option, directly after the subcommand"),
     ("simulate", "--sliding", "with --keys, add `--set keys.item.sliding=true`, so that each read restarts the TTL"),
     ("bench", "--command", "write one command after the options, as in `cachebench bench URL zrange board 0 99`"),
-    ("simulate", "--ratio", "with --keys, add `--set 'keys.item.operations={ read: 90%, write: 10% }'`"),
-    ("simulate", "--type", "with --keys, add `--set keys.item.type=hash --set keys.item.elements=10`"),
-    ("simulate", "--cold --duration", "with --keys, the answer says when an empty cache is warm. For a plot over time, add `--print-workload > cache.yaml`, then run \
+    ("simulate", "--cold", "with --keys, the answer says when an empty cache is warm. For a plot over time, add `--print-workload > cache.yaml`, then run \
       `cachebench simulate cache.yaml --set 'phases=[traffic: { name: day, for: 10m }]'`"),
     ("simulate run bench", "--flood", "`cachebench init policies` writes a workload in which a crawler reads every key once"),
 ];
@@ -298,22 +294,21 @@ mod tests {
             ("plan", "--capacity", "did you mean `--maxmemory`?"),
             ("plan", "--shards", "`plan` chooses the number of masters"),
             ("run", "--pipline", "did you mean `--pipeline`?"),
-            ("run", "--keys", "with a workload file, write for example --set keys.count=1M"),
-            ("plan", "--keys", "without a file, `cachebench simulate --keys"),
+            ("run", "--mget", "with a workload file, write for example --set 'phases.NAME.op"),
             ("plan", "--target-hit-ratio", "`cachebench simulate --keys 10M --objective"),
             ("bench", "--multiget", "add for example --set 'phases.mix.op"),
             ("bench", "--cache-aside", "add for example --set phases.mix.on_miss=set"),
             ("bench", "--find-max-rate", "did you mean `--highest-rate`?"),
             ("simulate", "--sliding-ttl", "with --keys, add `--set keys.item.sliding"),
             ("plan", "--max-misses", "did you mean `--database-limit`?"),
-            ("simulate", "--cache-policy", "options with a similar name: `--maxmemory-policy` or `--policy`"),
-            ("simulate", "--fields", "with --keys, add `--set keys.item.type"),
+            ("simulate", "--cache-policy", "options with a similar name: `--policy` or `--maxmemory-policy`"),
+            ("simulate", "--fields", "did you mean `--elements`?"),
             ("simulate", "--trace", "write the file without an option"),
             ("simulate", "--with-log", "`--with-log` is an option of `capture`"),
             ("compare", "--keys", "`compare` reads finished runs"),
             ("capture", "--log", "add --with-log"),
             ("capture", "--url", "write the server without an option"),
-            ("simulate", "--read-ratio", "with --keys, add `--set"),
+            ("simulate", "--read-ratio", "did you mean `--writes`?"),
             ("bench", "--distribution", "did you mean `--zipf`?"),
             ("record", "--target", "did you mean `--to`?"),
             ("run", "--baseline", "`--baseline` is an option of `gate`"),

@@ -1,10 +1,12 @@
 //! The forms of values that options have in common: lists to compare, and quantities with or without a unit.
 
+use std::fmt::Display;
+use std::sync::Once;
 use std::time::Duration;
 
 use crate::command_line::terminal;
 use cachebench_model::limits;
-use cachebench_model::plan::{Plan, Servers};
+use cachebench_model::plan::{Capacity, Plan, Servers};
 use cachebench_workload as workload;
 
 /// One value, or several to compare.
@@ -83,6 +85,123 @@ impl<T: Clone> List<T> {
     }
 }
 
+impl<T> From<Vec<T>> for List<T> {
+    fn from(values: Vec<T>) -> Self {
+        Self {
+            values,
+            ambiguous: None,
+        }
+    }
+}
+
+impl List<String> {
+    pub(crate) fn of(value: impl Display) -> Self {
+        vec![format!("{value}")].into()
+    }
+
+    /// The items of `text` as they were typed, if each is valid for `check`.
+    pub(crate) fn texts<T>(
+        text: &str,
+        check: impl Fn(&str) -> Result<T, String>,
+    ) -> Result<Self, String> {
+        Self::parse(text, |item| check(item).map(|_| item.trim().to_owned()))
+    }
+
+    pub(crate) fn followed_by(mut self, other: Self) -> Self {
+        self.values.extend(other.values);
+        self
+    }
+}
+
+pub(crate) fn whole(text: &str) -> Result<List<String>, String> {
+    Ok(List::of(text))
+}
+
+/// For values in which a comma marks neither thousands nor decimals.
+pub(crate) fn items(text: &str) -> Result<List<String>, String> {
+    Ok(text
+        .split(',')
+        .map(str::to_owned)
+        .collect::<Vec<_>>()
+        .into())
+}
+
+/// A map of YAML and a pattern of keys can contain commas of their own.
+pub(crate) fn items_or_whole(text: &str) -> Result<List<String>, String> {
+    if text.contains(['{', '=']) {
+        whole(text)
+    } else {
+        items(text)
+    }
+}
+
+pub(crate) fn counts(most: u64, text: &str) -> Result<List<String>, String> {
+    List::parse(text, |item| Ok(count_up_to(most, item)?.to_string()))
+}
+
+pub(crate) fn key_counts(text: &str) -> Result<List<String>, String> {
+    let tip = "for keys that are new all the time, add --print-workload, and replace `count` and `rate` there by `new: 5k/s`";
+    List::texts(text, workload::count).map_err(|why| format!("{why}; {tip}"))
+}
+
+pub(crate) fn sizes(text: &str) -> Result<List<String>, String> {
+    if text.starts_with('{') {
+        return whole(text);
+    }
+    List::texts(text, workload::bytes).map_err(|why| {
+        format!("{why}; for a range, write '{{ uniform: {{ min: 100b, max: 4kb }} }}'")
+    })
+}
+
+pub(crate) fn exponents(text: &str) -> Result<List<String>, String> {
+    let exponent = |item: &str| item.trim().parse().map(|number: f64| number.to_string());
+    let all: Result<Vec<String>, _> = text.split(',').map(exponent).collect();
+    all.map(List::from)
+        .map_err(|_| format!("write a number from 0 to {}, such as 0.9", limits::EXPONENT))
+}
+
+pub(crate) fn time(text: &str) -> Result<List<String>, String> {
+    Ok(List::of(workload::duration(text).map_or_else(
+        |_| with_unit(text, "s"),
+        |_| text.to_owned(),
+    )))
+}
+
+/// Only plain rates can be compared, and a single one can be any `rate` of a workload.
+pub(crate) fn rates(text: &str) -> Result<List<String>, String> {
+    let list =
+        List::parse(text, |item| rate(item).map(rate_setting)).unwrap_or_else(|_| List::of(text));
+    Ok(match list.only() {
+        Some(_) => List {
+            values: vec![with_unit(text, "/s")],
+            ..list
+        },
+        None => list,
+    })
+}
+
+/// A string of JSON is one of YAML too.
+pub(crate) fn quoted(text: &str) -> String {
+    serde_json::Value::from(text).to_string()
+}
+
+/// Warns of a `--capacity` such as `64M`, which is a size in Docker and Java, but a number of keys here.
+pub(crate) fn warn_of_millions(capacities: &[String]) {
+    // Some commands read the option for each of several files or targets.
+    static WARNED: Once = Once::new();
+    let is_millions = |text: &&String| {
+        text.ends_with(['M', 'G']) && matches!(workload::capacity(text), Ok(Capacity::Keys(_)))
+    };
+    if let Some(text) = capacities.iter().find(is_millions) {
+        let keys = text.replace('M', " million").replace('G', " billion");
+        let warning = format!(
+            "--capacity {text} means {keys} keys; for bytes, write {}b",
+            text.to_lowercase()
+        );
+        WARNED.call_once(|| terminal::warning(&warning));
+    }
+}
+
 /// Says that a list of addresses shards the keys, because the lists of other options compare.
 pub(crate) fn note_shards(plan: &Plan, how_to_compare: &str) {
     if plan.target.is_external() && matches!(plan.deployment().servers, Servers::Sharded(_)) {
@@ -101,10 +220,6 @@ pub(crate) fn count_up_to(most: u64, text: &str) -> Result<u32, String> {
 
 pub(crate) fn clients(text: &str) -> Result<List<u32>, String> {
     List::parse(text, |item| count_up_to(limits::CLIENTS, item))
-}
-
-pub(crate) fn repeat(text: &str) -> Result<u32, String> {
-    count_up_to(limits::REPEAT, text)
 }
 
 /// A count such as 5 or 10k gets the `unit` that other tools assume.

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use clap::ValueEnum;
 use serde::Serialize;
 
 use crate::command_line::terminal;
@@ -12,14 +13,16 @@ use cachebench_report::gate::many::{PAGE_FILE, RESULTS_FILE, TestResults};
 
 /// The `--output-format` option, shared by the subcommands that print a result.
 #[derive(Debug, Clone, Copy, clap::Args)]
-pub(crate) struct Format {
+pub(crate) struct OutputFormat<C: ValueEnum + Send + Sync + 'static> {
     /// Format of the result on stdout
     #[arg(long, value_enum, default_value = "text", value_name = "FORMAT")]
-    output_format: Choice,
+    output_format: C,
 }
 
+pub(crate) type Format = OutputFormat<Choice>;
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq, clap::ValueEnum)]
-enum Choice {
+pub(crate) enum Choice {
     /// A summary for people
     Text,
     /// One JSON document for programs; `cachebench schema` prints its schema
@@ -42,15 +45,10 @@ impl Format {
 }
 
 /// The `--output-format` option of the subcommands whose result is a report.
-#[derive(Debug, Clone, Copy, clap::Args)]
-pub(crate) struct ReportFormat {
-    /// Format of the result on stdout
-    #[arg(long, value_enum, default_value = "text", value_name = "FORMAT")]
-    output_format: ReportChoice,
-}
+pub(crate) type ReportFormat = OutputFormat<ReportChoice>;
 
 #[derive(Debug, Clone, Copy, clap::ValueEnum)]
-enum ReportChoice {
+pub(crate) enum ReportChoice {
     /// A summary for people
     Text,
     /// One JSON document for programs; `cachebench schema` prints its schema

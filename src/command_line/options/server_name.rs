@@ -14,11 +14,6 @@ pub(crate) fn server_named(name: &str) -> Result<ServerMemory, BadInput> {
 
 pub(crate) fn version_named(name: &str) -> Result<ServerVersion, BadInput> {
     refuse_memcached("--memory-like", name)?;
-    if let Some((first, _)) = name.split_once(',') {
-        return Err(BadInput(format!(
-            "--memory-like takes one server; run the command once for each, beginning with `--memory-like {first}`"
-        )));
-    }
     let known = ServerMemory::names();
     ServerVersion::named(modelled(name)).ok_or_else(|| {
         BadInput(format!(

@@ -9,8 +9,10 @@ use std::time::Duration;
 
 use super::options::output_format::ScreenFormat;
 use super::options::png_args::PngArgs;
+use super::options::shared::{Out, PrintWorkload, Replicas};
+use super::run::runs;
 use super::terminal::long_step::LongStep;
-use super::{Exit, run::runs, terminal};
+use super::{exit_code::Exit, terminal};
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_planning::figures;
 use cachebench_planning::files::Sampled;
@@ -29,10 +31,11 @@ use cachebench_sizing::policy::Policy;
 use cachebench_support::input::BadInput;
 use cachebench_support::input::read_text;
 use cachebench_support::words;
-use cachebench_workload::{self as workload, objectives};
+use cachebench_workload::{self as workload, Setting, objectives};
 use sources::{Known, SourceArgs, policy, rate};
 
 #[derive(Debug, clap::Args)]
+#[command(mut_arg("replicas", |option| option.value_parser(clap::value_parser!(u32).range(0..=5))))]
 pub(super) struct Arguments {
     /// Expected traffic as a multiple of today's, such as 6x. The report calls this period of high traffic the sale
     #[arg(long, value_name = "FACTOR")]
@@ -80,18 +83,12 @@ pub(super) struct Arguments {
     /// Who requests a key again within a short time [default: whichever needs more memory]
     #[arg(long, value_enum, value_name = "WHO")]
     repeats: Option<Repeats>,
-    /// Plan with a different TTL, as in --ttl 'page:*=10m' or 'page:*=none'; may be repeated
-    #[arg(long, value_name = "PATTERN=TIME")]
-    ttl: Vec<String>,
-    /// Plan with a different `maxmemory-policy`
-    #[arg(long, value_name = "POLICY", value_parser = policy)]
-    policy: Option<String>,
-    /// Number of replicas per master
-    #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(0..=5))]
-    replicas: u32,
-    /// Folder for the report and its plots [default: reports/plan-NAME-TIME]
-    #[arg(long, value_name = "DIR")]
-    out: Option<PathBuf>,
+    #[command(flatten)]
+    replicas: Replicas,
+    #[command(flatten)]
+    print_workload: PrintWorkload,
+    #[command(flatten)]
+    out: Out,
     #[command(flatten)]
     png: PngArgs,
     #[command(flatten)]
@@ -120,7 +117,8 @@ const PRICE_LIST_BYTES_MAX: usize = 4 << 20;
 const WAYS_IN: &str = "say what today's traffic is, in one of three ways:
   from a few figures, for a safe and generous size:
     cachebench plan --rate 5k/s --hit-ratio 92% --maxmemory 4gb --traffic 5x
-  from a workload that describes the keys, as before a launch:
+  from a description of the keys, as before a launch:
+    cachebench plan --keys 10M --values 2kb --ttl 1h --rate 5k/s --traffic 5x
     cachebench init visitors
     cachebench plan visitors.yaml --traffic 5x
   from a capture of the server, for the smallest size that is enough:
@@ -134,14 +132,14 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     {
         return Err(BadInput(WAYS_IN.to_owned()).into());
     }
+    if *arguments.print_workload {
+        return arguments.sources.print_workload();
+    }
     let (mut request, wishes) = question(arguments)?;
-    let name = arguments
-        .sources
-        .source
-        .as_deref()
-        .and_then(Path::file_stem);
-    let name = name.map_or("figures".into(), |name| name.to_string_lossy());
-    let folder = runs::folder(arguments.out.as_deref(), &format!("plan-{name}"));
+    let folder = runs::folder(
+        arguments.out.as_deref(),
+        &format!("plan-{}", arguments.sources.name()),
+    );
     let step = LongStep::begin("analysing the traffic", false);
     let loaded = match known(arguments)? {
         Known::Keys(loaded) => loaded,
@@ -233,8 +231,8 @@ fn plan_figures(arguments: &Arguments, plan: &FromFigures, folder: &Path) -> any
         (arguments.lasts.is_some(), "--lasts"),
         (arguments.rise.is_some(), "--rise"),
         (arguments.repeats.is_some(), "--repeats"),
-        (!arguments.ttl.is_empty(), "--ttl"),
-        (arguments.policy.is_some(), "--policy"),
+        (arguments.sources.options.has(Setting::Ttl), "--ttl"),
+        (arguments.sources.options.has(Setting::Policy), "--policy"),
     ];
     let own = own
         .into_iter()
@@ -309,11 +307,19 @@ fn question(arguments: &Arguments) -> anyhow::Result<(PlanRequest, Wishes)> {
         requests_per_s: None,
         server: ServerMemory::Redis82,
         node_types: prices.nodes,
-        replicas_per_master: arguments.replicas,
+        replicas_per_master: *arguments.replicas,
     };
     check(&request).map_err(|error| BadInput(error.to_string()))?;
+    let wished = arguments
+        .sources
+        .options
+        .only(Setting::Policy)?
+        .map(policy)
+        .transpose();
     let wishes = Wishes {
-        policy: arguments.policy.clone().map(Policy),
+        policy: wished
+            .map_err(|why| BadInput(format!("--policy: {why}")))?
+            .map(Policy),
         lasts_s: arguments.lasts.map(|time| time.as_secs_f64()),
         rise_s: rise_s(arguments)?,
         visitors_repeat: arguments.repeats.map(|who| who == Repeats::Visitor),
@@ -333,7 +339,7 @@ fn known(arguments: &Arguments) -> anyhow::Result<Known> {
     let mut rules = PatternRules::default();
     rules.keep(&arguments.keep)?;
     rules.database(&arguments.database)?;
-    rules.ttl(&arguments.ttl)?;
+    rules.ttl(&arguments.sources.ttls().0)?;
     rules.constant(&arguments.constant)?;
     let given = Given {
         used_bytes: arguments.used_memory,

@@ -4,20 +4,17 @@ use anyhow::Context as _;
 use std::os::unix::fs::FileTypeExt as _;
 use std::path::{Path, PathBuf};
 
-use crate::command_line::options::option_values;
-use crate::command_line::options::server_name::version_named;
-use crate::command_line::source::file_kind;
-use crate::command_line::source::file_kind::describes_server;
-use crate::command_line::source::outside_files;
-use crate::command_line::source::trace_args::TraceArgs;
-use crate::command_line::source::workload_args::{SetArgs, read_plan};
+use crate::command_line::options::{self, Options, option_values, server_name::version_named};
+use crate::command_line::source::file_kind::{self, describes_server};
 use crate::command_line::source::workload_source::{is_server, is_workload};
-use crate::command_line::terminal;
+use crate::command_line::source::{self, Source, outside_files, trace_args::TraceArgs};
+use crate::command_line::{exit_code::Exit, terminal};
 use cachebench_model::plan::Plan;
 use cachebench_model::plan::modes::Mode;
 use cachebench_planning::files::{Files, Sampled};
 use cachebench_planning::loaded::{Loaded, Stated};
 use cachebench_planning::patterns::PatternRules;
+use cachebench_planning::zipf_keys::Today;
 use cachebench_sizing::fit::evidence::Given;
 use cachebench_sizing::sample::capture::Capture;
 use cachebench_support::input;
@@ -26,7 +23,7 @@ use cachebench_support::shell;
 use cachebench_support::words;
 use cachebench_traces::trace::decompressed;
 use cachebench_workload as workload;
-use cachebench_workload::{Overrides, POLICIES};
+use cachebench_workload::{POLICIES, Resolved, Setting};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct SourceArgs {
@@ -36,10 +33,8 @@ pub(crate) struct SourceArgs {
     pub(crate) source: Option<PathBuf>,
     #[command(flatten)]
     today: TodayArgs,
-    /// Server that will run on the nodes, which determines the memory per key: embedded, redis-7.0 (Debian's build), redis-7.4,
-    /// redis-8.2, redis-8.8 or valkey-9.1 [default: the sampled server, or redis-8.2]
-    #[arg(long = "memory-like", alias = "server", value_name = "SERVER")]
-    server: Option<String>,
+    #[command(flatten)]
+    pub(crate) options: Options,
     /// How keys whose names match a pattern grow with traffic: `same` (a catalogue), `per_visitor` (sessions, carts) or `flash`
     /// (offers that everybody requests), as in --growth 'session:*=per_visitor'; may be repeated [default: what the sources show]
     #[arg(long, value_name = "PATTERN=GROWTH")]
@@ -50,15 +45,13 @@ pub(crate) struct SourceArgs {
     pub(crate) pattern_names: bool,
     #[command(flatten)]
     pub(crate) trace: TraceArgs,
-    #[command(flatten)]
-    edits: SetArgs,
+    /// Whether they come from `simulate`, whose releases have ignored `--set` for a prediction.
+    #[arg(skip)]
+    is_of_simulation: bool,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, clap::Args)]
 pub(crate) struct TodayArgs {
-    /// Today's requests per second at the busiest time, such as 35k/s [default: taken from the source]
-    #[arg(long, value_name = "RATE")]
-    pub(crate) rate: Option<String>,
     /// Today's hit ratio, such as 93%, if no source contains it
     #[arg(long, value_name = "SHARE", value_parser = workload::share)]
     pub(crate) hit_ratio: Option<f64>,
@@ -74,6 +67,15 @@ pub(crate) struct TodayArgs {
 }
 
 impl TodayArgs {
+    pub(crate) fn of_keys(&self) -> Today<'_> {
+        Today {
+            precedes_plan: false,
+            hit_ratio: self.hit_ratio,
+            maxmemory: self.maxmemory,
+            policy: self.maxmemory_policy.as_deref(),
+        }
+    }
+
     /// The values of `--sizes`, if it names no file but was meant as `--capacity`.
     pub(crate) fn sizes_of_caches(&self) -> Option<Vec<String>> {
         let words = self
@@ -96,23 +98,111 @@ pub(crate) enum Known {
 }
 
 impl SourceArgs {
-    /// Returns the arguments of `cachebench simulate` as sources, if they describe a running server and not only its requests.
-    pub(crate) fn of_server(
+    /// Whether these arguments of `cachebench simulate` describe a running server, and not only its requests.
+    pub(crate) fn are_of_server(source: &Path, trace: &TraceArgs, today: &TodayArgs) -> bool {
+        let mut paths = trace.more().iter().map(PathBuf::as_path).chain([source]);
+        *today != TodayArgs::default() || paths.any(describes_server)
+    }
+
+    pub(crate) fn of_simulation(
         source: &Path,
         trace: &TraceArgs,
         today: &TodayArgs,
-        server: Option<&str>,
-    ) -> Option<Self> {
-        let mut paths = trace.more().iter().map(PathBuf::as_path).chain([source]);
-        (*today != TodayArgs::default() || paths.any(describes_server)).then(|| Self {
+        options: Options,
+    ) -> Self {
+        Self {
             source: Some(source.to_owned()),
             today: today.clone(),
-            server: server.map(str::to_owned),
+            options,
             growth: Vec::new(),
             pattern_names: false,
-            edits: SetArgs::default(),
             trace: trace.with_more(trace.more()),
-        })
+            is_of_simulation: true,
+        }
+    }
+
+    /// Whether --keys stands in the place of a source.
+    fn describes_keys(&self) -> bool {
+        self.source.is_none() && self.options.has(Setting::Keys)
+    }
+
+    /// What the folder of the results is named after.
+    pub(crate) fn name(&self) -> String {
+        let unnamed = if self.describes_keys() {
+            "keys"
+        } else {
+            "figures"
+        };
+        let stem = self.source.as_deref().and_then(Path::file_stem);
+        stem.map_or(unnamed.to_owned(), |stem| stem.display().to_string())
+    }
+
+    pub(crate) fn print_workload(&self) -> anyhow::Result<Exit> {
+        let why = "--print-workload needs a workload or --keys; `cachebench fit` writes a workload for other sources";
+        let (resolved, assumptions) = self.workload()?.ok_or_else(|| BadInput(why.to_owned()))?;
+        let (ttls, _) = self.ttls();
+        let command = format!(
+            "cachebench plan FILE{}{}, with the same --traffic and other options for the plan",
+            self.options.words(self.for_plan()),
+            options::words("--ttl", &ttls)
+        );
+        source::print(&resolved, &[vec![command], assumptions].concat())
+    }
+
+    fn workload_file(&self) -> Option<&PathBuf> {
+        self.source
+            .iter()
+            .chain(self.trace.more())
+            .find(|path| is_workload(path))
+    }
+
+    /// The values of --ttl that the plan shall try, and those that say what a workload has today.
+    pub(crate) fn ttls(&self) -> (Vec<String>, Vec<String>) {
+        let has_workload = self.describes_keys() || self.workload_file().is_some();
+        let all = self.options.values(Setting::Ttl).iter().cloned();
+        all.partition(|text| text.contains('=') || !has_workload && !self.is_of_simulation)
+    }
+
+    /// The settings whose options say what is known of today, or what the plan shall try, instead of changing the workload.
+    fn for_plan(&self) -> &'static [Setting] {
+        if self.describes_keys() {
+            &[Setting::Policy]
+        } else {
+            &[Setting::Policy, Setting::MemoryLike, Setting::Rate]
+        }
+    }
+
+    /// The options that change the workload.
+    fn edits(&self) -> Options {
+        let edits = self.options.without(self.for_plan());
+        edits.with(Setting::Ttl, self.ttls().1)
+    }
+
+    /// The workload among the sources, or that of --keys, with what it assumes.
+    fn workload(&self) -> anyhow::Result<Option<(Resolved, Vec<String>)>> {
+        if !self.is_of_simulation {
+            self.edits().refuse_lists()?;
+        }
+        if self.describes_keys() {
+            let source = Source::of_keys();
+            let mut changes = source.changes(&self.edits(), true);
+            let today = Today {
+                precedes_plan: true,
+                ..self.today.of_keys()
+            };
+            return source.describe(&mut changes, today).map(Some);
+        }
+        let Some(file) = self.workload_file() else {
+            return Ok(None);
+        };
+        let source = Source::file(file, false, None)?;
+        let changes = source.changes(&self.edits(), true);
+        let resolve = if self.is_of_simulation {
+            Source::resolve_or_ignore_set
+        } else {
+            Source::resolve
+        };
+        Ok(Some((resolve(&source, &changes)?, Vec::new())))
     }
 
     /// Whether all sources are traces or logs, and --hit-ratio is not given.
@@ -123,7 +213,10 @@ impl SourceArgs {
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.source.is_none() && self.today == TodayArgs::default()
+        self.source.is_none()
+            && self.today == TodayArgs::default()
+            && !self.options.has(Setting::Rate)
+            && !self.describes_keys()
     }
 
     /// Like [`Self::read_any`], for a command that needs keys.
@@ -138,38 +231,47 @@ impl SourceArgs {
 
     /// Reads all files. `rules` are the options with patterns apart from `--growth`, and `given` has further figures.
     pub(crate) fn read_any(&self, mut rules: PatternRules, given: Given) -> anyhow::Result<Known> {
-        let named = self.server.as_deref().map(version_named).transpose()?;
+        let named = self
+            .options
+            .only(Setting::MemoryLike)?
+            .map(version_named)
+            .transpose()?;
+        // The rate of --keys is that of their reads, which the workload has.
+        let todays_rate = self
+            .options
+            .only(Setting::Rate)?
+            .filter(|_| !self.describes_keys());
         let given = Given {
-            requests_per_s: rate("--rate", self.today.rate.as_deref())?,
+            requests_per_s: rate("--rate", todays_rate)?,
             hit_ratio: self.today.hit_ratio,
             maxmemory_bytes: self.today.maxmemory,
             policy: self.today.maxmemory_policy.clone(),
             ..given
         };
         rules.growth(&self.growth)?;
-        if !self.edits.set.is_empty()
-            && !self
-                .source
-                .iter()
-                .chain(self.trace.more())
-                .any(|path| is_workload(path))
+        if let Some(option) = self
+            .edits()
+            .names()
+            .next()
+            .filter(|_| !self.describes_keys() && self.workload_file().is_none())
         {
-            return Err(BadInput(
-                "--set changes a workload, but none is among the sources; leave it out".to_owned(),
-            )
+            return Err(BadInput(format!(
+                "{option} changes a workload, but none is among the sources; leave it out"
+            ))
             .into());
         }
-        let Some(source) = &self.source else {
-            return Ok(Known::Figures(Box::new((given, Sampled::default()))));
-        };
         let mut files = Files::default();
-        add_all(&mut files, source, self.trace.more())?;
+        if let Some(source) = &self.source {
+            add_all(&mut files, source, self.trace.more())?;
+        } else if !self.describes_keys() {
+            return Ok(Known::Figures(Box::new((given, Sampled::default()))));
+        }
         let sizes = self.sizes(&files)?;
         let sampled = files.sampled()?;
-        if files.logs.is_empty() && sampled.capture.is_none() {
+        if files.logs.is_empty() && sampled.capture.is_none() && !self.describes_keys() {
             return Ok(Known::Figures(Box::new((given, sampled))));
         }
-        let requests = self.requests(source, &files)?;
+        let requests = self.requests(&files)?;
         let stated = Stated {
             server: named,
             sizes,
@@ -186,7 +288,7 @@ impl SourceArgs {
     /// The given options that need a source of keys.
     pub(crate) fn options_for_keys(&self) -> impl Iterator<Item = &'static str> {
         let all = [
-            (self.server.is_some(), "--memory-like"),
+            (self.options.has(Setting::MemoryLike), "--memory-like"),
             (!self.growth.is_empty(), "--growth"),
             (self.today.sizes.is_some(), "--sizes"),
             (self.pattern_names, "--pattern-names"),
@@ -222,30 +324,29 @@ impl SourceArgs {
         }
     }
 
-    /// Returns the plan that replays the logs or is the workload, and whether it is a workload.
-    fn requests(&self, source: &Path, files: &Files) -> anyhow::Result<Option<Plan>> {
+    /// Returns the plan that replays the logs or is the workload.
+    fn requests(&self, files: &Files) -> anyhow::Result<Option<Plan>> {
         let logs = &files.logs;
         let trace = self.trace.with_more(logs.get(1..).unwrap_or_default());
         match logs.first() {
             // Options such as --on-miss were meant for the logs that are left out.
-            None if !files.stale_logs.is_empty() => Ok(None),
-            None => Ok(trace.refuse_for(source).map(|()| None)?),
-            Some(path) if is_workload(path) => {
-                trace.refuse_for(path)?;
-                Ok(Some(workload_plan(path, &trace, &self.edits)?))
-            }
-            Some(path) => Ok(Some(trace.plan(path)?)),
+            None if !files.stale_logs.is_empty() => return Ok(None),
+            Some(path) if !is_workload(path) => return Ok(Some(trace.plan(path)?)),
+            first => trace.refuse_for(
+                first
+                    .or(self.source.as_ref())
+                    .map_or(Path::new("--keys"), PathBuf::as_path),
+            )?,
         }
+        let Some((resolved, assumptions)) = self.workload()? else {
+            return Ok(None);
+        };
+        assumptions.iter().for_each(|text| terminal::note(text));
+        checked(resolved.plan, &trace).map(Some)
     }
 }
 
-fn workload_plan(path: &Path, trace: &TraceArgs, edits: &SetArgs) -> anyhow::Result<Plan> {
-    let overrides = Overrides {
-        set: edits.set.clone(),
-        is_simulated: true,
-        ..Overrides::default()
-    };
-    let plan = read_plan(path, &overrides)?;
+fn checked(plan: Plan, trace: &TraceArgs) -> anyhow::Result<Plan> {
     workload::unused::warnings(&plan).for_each(terminal::warning);
     Mode::Plan.check(&plan).map_err(BadInput)?;
     let mut named = plan
@@ -265,10 +366,12 @@ fn workload_plan(path: &Path, trace: &TraceArgs, edits: &SetArgs) -> anyhow::Res
 }
 
 pub(crate) fn policy(text: &str) -> Result<String, String> {
-    match POLICIES.contains(&text) {
-        true => Ok(text.to_owned()),
-        false => Err(words::unknown("policy", text, &POLICIES)),
-    }
+    let name = POLICIES
+        .into_iter()
+        .find(|name| *name == text)
+        .or_else(|| workload::full_policy(text));
+    name.map(str::to_owned)
+        .ok_or_else(|| words::unknown("policy", text, &POLICIES))
 }
 
 fn maxmemory(text: &str) -> Result<u64, String> {

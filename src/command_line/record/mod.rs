@@ -20,14 +20,15 @@ use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use rustix::process::{Pid, kill_process};
 
 use super::exit_code::Exit;
-use super::{options::password, terminal};
+use super::options::password;
+use super::options::shared::{Length, Out};
+use super::terminal;
 use cachebench_files::own_files::{self, Signature};
 use cachebench_model::plan::{Endpoint, Protocol, Timeouts};
 use cachebench_proxy::{Listen, Notice, Output, RecordError, Recorder, Server, Settings};
 use cachebench_support::input::BadInput;
 use cachebench_support::system;
 use cachebench_workload as workload;
-use cachebench_workload::objectives;
 
 /// How often the process looks for signals and for the end of the command.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -47,9 +48,8 @@ With a command, the exit code is that of the command.";
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct Arguments {
-    /// File for the trace [default: record-TIME.trace]. An earlier trace there is renamed to FILE.1, FILE.2 and so on
-    #[arg(long, value_name = "FILE")]
-    out: Option<PathBuf>,
+    #[command(flatten)]
+    out: Out,
     /// Replace an earlier trace in the output file. Any other content is kept under a new name
     #[arg(long)]
     overwrite: bool,
@@ -60,9 +60,8 @@ pub(super) struct Arguments {
     /// Where clients connect: a port on localhost, HOST:PORT, or the path of a Unix socket [default with a command: a free port]
     #[arg(long, value_name = "ADDRESS", value_parser = listen_address)]
     listen: Option<Listen>,
-    /// How long to record [default: until the command ends, or until Ctrl-C]
-    #[arg(long = "for", visible_alias = "duration", value_name = "TIME", value_parser = objectives::length)]
-    length: Option<Duration>,
+    #[command(flatten)]
+    length: Length,
     /// Hash key and channel names. This preserves their lengths, their hash tags, and the constant first word of a pattern such
     /// as session:*
     #[arg(long)]
@@ -141,7 +140,7 @@ impl Arguments {
             kept_words,
             hashes_names: self.hash_names,
             hash_key: self.hash_key_env.as_ref().map(key).transpose()?,
-            length: self.length,
+            length: *self.length,
             probes_pipelines: !self.command.is_empty(),
         })
     }
@@ -252,9 +251,9 @@ fn record(arguments: &Arguments) -> anyhow::Result<Ending> {
     // Only now, so that the command keeps the limit of the user.
     system::raise_open_files_limit();
     if child.is_none() {
-        report::begin(&address, endpoint.as_ref(), arguments.length);
+        report::begin(&address, endpoint.as_ref(), *arguments.length);
     }
-    let exit_code = wait(child.as_mut(), arguments.length, &notices)?;
+    let exit_code = wait(child.as_mut(), *arguments.length, &notices)?;
     let is_interrupted = passed_signals::has_arrived() && arguments.length.is_some();
     let summary = running.finish(exit_code);
     notices

@@ -44,7 +44,7 @@ pub(crate) struct NameArgs {
     /// Show and store the full names of a trace's hottest and largest keys, which may contain session IDs, and the names of
     /// other clients that cause stalls in this run [default: IDs are shortened, and no client is named]
     #[arg(long)]
-    show_names: bool,
+    pub(crate) show_names: bool,
 }
 
 impl NameArgs {

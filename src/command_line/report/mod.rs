@@ -7,12 +7,13 @@ pub(super) mod stale_files;
 use std::path::{Path, PathBuf};
 
 use super::exit_code::Exit;
-use super::run::runs;
+use super::options::shared::Out;
+use super::plan::sources;
+use super::run::{runs, test_runs};
 use super::simulate::study::{Caches, Simulated};
 use super::source::trace_args::{ReadingArgs, TraceArgs};
-use super::source::workload_source;
+use super::source::{file_kind, workload_source};
 use super::terminal::long_step::LongStep;
-use super::{plan::sources, run::test_runs, source::file_kind};
 use cachebench_planning::contents;
 use cachebench_planning::files::Files;
 use cachebench_report as report;
@@ -34,9 +35,8 @@ pub(super) struct Arguments {
     /// More samples, dumps, INFO outputs and logs of the same cache
     #[arg(value_name = "MORE")]
     more: Vec<PathBuf>,
-    /// Folder for the report and the plots [default: the folder of the results; for other sources, reports/NAME-TIME]
-    #[arg(long, value_name = "DIR")]
-    out: Option<PathBuf>,
+    #[command(flatten)]
+    out: Out,
     #[command(flatten)]
     output: Output,
     #[command(flatten)]

@@ -10,16 +10,15 @@ pub(super) mod test_runs;
 
 use std::path::{Path, PathBuf};
 
-use super::exit_code::Exit;
-use super::options::objective_args::ObjectiveArgs;
-use super::options::option_values::note_shards;
-use super::report::key_patterns;
-use super::report::key_patterns::NameArgs;
+use super::exit_code::{self, Exit};
+use super::options::shared::{MetricsAddress, Out, PrintWorkload, Quiet};
+use super::options::{objective_args::ObjectiveArgs, option_values::note_shards, password};
+use super::report::key_patterns::{self, NameArgs};
 use super::report::output::Output;
 use super::source::test_files::Selection;
 use super::source::workload_args::WorkloadArgs;
 use super::source::workload_source::example_note;
-use super::{exit_code, options::password, signals, terminal};
+use super::{signals, terminal};
 use cachebench_model::plan::Plan;
 use cachebench_model::recording::records::Recording;
 use cachebench_report::gate::many::{Ending, TestResult, TestResults};
@@ -35,6 +34,7 @@ use runs::{
 };
 
 #[derive(Debug, clap::Args)]
+#[command(mut_arg("print_workload", |option| option.conflicts_with("more")))]
 pub(super) struct Arguments {
     /// The workload file, a folder of them, a trace, or the name of an example; `cachebench examples` lists them
     #[arg(value_name = "WORKLOAD.yaml|TRACE")]
@@ -45,41 +45,52 @@ pub(super) struct Arguments {
     #[command(flatten)]
     changes: WorkloadArgs,
     #[command(flatten)]
+    print_workload: PrintWorkload,
+    #[command(flatten)]
     goals: ObjectiveArgs,
     #[command(flatten)]
     selection: Selection,
-    /// Folder for the results [default: reports/NAME-TIME]
-    #[arg(long, value_name = "DIR")]
-    out: Option<PathBuf>,
+    #[command(flatten)]
+    out: Out,
     #[command(flatten)]
     parts: PartArgs,
     #[command(flatten)]
     output: Output,
     #[command(flatten)]
     names: NameArgs,
-    /// Serve Prometheus metrics at http://ADDRESS/metrics during the run; ADDRESS is for example 127.0.0.1:9464
-    #[arg(long, value_name = "ADDRESS")]
-    metrics: Option<String>,
-    /// Do not print the plan, the progress and warnings; the result still contains the warnings
-    #[arg(long)]
-    quiet: bool,
+    #[command(flatten)]
+    metrics: MetricsAddress,
+    #[command(flatten)]
+    quiet: Quiet,
+}
+
+impl Arguments {
+    /// The plan of `file` with its objectives and passwords, ready to run.
+    fn plan_of(&self, file: &Path) -> anyhow::Result<Plan> {
+        let mut plan = self.changes.load(file)?;
+        self.goals.add_to(&mut plan)?;
+        password::fill(&mut plan)?;
+        open_files_limit::raise_open_files_limit(&plan)?;
+        Ok(plan)
+    }
 }
 
 pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
+    let Arguments { changes, goals, .. } = arguments;
+    if *arguments.print_workload {
+        return changes.print(&arguments.workload, &goals.objective);
+    }
     let paths = test_runs::paths(&arguments.workload, &arguments.more);
     if paths.len() > 1 || arguments.selection.is_needed(&paths) {
         return run_all(arguments, &paths);
     }
-    let mut plan = arguments.changes.load(&arguments.workload)?;
-    arguments.goals.add_to(&mut plan)?;
-    password::fill(&mut plan)?;
-    open_files_limit::raise_open_files_limit(&plan)?;
+    let plan = arguments.plan_of(&arguments.workload)?;
     let is_verbose = arguments.output.is_verbose();
-    if !arguments.quiet {
+    if !*arguments.quiet {
         announce(arguments, &plan);
     }
     let (interrupt, traces) = (signals::on_signals(), arguments.changes.traces());
-    let joined = (arguments.parts).join(&plan, traces, arguments.quiet, &interrupt);
+    let joined = (arguments.parts).join(&plan, traces, *arguments.quiet, &interrupt);
     let mut meeting = match joined {
         Err(error) if parts::is_interrupt(&error) => return Ok(Exit::Interrupted),
         meeting => meeting?,
@@ -88,7 +99,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     let mut watchers = Observers::new(
         &plan,
         arguments.metrics.as_ref(),
-        arguments.quiet,
+        *arguments.quiet,
         is_verbose,
     )?;
     let together = meeting.as_mut();
@@ -102,11 +113,11 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
     );
     drop(watchers);
     match outcome {
-        Ok(_) if parts::has_handed_in(meeting.as_ref(), arguments.quiet) => Ok(Exit::Done),
+        Ok(_) if parts::has_handed_in(meeting.as_ref(), *arguments.quiet) => Ok(Exit::Done),
         Ok(mut recording) => {
             arguments.names.apply_to_clients(&mut recording);
             steadiness::judge_run(&mut recording, &plan);
-            if is_verbose && !arguments.quiet {
+            if is_verbose && !*arguments.quiet {
                 terminal::note("");
             }
             let folder = folder(arguments.out.as_deref(), &plan.name);
@@ -118,7 +129,7 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
                 &folder,
                 &arguments.output,
                 arguments.names,
-                arguments.quiet,
+                *arguments.quiet,
             )?;
             parts::advise_merge(meeting.as_ref(), &recording);
             Ok(exit)
@@ -144,11 +155,8 @@ fn run_all(arguments: &Arguments, paths: &[PathBuf]) -> anyhow::Result<Exit> {
     let interrupt = signals::on_signals();
     let provenance = provenance::here();
     let traces = arguments.changes.traces();
-    results.tests = test_runs::each(&chosen.files, ("", arguments.quiet), &interrupt, |file| {
-        let mut plan = arguments.changes.load(&file.path)?;
-        arguments.goals.add_to(&mut plan)?;
-        password::fill(&mut plan)?;
-        open_files_limit::raise_open_files_limit(&plan)?;
+    results.tests = test_runs::each(&chosen.files, ("", *arguments.quiet), &interrupt, |file| {
+        let plan = arguments.plan_of(&file.path)?;
         let mut recording = drive(&plan, traces, &mut runner::NoObserver, &interrupt)?;
         arguments.names.apply_to_clients(&mut recording);
         steadiness::judge_run(&mut recording, &plan);

@@ -3,7 +3,8 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::command_line::{options::password, terminal};
+use crate::command_line::options::password;
+use crate::command_line::terminal;
 use cachebench_model::plan::Plan;
 use cachebench_model::plan::modes::Mode;
 use cachebench_model::recording::records::Recording;

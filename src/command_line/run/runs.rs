@@ -3,14 +3,14 @@
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-use crate::command_line::exit_code::Exit;
+use crate::command_line::exit_code::{self, Exit};
 use crate::command_line::metrics::Metrics;
-use crate::command_line::report::key_patterns;
-use crate::command_line::report::key_patterns::NameArgs;
+use crate::command_line::options::password;
+use crate::command_line::report::key_patterns::{self, NameArgs};
 use crate::command_line::report::output::{Output, write_report};
+use crate::command_line::terminal;
 use crate::command_line::terminal::long_step::LongStep;
 use crate::command_line::terminal::progress::Progress;
-use crate::command_line::{exit_code, options::password, terminal};
 use cachebench_files::write;
 use cachebench_files::write::{Saved, WriteError};
 use cachebench_model::plan::Plan;

@@ -14,7 +14,7 @@ use embedded_server::{Clock, Config, Level, Log, Options, Server, StartError, St
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::options::server_name;
-use super::{Exit, terminal};
+use super::{exit_code::Exit, terminal};
 use cachebench_support::input::BadInput;
 use daemon::Forked;
 

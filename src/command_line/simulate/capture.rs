@@ -1,6 +1,5 @@
 //! `cachebench simulate` of a capture: predicts the steady state of other sizes and policies with the model of `plan`.
 
-use super::cache_options::Size;
 use crate::command_line::terminal::long_step::LongStep;
 use cachebench_model::plan::Capacity;
 use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure};
@@ -9,6 +8,7 @@ use cachebench_planning::loaded::Loaded;
 use cachebench_report::figures::ExpectationFigures;
 use cachebench_report::outlook::Prediction;
 use cachebench_simulator::Policy;
+use cachebench_simulator::choices::Size;
 use cachebench_sizing::predict::outlook::Outlook;
 use cachebench_sizing::words;
 use cachebench_support::input::BadInput;

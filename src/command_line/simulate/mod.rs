@@ -1,40 +1,35 @@
 //! `cachebench simulate`: runs a trace or a workload in simulated caches of different sizes and policies, without a server.
 
-pub(super) mod cache_options;
 pub(super) mod capture;
-pub(super) mod size_objective;
 pub(super) mod study;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use super::options::output_format::ScreenFormat;
+use super::exit_code::Exit;
 use super::options::png_args::PngArgs;
-use super::options::server_name::{modelled, server_named};
-use super::plan::sources;
-use super::plan::sources::{SourceArgs, TodayArgs};
-use super::report::key_patterns;
-use super::report::key_patterns::NameArgs;
+use super::options::server_name::{modelled, refuse_memcached, server_named};
+use super::options::shared::{Out, PrintWorkload};
+use super::options::{self, Options, objective_args::ObjectiveArgs, output_format::ScreenFormat};
+use super::plan::sources::{self, SourceArgs, TodayArgs};
+use super::report::key_patterns::{self, NameArgs};
 use super::report::output;
-use super::run::provenance;
-use super::run::test_runs;
-use super::source::outside_files;
+use super::run::{provenance, runs, steadiness, test_runs};
 use super::source::trace_args::TraceArgs;
-use super::source::workload_args::{SetArgs, read_plan, warn_of_replaced};
-use super::source::workload_source::is_workload;
-use super::source::zipf_line::ZipfArgs;
-use super::terminal::long_step;
-use super::terminal::long_step::LongStep;
-use super::{Exit, run::runs, run::steadiness, terminal};
-use cache_options::Size;
-use cachebench_model::plan::{Capacity, Directive, MEMORY_LIKE, Plan, Target};
+use super::source::{self, Source, outside_files, workload_source::is_workload};
+use super::terminal;
+use super::terminal::long_step::{self, LongStep};
+use cachebench_model::plan::compared::Dimension;
+use cachebench_model::plan::{Capacity, Directive, MEMORY_LIKE, Plan, Target, Ttl};
 use cachebench_model::recording::records::Recording;
 use cachebench_model::recording::steady_state::SteadyState;
 use cachebench_model::recording::warning::Warning;
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_model::server_memory::unmeasured;
+use cachebench_model::{Family, PolicyKind};
 use cachebench_planning::patterns::PatternRules;
+use cachebench_planning::size_search::{self, Findings, Method};
 use cachebench_planning::steady::{auto_warm_up, computed};
 use cachebench_report as report;
 use cachebench_report::Figures;
@@ -44,16 +39,21 @@ use cachebench_report::figures::ExpectationFigures;
 use cachebench_report::metric_values::{self, MetricsByVariant};
 use cachebench_report::outlook::Prediction;
 use cachebench_report::simulation::{RangedCache, Simulation};
-use cachebench_runner::needs;
+use cachebench_runner::needs::{self, Work};
+use cachebench_simulator::choices::{self, Size};
 use cachebench_simulator::{self as simulate, CacheSetting, CacheSize, Policy, variants};
 use cachebench_sizing::predict::outlook::Observation;
 use cachebench_support::input::BadInput;
+use cachebench_support::words;
 use cachebench_traces::usage::table::KeyTable;
-use cachebench_workload::{self as workload, Overrides};
-use size_objective::{Findings, Method};
+use cachebench_workload::simulated_policy::name_on_servers;
+use cachebench_workload::{self as workload, Changes, Edit, Resolved, Setting, unused};
 
 /// The version of the data model of the JSON output.
 const SCHEMA: &str = "cachebench.simulation/1";
+
+/// The options that choose the simulated caches instead of editing the workload.
+const CACHES: [Setting; 2] = [Setting::Capacity, Setting::Policy];
 
 /// The misses of simulated caches.
 // `Simulation` cannot get further fields, because programs build it with a struct literal.
@@ -93,10 +93,12 @@ pub(super) struct SimulationOutput {
 pub(super) struct Arguments {
     /// A workload file (.yaml), the name of an example, a trace (which may be compressed), or a capture or any other source that
     /// `plan` accepts; `-` is stdin
-    #[arg(value_name = "TRACE|WORKLOAD.yaml", required_unless_present = "keys")]
+    #[arg(value_name = "TRACE|WORKLOAD.yaml", required_unless_present = "--keys")]
     source: Option<PathBuf>,
     #[command(flatten)]
-    line: ZipfArgs,
+    options: Options,
+    #[command(flatten)]
+    print_workload: PrintWorkload,
     /// Compute the warm cache for the busiest measured phase of a workload, instead of running its phases. This takes about a second for
     /// any number of keys
     #[arg(long)]
@@ -105,47 +107,16 @@ pub(super) struct Arguments {
     trace: TraceArgs,
     #[command(flatten)]
     today: TodayArgs,
-    /// Eviction policies, separated by commas: server policies such as allkeys-lru, allkeys-lfu or allkeys-s3fifo, published ones
-    /// such as clock or arc, or belady, the optimal choice. Parameters follow as in s3-fifo:small=20%, and ./mine.lua is
-    /// a script [default: the policies of the workload, or allkeys-lru-exact; for a
-    /// capture, today's policy, LRU and LFU]
-    #[arg(
-        long,
-        alias = "policies",
-        value_name = "POLICY,...",
-        value_delimiter = ','
-    )]
-    policy: Vec<String>,
-    /// Sizes of the caches, separated by commas: a number of keys such as 14000 or 10k, bytes such as 512mb, or a share of the
-    /// footprint such as 10% (of the keys) or 10%bytes [default: the
-    /// sizes in the workload, or 1% to 100% of the keys; unlimited if a workload has no size, but has expectations or compares a
-    /// setting such as `ttl`; for a capture,
-    /// 0.5, 1 and 2 times today's memory]
-    #[arg(long, alias = "memory", value_name = "SIZE,...", value_delimiter = ',')]
-    capacity: Vec<String>,
-    /// For sizes in bytes, count memory per key as this server does: embedded, redis-7.0 (Debian's build), redis-7.4, redis-8.2,
-    /// redis-8.8 or valkey-9.1 [default: `memory-like` of a workload, or the most similar one to its target; for a trace, only
-    /// names and values count]
-    #[arg(long = "memory-like", alias = "server", value_name = "SERVER")]
-    server: Option<String>,
-    /// Find the smallest cache that meets a condition, such as "hit_ratio >= 90%". With --capacity, only those sizes are tried.
-    /// Replaces the workload's `expect`, and may be repeated
-    #[arg(long, value_name = "CONDITION")]
-    objective: Vec<String>,
+    #[command(flatten)]
+    goals: ObjectiveArgs,
     /// Share of the keys to simulate, such as 1%, for traces whose keys do not fit into memory
     #[arg(long, value_name = "SHARE", default_value = "100%", value_parser = workload::share)]
     sample: f64,
     /// Tell for each key pattern of a trace why reads miss, and after which idle time keys are evicted
     #[arg(long)]
     fates: bool,
-    /// Random seed; overrides the workload's `seed`
-    #[arg(long, value_name = "N", value_parser = workload::count)]
-    seed: Option<u64>,
     #[command(flatten)]
-    edits: SetArgs,
-    /// Folder for the results [default: reports/NAME-TIME]
-    #[arg(long, value_name = "DIR")]
-    out: Option<PathBuf>,
+    out: Out,
     #[command(flatten)]
     png: PngArgs,
     #[command(flatten)]
@@ -155,38 +126,35 @@ pub(super) struct Arguments {
 }
 
 pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
-    let (plan, assumptions) = match &arguments.source {
-        None => {
-            arguments.trace.refuse_for(Path::new("--keys"))?;
-            let question = arguments.line.question(
-                &arguments.today,
-                arguments.server.as_deref(),
-                arguments.policy.is_empty(),
-            )?;
-            if arguments.line.print_workload {
-                terminal::result(&question.file(
-                    &arguments.policies()?,
-                    &arguments.capacity,
-                    &arguments.objective,
-                ))?;
-                return Ok(Exit::Done);
-            }
-            let plan = question.plan(&arguments.overrides())?;
-            (
-                plan,
-                [question.assumptions, arguments.remarks_on_keys()].concat(),
-            )
-        }
-        Some(source) => match arguments.sources(source) {
-            Some(sources) => return of_capture(arguments, source, &sources),
-            None if is_workload(source) => (arguments.plan_of_workload(source)?, Vec::new()),
-            None if arguments.trace.are_separate(source) => return of_traces(arguments, source),
-            None => {
-                sources::refuse_server(source)?;
-                (arguments.plan_of_trace(source)?, Vec::new())
-            }
-        },
+    let Some(source) = &arguments.source else {
+        return of_keys(arguments);
     };
+    let Arguments { options, trace, .. } = arguments;
+    let has_rate = options.has(Setting::Rate);
+    let resolved = if SourceArgs::are_of_server(source, trace, &arguments.today) {
+        return of_capture(arguments, source);
+    } else if is_workload(source) {
+        match arguments.resolve_workload(source) {
+            // A replay has no rate to change, so --rate is today's, as for a trace.
+            Err(_) if has_rate => return of_capture(arguments, source),
+            resolved => resolved?,
+        }
+    } else if has_rate {
+        return of_capture(arguments, source);
+    } else if trace.are_separate(source) {
+        return of_traces(arguments, source);
+    } else {
+        sources::refuse_server(source)?;
+        trace.resolve(source, options, arguments.deferred())?
+    };
+    unused::warnings(&resolved.plan).for_each(terminal::warning);
+    if *arguments.print_workload {
+        let note = "Unlike a trace alone, a workload counts the memory of a server.";
+        let of_trace = (!arguments.is_workload()).then(|| note.to_owned());
+        let deferred = options.words(arguments.deferred());
+        return arguments.print(&resolved, &deferred, of_trace.as_slice());
+    }
+    let plan = resolved.plan;
     let is_whole_workload =
         arguments.is_workload() && !arguments.is_steady() && arguments.sample >= 1.0;
     let tip = match plan.is_on_memcached() {
@@ -194,23 +162,81 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         false => "For a faster estimate, try `--steady` or `--sample 1%`, or shorten the phases.",
     };
     let _working = is_whole_workload.then(|| long_step::tip_if_long(tip));
-    of_plan(arguments, plan, assumptions)
+    of_plan(arguments, plan, Vec::new(), false)
+}
+
+fn of_keys(arguments: &Arguments) -> anyhow::Result<Exit> {
+    arguments.trace.refuse_for(Path::new("--keys"))?;
+    if arguments.today.sizes.is_some() {
+        terminal::ignored("--sizes", "it is for a trace; use --capacity or --values");
+    }
+    // Its warnings and errors are those of a simulation.
+    arguments.server()?;
+    let source = Source::of_keys();
+    let mut changes = source.changes(&arguments.options, true);
+    changes.defer(&CACHES);
+    let (resolved, mut assumptions) = source.describe(&mut changes, arguments.today.of_keys())?;
+    unused::warnings(&resolved.plan).for_each(terminal::warning);
+    assumptions.extend(arguments.remarks_on_keys(&resolved)?);
+    if *arguments.print_workload {
+        let in_command = write_caches(arguments, &source, &mut changes)?;
+        return arguments.print(&source.resolve(&changes)?, &in_command, &assumptions);
+    }
+    if arguments.replaces_compared_sizes() {
+        changes.compare_no(Dimension::CAPACITY);
+    }
+    // The default server only says whose memory is counted.
+    let counts_living_keys = resolved.has_default(Setting::MemoryLike);
+    let plan = source.resolve(&changes)?.plan;
+    of_plan(arguments, plan, assumptions, counts_living_keys)
+}
+
+/// Adds to `changes` the policies and sizes that a server can have too, for a printed file. Returns the options for the others.
+fn write_caches(
+    arguments: &Arguments,
+    source: &Source,
+    changes: &mut Changes,
+) -> Result<String, BadInput> {
+    let on_servers = |policy: &Policy| name_on_servers(&policy.text()).to_owned();
+    let policies = arguments.policies()?.iter().map(on_servers).collect();
+    let mut options = arguments.options.with(Setting::Policy, policies);
+    if !arguments.replaces_compared_sizes() {
+        let sizes = arguments.around_today().into_iter().map(words::bytes);
+        options = options.with(Setting::Capacity, sizes.collect());
+    }
+    let mut in_command = vec![Setting::Policy, Setting::Capacity];
+    in_command.retain(|setting| {
+        let mut for_run = changes.clone();
+        let values = options.values(*setting).to_vec();
+        for_run.edits.push(Edit::new("", *setting, values));
+        for_run.is_simulated = false;
+        // A search would replace the sizes of the file.
+        let is_searched = *setting == Setting::Capacity && !arguments.goals.objective.is_empty();
+        let is_kept = is_searched || source.resolve(&for_run).is_err();
+        if !is_kept {
+            *changes = for_run;
+        }
+        is_kept
+    });
+    Ok(options.words(&in_command))
 }
 
 /// `assumptions` are sentences for the answer about a steady state.
-fn of_plan(arguments: &Arguments, plan: Plan, assumptions: Vec<String>) -> anyhow::Result<Exit> {
-    if arguments.is_steady() && arguments.sample < 1.0 {
-        terminal::ignored(
-            "--sample",
-            "the steady state comes from a miniature of the cache; leave it out",
-        );
+fn of_plan(
+    arguments: &Arguments,
+    plan: Plan,
+    assumptions: Vec<String>,
+    counts_living_keys: bool,
+) -> anyhow::Result<Exit> {
+    if arguments.is_steady() {
+        arguments.warn_of_unsteady_options();
     }
     let has_one_load = !plan.has_own_plans();
     let is_as_written = variants::compares_without_sizes(&plan) && !arguments.chooses_caches();
     let has_redis = plan.own_plans().iter().any(|own| !own.is_on_memcached());
     let mut passes = Vec::new();
     let mut recording = simulate::own_plans::for_each(plan, |mut plan| {
-        if !arguments.objective.is_empty() {
+        if !arguments.goals.objective.is_empty() {
             plan.expect.clear();
         }
         plan.following.wants_fates |= arguments.fates;
@@ -227,9 +253,11 @@ fn of_plan(arguments: &Arguments, plan: Plan, assumptions: Vec<String>) -> anyho
             share: arguments.sample,
             server,
             is_steady: arguments.is_steady(),
-            counts_living_keys: arguments.counts_living_keys(),
+            counts_living_keys,
         };
-        if !method.is_steady {
+        if method.is_steady {
+            needs::check_values(&plan, Work::SteadyState).map_err(BadInput)?;
+        } else {
             needs::check_caps(&plan, 0).map_err(BadInput)?;
         }
         let (settings, findings) = if is_as_written {
@@ -316,20 +344,27 @@ fn has_bytes(settings: &[CacheSetting]) -> bool {
 fn of_traces(arguments: &Arguments, first: &Path) -> anyhow::Result<Exit> {
     if arguments.steady
         || arguments.fates
-        || !arguments.objective.is_empty()
-        || !arguments.edits.set.is_empty()
+        || *arguments.print_workload
+        || !arguments.goals.objective.is_empty()
     {
-        let why = "--steady, --fates, --objective and --set cannot be used with several traces; leave them out. A policy takes its parameters \
-                   as in --policy allkeys-lru:maxmemory-samples=10";
+        let why = "--steady, --fates, --print-workload and --objective cannot be used with several traces; leave them out";
         return Err(BadInput(why.to_owned()).into());
     }
+    arguments.options.only(Setting::MemoryLike)?;
+    arguments
+        .options
+        .without(arguments.deferred())
+        .refuse_lists()?;
     let caches = study::Caches::new(arguments.policies()?, arguments.sizes()?, arguments.sample)?;
     let mut files = test_runs::paths(first, arguments.trace.more());
     let mut seen = BTreeSet::new();
     files.retain(|file| seen.insert(file.clone()));
-    let mut study = caches.study(&files, &arguments.trace, &|plan| {
-        plan.seed = arguments.seed.unwrap_or(plan.seed);
-        arguments.counted_server(plan)
+    let mut study = caches.study(&files, &arguments.trace, &|reading, file| {
+        let mut plan = reading
+            .resolve(file, &arguments.options, arguments.deferred())?
+            .plan;
+        let server = arguments.counted_server(&mut plan)?;
+        Ok((plan, server))
     })?;
     let plots = [study.plot()];
     let report = study.describe(&plots);
@@ -361,8 +396,8 @@ fn of_traces(arguments: &Arguments, first: &Path) -> anyhow::Result<Exit> {
     })
 }
 
-fn of_capture(arguments: &Arguments, source: &Path, sources: &SourceArgs) -> anyhow::Result<Exit> {
-    arguments.warn_of_replay_options();
+fn of_capture(arguments: &Arguments, source: &Path) -> anyhow::Result<Exit> {
+    let sources = arguments.sources(source)?;
     if arguments.today.maxmemory.is_some() && sources.has_only_logs() {
         terminal::warning(
             "--maxmemory is the limit of the server on which the trace was recorded, so the answer is a prediction for that server. To \
@@ -370,7 +405,7 @@ fn of_capture(arguments: &Arguments, source: &Path, sources: &SourceArgs) -> any
         );
     }
     let (goals, sizes) = (
-        capture::goals(&arguments.objective)?,
+        capture::goals(&arguments.goals.objective)?,
         capture::capacities(&arguments.sizes()?)?,
     );
     let policies = capture::policy_names(&arguments.policies()?)?;
@@ -405,7 +440,7 @@ fn of_capture(arguments: &Arguments, source: &Path, sources: &SourceArgs) -> any
         requests: outlook.reads,
         caches: prediction.results(),
         metrics: MetricsByVariant::new(),
-        expectations: capture::verdicts(&prediction, &arguments.objective, &goals),
+        expectations: capture::verdicts(&prediction, &arguments.goals.objective, &goals),
         warnings: outlook.notes.clone(),
         files: files
             .iter()
@@ -453,7 +488,7 @@ fn save_and_print(recording: &Recording, arguments: &Arguments) -> anyhow::Resul
     let report = if arguments.is_workload() {
         report::describe(recording, &Figures::new(recording), None)
     } else {
-        let mut report = simulation.describe(&answer, memory_note, &caches);
+        let mut report = simulation.describe(&answer, memory_note, &caches, &recording.variants);
         (report.sections).push(report::fates::section(recording));
         (report.sections).push(report::fates::section_of_misses(recording));
         (report.sections).push(report::policy_names::section(recording));
@@ -488,34 +523,52 @@ fn save_and_print(recording: &Recording, arguments: &Arguments) -> anyhow::Resul
 }
 
 impl Arguments {
-    fn sources(&self, source: &Path) -> Option<SourceArgs> {
-        SourceArgs::of_server(source, &self.trace, &self.today, self.server.as_deref())
-    }
-
-    fn chooses_caches(&self) -> bool {
-        !(self.policy.is_empty()
-            && self.capacity.is_empty()
-            && self.objective.is_empty()
-            && self.today.maxmemory.is_none())
-    }
-
-    fn warn_of_replay_options(&self) {
-        let options = [
-            ("--sample", self.sample < 1.0),
-            ("--seed", self.seed.is_some()),
-            ("--set", !self.edits.set.is_empty()),
-        ];
-        for (option, _) in options.into_iter().filter(|(_, is_given)| *is_given) {
-            terminal::ignored(
-                option,
-                "the results for a capture are computed from a model; leave it out",
-            );
+    /// The options that choose the caches once the plan is known, because a share or a search needs its requests.
+    fn deferred(&self) -> &'static [Setting] {
+        match self.options.values(Setting::MemoryLike) {
+            [_, _, ..] => &CACHES,
+            _ => &[Setting::Capacity, Setting::Policy, Setting::MemoryLike],
         }
     }
 
+    fn replaces_compared_sizes(&self) -> bool {
+        self.options.has(Setting::Capacity) || !self.goals.objective.is_empty()
+    }
+
+    fn chooses_caches(&self) -> bool {
+        self.options.has(Setting::Policy)
+            || self.replaces_compared_sizes()
+            || self.today.maxmemory.is_some()
+    }
+
+    /// The server of `--memory-like` and its name. Several are variants of the plan instead.
+    fn server(&self) -> Result<Option<(&str, ServerMemory)>, BadInput> {
+        match self.options.values(Setting::MemoryLike) {
+            [name] => Ok(Some((modelled(name), server_named(name)?))),
+            _ => Ok(None),
+        }
+    }
+
+    /// Prints the workload after its command, which has these further `options`.
+    fn print(
+        &self,
+        resolved: &Resolved,
+        options: &str,
+        comments: &[String],
+    ) -> anyhow::Result<Exit> {
+        let steady = if self.is_steady() { " --steady" } else { "" };
+        let objectives = options::words("--objective", &self.goals.objective);
+        let sample = (self.sample < 1.0).then(|| self.sample.to_string());
+        let sample = options::words("--sample", sample.as_slice());
+        let command = format!("cachebench simulate FILE{steady}{options}{objectives}{sample}");
+        source::print(resolved, &[&[command], comments].concat())
+    }
+
     fn sizes(&self) -> Result<Vec<Size>, BadInput> {
-        let sizes = cache_options::sizes(&self.capacity)?;
-        if (self.server.is_some() || self.is_workload())
+        let words = self.options.values(Setting::Capacity);
+        options::option_values::warn_of_millions(words);
+        let sizes = choices::sizes(words)?;
+        if (self.options.has(Setting::MemoryLike) || self.is_workload())
             && sizes.iter().any(|size| matches!(size, Size::OfBytes(_)))
         {
             let why = "--capacity: a share of the bytes is for a trace without --memory-like; write a size such as 64mb, or a share of the keys";
@@ -525,52 +578,30 @@ impl Arguments {
     }
 
     fn policies(&self) -> Result<Vec<Policy>, BadInput> {
-        cache_options::policies(&self.policy)
+        let words = self.options.values(Setting::Policy);
+        words
+            .iter()
+            .try_for_each(|word| refuse_memcached("--policy", word))?;
+        choices::policies(words)
     }
 
-    fn plan_of_trace(&self, source: &Path) -> anyhow::Result<Plan> {
-        if !self.edits.set.is_empty() {
-            let source = source.display();
-            let why = format!(
-                "it changes a workload, but {source} is a trace; leave it out, or write a workload with a `replay` phase. A policy takes \
-                 its parameters as in --policy allkeys-lru:maxmemory-samples=10"
-            );
-            terminal::ignored("--set", &why);
+    fn resolve_workload(&self, file: &Path) -> anyhow::Result<Resolved> {
+        self.trace.refuse_for(file)?;
+        let source = Source::file(file, false, None)?;
+        let mut changes = source.changes(&self.options, true);
+        changes.defer(self.deferred());
+        if self.replaces_compared_sizes() {
+            changes.compare_no(Dimension::CAPACITY);
+            // The size that is replaced must not fail the check of a cluster.
+            if self.options.has(Setting::Masters) {
+                changes
+                    .edits
+                    .push(Edit::at("--capacity", Dimension::CAPACITY, "as_configured"));
+            }
         }
-        let mut plan = self.trace.plan(source)?;
-        plan.seed = self.seed.unwrap_or(plan.seed);
-        Ok(plan)
-    }
-
-    fn plan_of_workload(&self, source: &Path) -> anyhow::Result<Plan> {
-        self.trace.refuse_for(source)?;
-        let mut plan = read_plan(source, &self.overrides())?;
-        let (policy, capacity) = (!self.policy.is_empty(), !self.capacity.is_empty());
-        warn_of_replaced(
-            &mut plan,
-            &self.edits.set,
-            &[
-                (policy, "--policy", workload::POLICY),
-                (policy, "--policy", "policy"),
-                (capacity, "--capacity", "capacity"),
-                (capacity, "--capacity", "maxmemory"),
-                (self.server.is_some(), "--memory-like", MEMORY_LIKE),
-            ],
-        );
-        outside_files::check_traces(&plan, self.trace.traces())?;
-        workload::unused::warnings(&plan).for_each(terminal::warning);
-        Ok(plan)
-    }
-
-    fn overrides(&self) -> Overrides {
-        let replaced = (!self.capacity.is_empty() || !self.objective.is_empty())
-            .then(|| "compare.capacity=".to_owned());
-        Overrides {
-            seed: self.seed,
-            set: self.edits.set.iter().cloned().chain(replaced).collect(),
-            is_simulated: true,
-            ..Overrides::default()
-        }
+        let resolved = source.resolve(&changes)?;
+        outside_files::check_traces(&resolved.plan, self.trace.traces())?;
+        Ok(resolved)
     }
 
     /// Returns the caches to simulate, and makes them the variants of `plan`.
@@ -581,20 +612,29 @@ impl Arguments {
     ) -> anyhow::Result<(Vec<CacheSetting>, Option<Findings>)> {
         let policies = self.policies()?;
         let traces = self.trace.traces();
-        let mut sizes = cache_options::capacities(&self.sizes()?, plan, traces, method.share)?;
+        let mut sizes = choices::capacities(&self.sizes()?, plan, traces, method.share)?;
         let with = |plan: &mut Plan, sizes: &[Capacity]| {
             let sizes: Vec<_> = sizes
                 .iter()
                 .map(|size| variants::size(*size, method.server))
                 .collect();
-            Ok(
-                variants::choose(plan, traces, method.server, &policies, &sizes, method.share)
-                    .map_err(BadInput::from)?,
-            )
+            Ok(variants::choose(
+                plan,
+                traces,
+                method.server,
+                &policies,
+                &sizes,
+                method.share,
+            )?)
         };
-        if !self.objective.is_empty() {
+        if !self.goals.objective.is_empty() {
+            self.goals.add_to(plan)?;
+            let begin = |title: &str| -> Box<dyn Fn(f64)> {
+                let step = LongStep::begin(title, false);
+                Box::new(move |share| step.reached(share))
+            };
             let (settings, findings) =
-                size_objective::search(&self.objective, &sizes, plan, traces, &with, method)?;
+                size_search::search(&begin, &sizes, plan, traces, &with, method)?;
             return Ok((settings, Some(findings)));
         }
         if method.is_steady && sizes.is_empty() {
@@ -603,12 +643,22 @@ impl Arguments {
         Ok((with(plan, &sizes)?, None))
     }
 
+    /// Half of today's limit, that limit, and twice as much; empty if there is none.
+    fn around_today(&self) -> Vec<u64> {
+        let today = self.today.maxmemory.filter(|bytes| *bytes > 0);
+        today.map_or(Vec::new(), |today| {
+            vec![today / 2, today, today.saturating_mul(2)]
+        })
+    }
+
     /// The sizes for a steady state if the options give none. Empty if the workload decides.
     fn steady_sizes(&self, plan: &Plan, method: Method) -> Result<Vec<Capacity>, BadInput> {
-        if let Some(today @ 1..) = self.today.maxmemory {
-            return Ok([today / 2, today, today.saturating_mul(2)]
+        if !self.around_today().is_empty() {
+            return Ok(self
+                .around_today()
+                .into_iter()
                 .map(Capacity::Bytes)
-                .into());
+                .collect());
         }
         let written = variants::of_workload(plan, method.server)?;
         let is_open = written
@@ -623,34 +673,32 @@ impl Arguments {
         })
     }
 
-    /// The default server of `--keys` only says whose memory is counted.
-    fn counts_living_keys(&self) -> bool {
-        self.source.is_none() && self.server.is_none()
-    }
-
-    pub(super) fn with_guessed_capacity(mut self) -> Self {
-        if self.capacity.is_empty()
+    pub(crate) fn with_guessed_capacity(mut self) -> Self {
+        if !self.options.has(Setting::Capacity)
             && let Some(sizes) = self.today.sizes_of_caches()
         {
-            (self.capacity, self.today.sizes) = (sizes, None);
+            (self.options, self.today.sizes) = (self.options.with(Setting::Capacity, sizes), None);
         }
         self
     }
 
     /// What the answer to --keys depends on, although no option says so.
-    fn remarks_on_keys(&self) -> Vec<String> {
-        let counts_keys = self
-            .capacity
-            .iter()
-            .any(|size| matches!(workload::capacity(size), Ok(Capacity::Keys(_))));
-        let expiry = self.line.has_ttl().then_some(if counts_keys && self.counts_living_keys() {
-            "Expired keys do not count towards a size in keys; with `--memory-like`, they count until that server finds them."
+    fn remarks_on_keys(&self, resolved: &Resolved) -> Result<Vec<String>, BadInput> {
+        let is_in_keys = |size: &Size| matches!(size, Size::Fixed(Capacity::Keys(_)));
+        let counts_keys = self.sizes()?.iter().any(is_in_keys);
+        let plans = resolved.plan.own_plans().iter();
+        let mut spaces = plans
+            .flat_map(|own| &own.key_traffic)
+            .flat_map(|traffic| &traffic.spaces);
+        let expiry = spaces.any(|space| space.ttl != Ttl::None).then_some(if counts_keys && resolved.has_default(Setting::MemoryLike) {
+            "Expired keys do not count towards a size in keys; with `--memory-like` or in a workload file, they count until the server finds them."
         } else {
             "As in Redis, expired keys count until the server finds them."
         });
-        let decay = (self.today.rate.is_none() && self.policy.iter().any(|name| name.contains("-lfu")))
+        let is_lfu = |policy: &Policy| PolicyKind::of(policy.name()).family == Family::Lfu;
+        let decay = (resolved.has_default(Setting::Rate) && self.policies()?.iter().any(is_lfu))
             .then_some("Give your `--rate`: the counters of LFU decay with time, so the rate can change which policy wins.");
-        expiry.into_iter().chain(decay).map(str::to_owned).collect()
+        Ok(expiry.into_iter().chain(decay).map(str::to_owned).collect())
     }
 
     fn is_steady(&self) -> bool {
@@ -661,12 +709,49 @@ impl Arguments {
         self.source.as_deref().is_none_or(is_workload)
     }
 
+    fn warn_of_unsteady_options(&self) {
+        if self.options.has(Setting::Duration) {
+            let why = "the steady state has no end; for a plot over time, write the workload with --print-workload, and simulate it without --steady";
+            terminal::ignored("--duration", why);
+        }
+        if self.sample < 1.0 {
+            let why = "the steady state comes from a miniature of the cache; leave it out";
+            terminal::ignored("--sample", why);
+        }
+    }
+
+    /// Returns the sources for a prediction from `source`, and warns of the options that only a replay would follow.
+    fn sources(&self, source: &Path) -> Result<SourceArgs, BadInput> {
+        if *self.print_workload {
+            let why = "--print-workload: a capture or today's figures give no workload here; `cachebench fit` writes one";
+            return Err(BadInput(why.to_owned()));
+        }
+        let unused = if is_workload(source) {
+            &[Setting::Seed][..]
+        } else {
+            &[Setting::Seed, Setting::Path]
+        };
+        let given = unused.iter().filter(|setting| self.options.has(**setting));
+        let sample = (self.sample < 1.0).then_some("--sample");
+        for option in given.map(|setting| options::name(*setting)).chain(sample) {
+            let why = "the results for a capture are computed from a model; leave it out";
+            terminal::ignored(option, why);
+        }
+        let options = self.options.without(unused).without(&CACHES);
+        Ok(SourceArgs::of_simulation(
+            source,
+            &self.trace,
+            &self.today,
+            options,
+        ))
+    }
+
     fn warn_of_unused_server(&self, settings: &[CacheSetting], is_search: bool) {
         let is_unreachable = is_search
             && settings
                 .iter()
                 .all(|setting| setting.size == CacheSize::Unlimited);
-        if self.server.is_some() && !is_unreachable && !has_bytes(settings) {
+        if self.options.has(Setting::MemoryLike) && !is_unreachable && !has_bytes(settings) {
             let why =
                 "no cache has a size in bytes; leave it out, or add one, as in --capacity 64mb";
             terminal::ignored("--memory-like (or --server)", why);
@@ -680,7 +765,7 @@ impl Arguments {
             .iter()
             .flat_map(|variant| &variant.directives)
             .chain(&plan.directives);
-        let is_of_target = self.server.is_none()
+        let is_of_target = !self.options.has(Setting::MemoryLike)
             && has_bytes(settings)
             && !directives.any(|directive| directive.name == MEMORY_LIKE);
         is_of_target.then(|| server_of(&plan.target).1.as_deref().map(Warning::remark))?
@@ -688,14 +773,12 @@ impl Arguments {
 
     /// The server whose memory per key counts.
     fn counted_server(&self, plan: &mut Plan) -> anyhow::Result<Option<ServerMemory>> {
-        let server = self.server.as_deref().map(server_named).transpose()?;
-        if let (Some(name), Some(server)) = (&self.server, server) {
-            replace_memory_like(plan, modelled(name), server)?;
+        if let Some((name, server)) = self.server()? {
+            replace_memory_like(plan, name, server)?;
+            return Ok(Some(server));
         }
         // A size in a workload is the `maxmemory` of its target, so the memory per key of the target's server counts.
-        Ok(server.or_else(|| {
-            (self.is_workload() && !plan.is_on_memcached()).then(|| server_of(&plan.target).0)
-        }))
+        Ok((self.is_workload() && !plan.is_on_memcached()).then(|| server_of(&plan.target).0))
     }
 }
 

@@ -5,7 +5,6 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::thread;
 
-use super::cache_options::{self, Size};
 use crate::command_line::source::trace_args::TraceArgs;
 use crate::command_line::terminal;
 use crate::command_line::terminal::long_step::LongStep;
@@ -13,6 +12,7 @@ use cachebench_model::plan::Plan;
 use cachebench_model::recording::records::{Reads, Recording};
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_report::study::{FailedTrace, Study, StudyRow};
+use cachebench_simulator::choices::{self, Size};
 use cachebench_simulator::read_trace::{Outcome, ReadTrace};
 use cachebench_simulator::{Policy, simulate, variants};
 use cachebench_support::input::BadInput;
@@ -36,8 +36,9 @@ pub(crate) struct Simulated {
     pub(crate) warnings: Vec<String>,
 }
 
-/// Changes the plan of a trace as the options say, and returns the server whose memory per key counts.
-pub(crate) type Adjust<'a> = &'a (dyn Fn(&mut Plan) -> anyhow::Result<Option<ServerMemory>> + Sync);
+/// Returns the plan for a trace, and the server whose memory counts.
+type Prepare<'a> =
+    &'a (dyn Fn(&TraceArgs, &Path) -> anyhow::Result<(Plan, Option<ServerMemory>)> + Sync);
 
 /// The caller fills in the capacity of the cache.
 fn row_of(file: &Path, policy: Policy, size: Size, outcome: Outcome) -> StudyRow {
@@ -86,7 +87,7 @@ impl Caches {
         sample: f64,
     ) -> Result<Self, BadInput> {
         if policies.is_empty() {
-            policies = cache_options::policies(&USUAL_POLICIES)?;
+            policies = choices::policies(&USUAL_POLICIES)?;
         } else if !policies.contains(&Policy::FIFO) {
             policies.insert(0, Policy::FIFO);
         }
@@ -120,7 +121,7 @@ impl Caches {
         let warnings = check_traces::look(plan, traces).map_err(BadInput)?.remarks;
         let rooms: Vec<_> = shares
             .into_iter()
-            .map(|share| cache_options::part(trace.keys, share))
+            .map(|share| choices::part(trace.keys, share))
             .collect();
         let mut outcomes = trace.simulate(&rooms)?.into_iter();
         let mut rows = Vec::new();
@@ -148,7 +149,7 @@ impl Caches {
         if let Some(simulated) = self.simulate_reads(file, &plan, traces)? {
             return Ok(simulated);
         }
-        let capacities = cache_options::capacities(&self.sizes, &plan, traces, self.sample)?;
+        let capacities = choices::capacities(&self.sizes, &plan, traces, self.sample)?;
         let rooms = capacities
             .into_iter()
             .map(|capacity| variants::size(capacity, server))
@@ -215,12 +216,11 @@ impl Caches {
         &self,
         files: &[PathBuf],
         reading: &TraceArgs,
-        adjust: Adjust<'_>,
+        prepare: Prepare<'_>,
     ) -> Result<Study, BadInput> {
         let of_file = |file: &Path| -> anyhow::Result<Simulated> {
             let reading = reading.alone(file);
-            let mut plan = reading.plan(file)?;
-            let server = adjust(&mut plan)?;
+            let (plan, server) = prepare(&reading, file)?;
             Ok(self.simulate(file, plan, reading.traces(), server)?)
         };
         let step = LongStep::begin(&format!("simulating {} traces", files.len()), false);

@@ -1,10 +1,284 @@
-//! The sources of workloads.
+//! The one route from a command line to a plan. A [`Source`] gives the text of a workload, the options are edits of its tree, and
+//! [`Source::resolve`] has the result checked.
 
 pub(super) mod file_kind;
 pub(super) mod outside_files;
 pub(super) mod test_files;
 pub(super) mod trace_args;
-pub(super) mod trace_workload;
 pub(super) mod workload_args;
 pub(super) mod workload_source;
-pub(super) mod zipf_line;
+
+use std::cell::RefCell;
+use std::path::{Path, PathBuf};
+
+use anyhow::Context as _;
+
+use super::one_line::memtier::redis_test::{self, Translated};
+use super::options::Options;
+use super::{exit_code::Exit, terminal};
+use cachebench_model::limits;
+use cachebench_model::plan::Plan;
+use cachebench_planning::zipf_keys::{self, Today};
+use cachebench_runner::needs::{self, Work};
+use cachebench_support::input::{BadInput, read_text};
+use cachebench_support::mask;
+use cachebench_targets as targets;
+use cachebench_workload::examples::BuiltIn;
+use cachebench_workload::redis_test::RedisTest;
+use cachebench_workload::{self as workload, Changes, Origin, ProblemsExt as _, Resolved, Setting};
+use outside_files::OutsideFiles;
+use trace_args::TraceSource;
+use workload_source::WorkloadSource;
+
+/// The text of a workload, which is read or written once.
+pub(super) struct Source {
+    /// What error messages call it.
+    name: String,
+    text: String,
+    kind: Kind,
+}
+
+enum Kind {
+    File {
+        path: PathBuf,
+        outside: OutsideFiles,
+        /// Present if the file is a test of Redis's benchmark suite.
+        test: Option<Translated>,
+    },
+    /// An example, and the built-in files that it has turned out to need.
+    Example(&'static BuiltIn, RefCell<Vec<&'static BuiltIn>>),
+    Trace(TraceSource),
+    /// It was written for options. Errors name these instead of the keys that they have given.
+    Written(Origin, Vec<(&'static str, &'static str)>),
+}
+
+impl Source {
+    /// Reads the workload in `file`, or the example with this name.
+    pub(super) fn file(
+        file: &Path,
+        shows_outside_files: bool,
+        topology: Option<&str>,
+    ) -> anyhow::Result<Self> {
+        let path = match WorkloadSource::find(file)? {
+            WorkloadSource::File(path) => path,
+            WorkloadSource::Example(example) => return Ok(Self::example(example)),
+        };
+        let (mut name, mut text) = (path.display().to_string(), read(&path).map_err(BadInput)?);
+        let outside = OutsideFiles::new(&path, shows_outside_files);
+        // The workload itself can be a link to any file.
+        if !path.starts_with("/dev") {
+            outside.note(&name, &path, &text);
+        }
+        let mut test = None;
+        if let Some(read) = RedisTest::read(&text) {
+            let stem = path.file_stem().unwrap_or_default().to_string_lossy();
+            let read = read.map_err(|why| BadInput(format!("{name}: {why}")))?;
+            let translated = redis_test::translate(&stem, &read, topology).context(name.clone())?;
+            name += " (as a workload)";
+            text.clone_from(&test.insert(translated).text);
+        } else if topology.is_some() {
+            terminal::ignored(
+                "--topology",
+                "it applies only to tests of Redis's benchmark suite",
+            );
+        }
+        let kind = Kind::File {
+            path,
+            outside,
+            test,
+        };
+        Ok(Self { name, text, kind })
+    }
+
+    pub(super) fn example(example: &'static BuiltIn) -> Self {
+        let name = example.path.rsplit('/').next().unwrap_or_default();
+        Self::new(
+            name,
+            example.text.to_owned(),
+            Kind::Example(example, RefCell::default()),
+        )
+    }
+
+    /// The workload `text` that was written for the `options` of a command line, each of which is given by the key that it sets.
+    pub(super) fn written(
+        origin: Origin,
+        text: String,
+        options: Vec<(&'static str, &'static str)>,
+    ) -> Self {
+        Self::new("--print-workload", text, Kind::Written(origin, options))
+    }
+
+    /// The workload of `--keys`, which [`Self::describe`] completes.
+    pub(super) fn of_keys() -> Self {
+        Self::written(Origin::Keys, zipf_keys::WORKLOAD.to_owned(), Vec::new())
+    }
+
+    /// See [`zipf_keys::describe`].
+    pub(super) fn describe(
+        &self,
+        changes: &mut Changes,
+        today: Today<'_>,
+    ) -> anyhow::Result<(Resolved, Vec<String>)> {
+        zipf_keys::describe(changes, today, &|changes| self.resolve(changes))
+    }
+
+    fn new(name: &str, text: String, kind: Kind) -> Self {
+        let name = name.to_owned();
+        Self { name, text, kind }
+    }
+
+    pub(super) fn origin(&self) -> Origin {
+        match self.kind {
+            Kind::File { .. } | Kind::Example(..) => Origin::File,
+            Kind::Trace(_) => Origin::Trace,
+            Kind::Written(origin, _) => origin,
+        }
+    }
+
+    /// The built-in files that an example has needed so far.
+    pub(super) fn built_in_files(&self) -> Vec<&'static BuiltIn> {
+        match &self.kind {
+            Kind::Example(_, used) => used.borrow().clone(),
+            _ => Vec::new(),
+        }
+    }
+
+    /// What `options` change in this source.
+    pub(super) fn changes(&self, options: &Options, is_simulated: bool) -> Changes {
+        let origin = self.origin();
+        Changes {
+            origin,
+            edits: options.edits(origin),
+            is_simulated,
+            ..Changes::default()
+        }
+    }
+
+    /// Applies the `changes`, and checks the result, also against the memory that this process may use.
+    ///
+    /// # Errors
+    ///
+    /// [`Problems`](workload::Problems) when the workload is invalid, and [`BadInput`] when its values cannot fit.
+    pub(super) fn resolve(&self, changes: &Changes) -> anyhow::Result<Resolved> {
+        // No release has asked the server about the directives that --set gives to --keys.
+        let support = |target: &_, directive: &_| match self.origin() {
+            Origin::Keys => Ok(None),
+            _ => targets::directive_support(target, directive),
+        };
+        let resolved = workload::resolve(
+            &self.name,
+            &self.text,
+            changes,
+            &|name| self.read_named(name),
+            &support,
+        );
+        let mut resolved = resolved.map_err(|problems| match &self.kind {
+            Kind::File { outside, .. } => outside.hide_in(problems),
+            Kind::Written(_, options) => problems.in_options(options),
+            Kind::Example(..) | Kind::Trace(_) => problems,
+        })?;
+        let plan = &mut resolved.plan;
+        match &self.kind {
+            Kind::File {
+                path,
+                outside,
+                test,
+            } => {
+                plan.change_all(|own| outside.mark(own));
+                let completed = test.as_ref().map(|test| test.complete(plan)).transpose();
+                completed.with_context(|| path.display().to_string())?;
+            }
+            Kind::Example(..) => plan.change_all(|own| {
+                for path in own.traces_mut().flat_map(|trace| &mut trace.files) {
+                    *path = self.built_in(path).map_or(path.clone(), BuiltIn::location);
+                }
+            }),
+            Kind::Trace(trace) => trace.replayed_by(plan),
+            Kind::Written(..) => {}
+        }
+        let work = if changes.is_simulated {
+            Work::Simulation
+        } else {
+            Work::Run
+        };
+        needs::check_values(plan, work).map_err(BadInput)?;
+        Ok(resolved)
+    }
+
+    /// Like [`Self::resolve`], where releases have ignored `--set`. One that does not fit the source is still no error.
+    pub(super) fn resolve_or_ignore_set(&self, changes: &Changes) -> anyhow::Result<Resolved> {
+        self.resolve(changes).or_else(|error| {
+            let mut others = changes.clone();
+            others.edits.retain(|edit| edit.setting != Setting::Path);
+            let resolved = self.resolve(&others)?;
+            let why = error.to_string();
+            terminal::ignored("--set", why.lines().next().unwrap_or_default());
+            Ok(resolved)
+        })
+    }
+
+    /// Reads a file that the workload names. The path starts at the folder of a workload file, and otherwise at the current one.
+    fn read_named(&self, name: &str) -> Result<String, String> {
+        if let Some(file) = self.built_in(Path::new(name)) {
+            return Ok(file.text.to_owned());
+        }
+        let Kind::File { path, outside, .. } = &self.kind else {
+            return read(Path::new(name));
+        };
+        let path = path.with_file_name("").join(name);
+        read(&path).inspect(|text| outside.note(name, &path, text))
+    }
+
+    fn built_in(&self, name: &Path) -> Option<&'static BuiltIn> {
+        let Kind::Example(example, used) = &self.kind else {
+            return None;
+        };
+        let file = example.beside(name)?;
+        if !used.borrow().contains(&file) {
+            used.borrow_mut().push(file);
+        }
+        Some(file)
+    }
+}
+
+/// Prints the workload of `resolved` after `comments`. The first one is the command that runs it, if that needs more than the file.
+pub(super) fn print(resolved: &Resolved, comments: &[String]) -> anyhow::Result<Exit> {
+    resolved
+        .plan
+        .own_plans()
+        .iter()
+        .for_each(Plan::remember_passwords);
+    let typed = resolved.text();
+    let mut places = mask::in_file(&typed);
+    for place in &mut places {
+        // A quote that ends the whole value is no part of the password, and the file needs it.
+        place.end -= usize::from(
+            typed[place.clone()].matches('\'').count() % 2 == 1
+                && typed[..place.end].ends_with('\''),
+        );
+    }
+    let text = mask::result(&mask::at(&typed, &places)).into_owned();
+    let mut comments = comments.join("\n");
+    if text != typed || comments.contains(mask::MASK) {
+        let advice = "`***` stands for text that looks like a password; write it there again";
+        terminal::warning(advice);
+        comments += &format!("\nNote: {advice}.");
+    }
+    let comments: String = comments
+        .trim()
+        .lines()
+        .map(|line| format!("# {line}\n"))
+        .collect();
+    terminal::result(&format!("{comments}{text}"))?;
+    Ok(Exit::Done)
+}
+
+/// Reads a file up to the size limit for workloads.
+fn read(file: &Path) -> Result<String, String> {
+    read_text(
+        file,
+        limits::FILE_BYTES,
+        "a workload, or a CSV file that it names",
+    )
+    .map_err(|error| error.to_string())
+}

@@ -46,19 +46,14 @@ impl OutsideFiles {
         }
     }
 
-    pub(crate) fn hide_in(&self, mut loaded: Result<Plan, Problems>) -> Result<Plan, Problems> {
-        match &mut loaded {
-            Ok(plan) => plan.change_all(|own| self.mark(own)),
-            Err(problems) => {
-                for (name, _) in self.read.borrow().iter() {
-                    problems.hide_file(name, &format!("this line is invalid, and is not shown because the file {WHY_HIDDEN}; {HOW_TO_SHOW}"));
-                }
-            }
+    pub(crate) fn hide_in(&self, mut problems: Problems) -> Problems {
+        for (name, _) in self.read.borrow().iter() {
+            problems.hide_file(name, &format!("this line is invalid, and is not shown because the file {WHY_HIDDEN}; {HOW_TO_SHOW}"));
         }
-        loaded
+        problems
     }
 
-    fn mark(&self, plan: &mut Plan) {
+    pub(crate) fn mark(&self, plan: &mut Plan) {
         let mut files = Vec::new();
         for (name, script) in self.read.borrow().iter() {
             if texts_mut(&mut plan.phases).any(|text| text.contains(script)) {

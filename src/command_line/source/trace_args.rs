@@ -1,9 +1,10 @@
-//! The arguments that say how a trace is read that is given without a workload file.
+//! A trace that is given without a workload file: the arguments that say how it is read, and the workload that replays it.
 
 use std::path::{Path, PathBuf};
 
-use super::file_kind;
 use super::workload_source::{is_named_like_a_trace, is_workload};
+use super::{Kind, Source, file_kind};
+use crate::command_line::options::Options;
 use crate::command_line::terminal;
 use cachebench_model::plan::{
     NumberedFormat, Plan, RecordedTrace, Speed, TimeNotation, TraceFormat,
@@ -13,7 +14,8 @@ use cachebench_support::input::{self, is_stdin};
 use cachebench_traces::TraceExt as _;
 use cachebench_traces::Traces;
 use cachebench_traces::trace::recognize;
-use cachebench_workload as workload;
+use cachebench_workload::trace_workload::{self, Replaying};
+use cachebench_workload::{Edit, Resolved, Setting};
 
 #[derive(Debug, Default, clap::Args)]
 pub(crate) struct TraceArgs {
@@ -65,23 +67,22 @@ impl OnMiss {
 
 /// A trace on the command line, and how it is read.
 pub(crate) struct TraceSource {
-    /// The name of the workload that replays it.
-    pub(crate) name: String,
+    /// The name of a simulation of it, which need not be valid in a workload.
+    name: Option<String>,
     files: Vec<PathBuf>,
-    pub(crate) format: TraceFormat,
-    pub(crate) on_miss: OnMiss,
+    format: TraceFormat,
 }
 
 impl TraceSource {
-    /// Lets the phases of `plan` replay this trace.
-    pub(crate) fn replayed_by(&self, mut plan: Plan) -> Plan {
+    /// Gives `plan` what the text of a workload cannot always hold, such as a path that is no UTF-8.
+    pub(crate) fn replayed_by(&self, plan: &mut Plan) {
         plan.change_all(|own| {
+            own.name = self.name.clone().unwrap_or(own.name.clone());
             for trace in own.traces_mut() {
                 trace.files.clone_from(&self.files);
                 trace.format = self.format.clone();
             }
         });
-        plan
     }
 }
 
@@ -160,15 +161,35 @@ impl TraceArgs {
 
     /// Returns a plan that replays a trace in simulated caches.
     pub(crate) fn plan(&self, trace: &Path) -> anyhow::Result<Plan> {
-        let source = self.reading.source(trace, &self.more)?;
+        Ok(self.resolve(trace, &Options::default(), &[])?.plan)
+    }
+
+    /// Like [`Self::plan`], with `options`. The caller applies the `deferred` ones itself.
+    pub(crate) fn resolve(
+        &self,
+        trace: &Path,
+        options: &Options,
+        deferred: &[Setting],
+    ) -> anyhow::Result<Resolved> {
+        let source = self
+            .reading
+            .source(trace, &self.more, Replaying::Simulator)?;
+        let mut changes = source.changes(options, true);
+        changes.defer(deferred);
+        for edit in &changes.edits {
+            if matches!(edit.setting, Setting::Keys | Setting::KeySize)
+                || ["keys.count", "keys.name"].contains(&edit.path.as_str())
+            {
+                terminal::ignored(&edit.option, "a trace has its own keys; leave it out");
+            }
+        }
         // With a template for values, the sizes that the trace does not tell are unknown instead of those of generated values.
-        let yaml = format!(
-            r#"{{ values: {{ template: "{{i}}" }}, phases: [ replay: {{ file: trace, format: monitor, speed: as_fast_as_possible, on_miss: {} }} ] }}"#,
-            source.on_miss.word()
-        );
-        let mut plan = workload::parse(&yaml)?;
-        plan.name.clone_from(&source.name);
-        Ok(source.replayed_by(plan))
+        changes.edits.push(Edit::default(
+            "--values",
+            Setting::Values,
+            "{ template: '{i}' }",
+        ));
+        source.resolve_or_ignore_set(&changes)
     }
 
     pub(crate) fn traces(&self) -> &Traces {
@@ -202,7 +223,12 @@ impl TraceArgs {
 
 impl ReadingArgs {
     /// Finds out how `trace` is read, which the logs `more` are merged with.
-    pub(crate) fn source(&self, trace: &Path, more: &[PathBuf]) -> Result<TraceSource, BadInput> {
+    pub(crate) fn source(
+        &self,
+        trace: &Path,
+        more: &[PathBuf],
+        replaying: Replaying,
+    ) -> Result<Source, BadInput> {
         let format = self.format(trace);
         for file in more.iter().map(PathBuf::as_path).chain([trace]) {
             match file_kind::check(file) {
@@ -232,17 +258,25 @@ impl ReadingArgs {
         }
         warn_of_unused_columns(&recorded, &self.traces)?;
         let file_name = trace.file_name().unwrap_or_default().to_string_lossy();
-        Ok(TraceSource {
-            name: match is_stdin(trace) {
-                true => "stdin".to_owned(),
-                false => file_name.split('.').next().unwrap_or_default().to_owned(),
-            },
-            on_miss: self
-                .on_miss
-                .unwrap_or_else(|| usual_on_miss(&recorded, &self.traces)),
+        let name = if is_stdin(trace) {
+            "stdin"
+        } else {
+            file_name.split('.').next().unwrap_or_default()
+        };
+        let on_miss = self
+            .on_miss
+            .unwrap_or_else(|| usual_on_miss(&recorded, &self.traces));
+        let trace = TraceSource {
+            name: (replaying == Replaying::Simulator).then(|| name.to_owned()),
             files: recorded.files,
             format: recorded.format,
-        })
+        };
+        let text = trace_workload::text(&trace.files, &trace.format, on_miss.word(), replaying);
+        Ok(Source::new(
+            &format!("{name}.yaml"),
+            text,
+            Kind::Trace(trace),
+        ))
     }
 
     pub(crate) fn refuse_for(&self, source: &Path) -> Result<(), BadInput> {

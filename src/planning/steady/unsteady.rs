@@ -5,6 +5,7 @@ use crate::described::steady_traffic::SteadyTraffic;
 use cachebench_model::plan::Plan;
 use cachebench_model::recording::records::{Outcome, Recording, Sample, VariantRecord};
 use cachebench_model::recording::steady_state::{Relation, SteadyState};
+use cachebench_model::{Family, PolicyKind};
 use cachebench_simulator::CacheSize;
 use cachebench_simulator::miniature::{EXACT, NeverSteady, ROUGH};
 use cachebench_sizing::model::Pattern;
@@ -122,9 +123,9 @@ impl Judged<'_> {
             .miniature(self.place, setting, &self.traffic)
             .warm_with_lru_s();
         self.warmed_s()
-            < match setting.policy.name() {
-                name if name.ends_with("lru") => WARM_UPS * lru_s,
-                name if name.ends_with("lfu") => LFU_S.max(LRU_WARM_UPS * lru_s),
+            < match PolicyKind::of(setting.policy.name()).family {
+                Family::Lru | Family::ExactLru => WARM_UPS * lru_s,
+                Family::Lfu | Family::Frequency => LFU_S.max(LRU_WARM_UPS * lru_s),
                 _ => LRU_WARM_UPS * lru_s,
             }
     }

@@ -12,6 +12,7 @@ use cachebench_model::plan::compared::Dimension;
 use cachebench_model::plan::metric::RunMeasure;
 use cachebench_model::recording::metric::Selector;
 use cachebench_model::stats::format;
+use cachebench_model::{Family, PolicyKind};
 
 /// Returns the survival rates that were measured, in the order of the workload.
 pub(super) fn groups<'a>(run: &Run<'a>) -> Vec<Subject<'a>> {
@@ -92,7 +93,8 @@ fn like_chance(run: &Run<'_>, group: &Subject<'_>) -> Option<String> {
     let entries = contenders(run, group);
     let setting = |variant: Variant<'_>, name| directive(run.recording, variant.record, name);
     let random = entries.iter().find(|one| {
-        setting(one.variant, "maxmemory-policy").is_some_and(|name| name.ends_with("-random"))
+        setting(one.variant, "maxmemory-policy")
+            .is_some_and(|name| PolicyKind::of(&name).family == Family::Random)
     })?;
     let lru = entries
         .iter()

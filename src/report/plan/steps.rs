@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use cachebench_model::PolicyKind;
 use cachebench_model::stats::format;
 use cachebench_sizing::advice::ServerKind;
 use cachebench_sizing::answer::{Answer, Goal, Order};
@@ -100,14 +101,20 @@ fn settings(answer: &Answer, details: &Details) -> String {
         Some(today) if today == policy => format!(
             "Set `maxmemory {maxmemory}` on each node, and keep `maxmemory-policy {policy}`."
         ),
-        None if has_lasting_keys && !is_asked_for && policy.starts_with("allkeys-") => format!(
-            "Set `maxmemory {maxmemory}` on each node. The plan assumes `{policy}`, which also deletes keys without a TTL. If \
+        None if has_lasting_keys && !is_asked_for && PolicyKind::of(policy).evicts_all() => {
+            format!(
+                "Set `maxmemory {maxmemory}` on each node. The plan assumes `{policy}`, which also deletes keys without a TTL. If \
              you use a different policy today, keep it and plan again, for example with `--maxmemory-policy volatile-lru`."
-        ),
-        Some(today) if policy.starts_with("allkeys-") && !today.starts_with("allkeys-") => format!(
-            "Set `maxmemory {maxmemory}` and `maxmemory-policy {policy}` on each node. Unlike \
+            )
+        }
+        Some(today)
+            if PolicyKind::of(policy).evicts_all() && !PolicyKind::of(today).evicts_all() =>
+        {
+            format!(
+                "Set `maxmemory {maxmemory}` and `maxmemory-policy {policy}` on each node. Unlike \
              today's `{today}`, this policy also deletes keys without a TTL."
-        ),
+            )
+        }
         _ => format!("Set `maxmemory {maxmemory}` and `maxmemory-policy {policy}` on each node."),
     }
 }

@@ -9,6 +9,7 @@ use super::warming::NEAR;
 use crate::cache::SimulatedCache;
 use crate::lifetimes::Cycle;
 use crate::setting::CacheSize;
+use cachebench_model::{Family, PolicyKind};
 use cachebench_sizing::model::Pattern;
 use cachebench_sizing::scaled_traffic::sizes;
 
@@ -55,7 +56,8 @@ pub(super) struct Outcome {
 impl Evicting<'_> {
     fn decay_s(&self) -> Option<f64> {
         let decay_s = 60.0 * f64::from(self.parameters.lfu_decay_time_min);
-        (self.policy.name().ends_with("-lfu") && decay_s > 0.0).then_some(decay_s)
+        (PolicyKind::of(self.policy.name()).family == Family::Lfu && decay_s > 0.0)
+            .then_some(decay_s)
     }
 
     fn start(&self, scale: Scale) -> (Requests, SimulatedCache) {

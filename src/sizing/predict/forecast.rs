@@ -4,6 +4,7 @@ use std::rc::Rc;
 
 use super::expired::{self, Expiring};
 use super::predictor::Predictor;
+use crate::advice::ServerKind;
 use crate::fit::fitted::{FittedPattern, Population};
 use crate::fit::uncertainty::Extrapolation;
 use crate::key_growth::KeyGrowth;
@@ -394,6 +395,20 @@ impl Predictor {
         rows.last().map_or(0.0, |row| row.keys.median()).max(1.0)
     }
 
+    /// By how much each key of `pattern` grows if it gets a TTL, or shrinks if it loses it. A server keeps TTLs in a second table.
+    fn bytes_of_changed_ttl(&self, pattern: &FittedPattern, new_ttl_s: Option<f64>) -> f64 {
+        let has_ttl = new_ttl_s.map_or(pattern.has_ttl(), f64::is_finite);
+        if has_ttl == pattern.has_ttl() || self.fitted.server_kind == ServerKind::Memcached {
+            return 0.0;
+        }
+        let (server, keys) = (self.fitted.server.memory(), pattern.keys_today.max(1000.0));
+        let own = |has_ttl| {
+            server.key_without_value_bytes(pattern.shape.name_bytes.into(), has_ttl) as f64
+        };
+        let bytes = own(true) - own(false) + server.table_bytes(keys as u64) as f64 / keys;
+        if has_ttl { bytes } else { -bytes }
+    }
+
     /// Turns the keys of the pattern at a place into memory.
     fn add_memory(&self, forecast: &mut Forecast, place: usize, oldest_s: f64) {
         let (pattern, scenario) = (&self.fitted.patterns[place], &forecast.scenario);
@@ -404,8 +419,10 @@ impl Predictor {
             1.0
         };
         let (share, members) = pattern.members(scenario, factor);
+        let of_ttl = self.bytes_of_changed_ttl(pattern, scenario.ttls_s[place]);
         let bytes = |keys: f64| {
             (1.0 - share) * pattern.shape.memory_bytes * copies * pattern.by_use.of(keys / copies)
+                + of_ttl * keys
         };
         let rows = &mut forecast.patterns[place];
         let all_keys = rows.last().map_or(0.0, |row| row.keys.median());

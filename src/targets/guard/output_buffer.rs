@@ -4,6 +4,7 @@ use super::grant::{ADMINISTRATION_BYTES, reading_bytes};
 use crate::InfoExt as _;
 use crate::admin_connection::{Control, Info};
 use crate::{TargetError, free_memory};
+use cachebench_model::PolicyKind;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum BufferAllowance {
@@ -58,9 +59,9 @@ impl BufferAllowance {
 
 /// Estimates what the server can evict before it has to refuse writes.
 fn evictable_bytes(info: &Info) -> u64 {
-    let share = match info.text("maxmemory_policy") {
-        "noeviction" => 0.0,
-        policy if policy.starts_with("volatile") => {
+    let share = match PolicyKind::of(info.text("maxmemory_policy")) {
+        policy if policy.evicts_nothing() => 0.0,
+        policy if policy.evicts_only_with_ttl() => {
             info.keys_with_ttl() as f64 / info.keys().max(1) as f64
         }
         _ => 1.0,

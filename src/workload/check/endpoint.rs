@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use crate::changes::Origin;
 use crate::context::Context;
 use crate::from_yaml::Spanned;
 use crate::problem::Span;
@@ -53,7 +54,7 @@ pub(super) fn endpoint(written: &Endpoint, cx: &Context<'_>) -> Option<plan::End
 
 /// Gives the server from the command line the settings of the `endpoint` in the file that its URL does not replace.
 /// Permissions are not among them, because they were given for another server.
-pub(super) fn inherit(option: &mut plan::Endpoint, written: &plan::Endpoint) {
+pub(super) fn inherit(option: &mut plan::Endpoint, written: &plan::Endpoint, origin: Origin) {
     option.cluster =
         written.cluster && !matches!(option.deployment.servers, plan::Servers::Sentinel(_));
     option.protocol = written.protocol;
@@ -64,12 +65,15 @@ pub(super) fn inherit(option: &mut plan::Endpoint, written: &plan::Endpoint) {
             option.user.clone_from(&written.user);
         }
     }
-    // Certificates belong to a host, and `verify: none` must not spread to another one.
+    // Certificates belong to a host, and `verify: none` must not spread to another one. The options of `bench` are for all its servers.
     let is_same_host = matches!(
         (option.address.clone(), written.address.clone()),
         (Address::Tcp { host, .. }, Address::Tcp { host: other, .. }) if host == other
     );
-    if is_same_host && option.tls == Tls::On(Box::default()) && written.tls != Tls::Off {
+    if (is_same_host || origin == Origin::Tool)
+        && option.tls == Tls::On(Box::default())
+        && written.tls != Tls::Off
+    {
         option.tls = written.tls.clone();
     }
 }

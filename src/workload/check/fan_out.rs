@@ -1,6 +1,6 @@
 //! Phases that publish messages: their channels, their subscribers and their messages.
 
-use super::load::{Named, check_bytes_in_flight, clients, until};
+use super::load::{Named, check_bytes_in_flight, until};
 use super::values::{largest, smallest, values};
 use crate::context::Context;
 use crate::from_yaml::Spanned;
@@ -32,7 +32,7 @@ pub(super) fn fan_out(phase: &syntax::FanOut, named: Named<'_>, cx: &Context<'_>
         until: super::search::until(&phase.rate, ends, cx)
             .unwrap_or_else(|| until(ends, None, &pace, named, cx)),
         order: KeyDistribution::Uniform,
-        clients: clients(&phase.clients, cx),
+        clients: phase.clients.value().0 as u32,
         pipeline: phase.pipeline.value().0 as u32,
         pace,
         ..Load::of(vec![publish], 0..channels)

@@ -12,11 +12,6 @@ use cachebench_support::words;
 /// The name of a phase, and its position in the file.
 pub(super) type Named<'a> = (&'a str, Span);
 
-/// The number of clients of a phase: the one from the command line, or else the one in the file.
-pub(super) fn clients(written: &Spanned<Count>, cx: &Context<'_>) -> u32 {
-    cx.clients.unwrap_or(written.value().0 as u32)
-}
-
 /// When a phase ends: after the number of requests and the time in the file, whichever comes first. If the file gives
 /// neither, the phase ends with the last step of its changing rate, or else after `default_count` requests.
 pub(super) fn until(
@@ -30,7 +25,7 @@ pub(super) fn until(
         count.get().map(|(Count(count), _)| *count),
         for_.get().map(|(PositiveDuration(time), _)| *time),
     );
-    match (given, pace) {
+    let until = match (given, pace) {
         ((Some(count), Some(elapsed)), _) => PhaseEnd::Either { count, elapsed },
         ((Some(count), None), _) => PhaseEnd::Count(count),
         ((None, Some(elapsed)), _) => PhaseEnd::Elapsed(elapsed),
@@ -46,7 +41,8 @@ pub(super) fn until(
             }
             PhaseEnd::Count(default_count.unwrap_or(1))
         }
-    }
+    };
+    crate::rate::ended_by(pace, until)
 }
 
 /// Reports a phase whose values in flight need too much memory. `largest_value` is in bytes.

@@ -4,10 +4,11 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::context::Context;
-use crate::directives::{NO_EVICTION, POLICY};
+use crate::directives::POLICY;
 use crate::from_yaml::FromText as _;
 use crate::quantity::Size;
 use crate::syntax::Workload;
+use cachebench_model::PolicyKind;
 use cachebench_model::plan::memcached_options::{self as options, PAGE_BYTES, PROTOCOL};
 use cachebench_model::plan::modes::Mode;
 use cachebench_model::plan::{Capacity, Directive, Plan, Protocol, Target, Ttl};
@@ -110,7 +111,7 @@ fn convert_directives(plan: &mut Plan, cx: &Context<'_>) -> BTreeSet<String> {
 fn convert(Directive { name, value }: &mut Directive) -> Result<(), String> {
     let bytes = || Size::from_text(value).map(|Size(bytes)| bytes);
     *value = match name.as_str() {
-        POLICY if value == NO_EVICTION => {
+        POLICY if PolicyKind::of(value).evicts_nothing() => {
             DISABLE_EVICTIONS.clone_into(name);
             "yes".to_owned()
         }

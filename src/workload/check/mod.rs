@@ -178,6 +178,7 @@ fn check_against_target(plan: &mut Plan, workload: &Workload, cx: &Context<'_>) 
     if !cx.is_simulated {
         target::check_permissions(plan, workload, cx);
     }
+    target::divide_capacity(plan);
     target::check_cluster(plan, workload, cx);
 }
 

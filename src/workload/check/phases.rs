@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use super::keys::Keys;
-use super::load::{Named, check_bytes_in_flight, clients, until};
+use super::load::{Named, check_bytes_in_flight, until};
 use super::operations::{followers, operations};
 use super::order::{Drawn, drawn};
 use super::traffic::Described;
@@ -283,8 +283,8 @@ fn load(
         order,
         scattered,
         clients: match data.has_application && !phase.clients.is_written() {
-            true => cx.clients.unwrap_or(USERS),
-            false => clients(&phase.clients, cx),
+            true => USERS,
+            false => phase.clients.value().0 as u32,
         },
         pipeline: phase.pipeline.value().0 as u32,
         pace,

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::load::{clients, until};
+use super::load::until;
 use crate::context::Context;
 use crate::from_yaml::Spanned;
 use crate::permission;
@@ -71,7 +71,7 @@ pub(super) fn replay(phase: &syntax::Replay, keys: u64, cx: &Context<'_>) -> Loa
     Load {
         // Without `limit` and `for`, the phase ends when its trace ends.
         until: until(ends, Some(u64::MAX), &Rate::Closed, named, cx),
-        clients: clients(&phase.clients, cx),
+        clients: phase.clients.value().0 as u32,
         pipeline: phase.pipeline.value().0 as u32,
         ttl,
         recorded: Some(Box::new(recorded)),

@@ -54,7 +54,7 @@ pub(super) fn target(
         deployment::local(map, &mut target, cx)
     });
     if let Some((option, _)) = &cx.target {
-        target = replaced((&target, &servers), option.clone());
+        target = replaced((&target, &servers), option.clone(), cx);
     }
     let span = cx.target.as_ref().map(|(_, span)| *span).or(written.span());
     let spawn_command = spawn_command::take(&mut target, map, span.unwrap_or(cx.document), cx);
@@ -151,10 +151,11 @@ pub(super) fn set_permissions(plan: &mut Plan, workload: &Workload, cx: &Context
 fn replaced(
     (written, servers): (&plan::Target, &Servers),
     mut option: plan::Target,
+    cx: &Context<'_>,
 ) -> plan::Target {
     match (written, &mut option) {
         (plan::Target::Endpoint(written), plan::Target::Endpoint(option)) => {
-            inherit(option, written);
+            inherit(option, written, cx.origin);
         }
         // Events are checked before a server can be asked whether it is a cluster.
         (_, plan::Target::Endpoint(option))
@@ -415,6 +416,27 @@ pub(super) fn check_permissions(plan: &Plan, workload: &Workload, cx: &Context<'
     }
 }
 
+/// Gives each master of a cluster that cachebench starts an equal part of a `capacity` in bytes.
+pub(super) fn divide_capacity(plan: &mut Plan) {
+    let plan::Capacity::Bytes(bytes) = plan.capacity else {
+        return;
+    };
+    if !plan.has_hash_slots() || plan.target.is_external() {
+        return;
+    }
+    plan.capacity = plan::Capacity::AsConfigured;
+    let part = |masters: u64| Directive {
+        name: "maxmemory".to_owned(),
+        value: bytes.div_ceil(masters).to_string(),
+    };
+    plan.directives.push(part(plan.masters_of(None)));
+    for variant in &mut plan.variants {
+        variant
+            .directives
+            .extend(variant.masters.map(|masters| part(masters.into())));
+    }
+}
+
 /// Reports settings that are possible only on a cluster, or only on a single server.
 pub(super) fn check_cluster(plan: &Plan, workload: &Workload, cx: &Context<'_>) {
     let report = |message: &str| cx.report(cx.target_span(workload), message);
@@ -453,8 +475,7 @@ pub fn cluster_conflicts(plan: &Plan) -> Vec<String> {
         ));
     } else if plan.capacity != plan::Capacity::AsConfigured {
         conflicts.push(
-            "`capacity` works only on a single server; remove `capacity`, or limit the memory of each node, as in target: { \
-            embedded-cluster: { maxmemory: 2mb } }".to_owned(),
+            "`capacity` in keys works only on a single server; write the size of all masters together, as in capacity: 6mb".to_owned(),
         );
     }
     if let Some(operation) = needs_one_slot(plan) {

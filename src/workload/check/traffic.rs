@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::key_classes::{setting_for_traffic, space_traffic};
 use super::key_fill;
-use super::load::{Named, check_bytes_in_flight, clients};
+use super::load::{Named, check_bytes_in_flight};
 use super::values::largest;
 use crate::context::Context;
 use crate::from_yaml::Spanned;
@@ -126,7 +126,7 @@ impl Described {
         Load {
             order: KeyDistribution::Uniform,
             until,
-            clients: clients(&phase.clients, cx),
+            clients: phase.clients.value().0 as u32,
             pipeline: phase.pipeline.value().0 as u32,
             pace,
             read_from: phase.read_from.value(),
@@ -357,6 +357,7 @@ fn pace_and_end(phase: &syntax::Traffic, rate: f64) -> (Rate, PhaseEnd) {
         }
         (_, None, None) => PhaseEnd::Count(phase.warm_up.value().default_count().unwrap_or(1)),
     };
+    let until = crate::rate::ended_by(&pace, until);
     (pace, until)
 }
 

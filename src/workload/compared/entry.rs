@@ -1,7 +1,8 @@
 //! One compared setting of the load or the target: its values, their labels, and the places in a workload at which they are written.
 
+use crate::edits::places::{self, map_of, write_capacity};
 use crate::from_yaml::{FromText, ProblemList};
-use crate::overrides::{self, child, put};
+use crate::paths::{field, put};
 use crate::problem::Span;
 use crate::quantity::{self, Title};
 use crate::yaml::{Content, Node};
@@ -33,7 +34,7 @@ pub(super) struct Item {
 }
 
 /// The setting that a key of `compare` stands for; `None` for a directive. `spaces` are the names of the key spaces.
-pub(super) fn setting_named(key: &str, spaces: &[String]) -> Option<String> {
+pub(crate) fn name_of_entry(key: &str, spaces: &[String]) -> Option<String> {
     if key.starts_with(Dimension::OF_KEYS) {
         return Some(key.to_owned());
     }
@@ -50,17 +51,6 @@ pub(super) fn setting_named(key: &str, spaces: &[String]) -> Option<String> {
             .find(|name| *name == key)?,
     };
     Some(name.to_owned())
-}
-
-/// The names of the key spaces in a workload, or of its settings of `keys` if it has no spaces.
-pub(super) fn spaces(tree: &Node) -> Vec<String> {
-    let Some(Content::Map(entries)) = field(tree, "keys").map(|keys| &keys.content) else {
-        return Vec::new();
-    };
-    entries
-        .iter()
-        .filter_map(|(name, _)| Some(name.text()?.to_owned()))
-        .collect()
 }
 
 impl Entry {
@@ -140,18 +130,9 @@ impl Entry {
         let Some(Item { node, .. }) = self.items.get(value) else {
             return;
         };
-        let tree = &mut combination.tree;
         let written = match self.name.as_str() {
             Dimension::TARGET => write_target(node, combination),
-            Dimension::CAPACITY => write_capacity(node, tree),
-            Dimension::VALUES => {
-                write_values(node, tree);
-                Ok(())
-            }
-            Dimension::RATE => write_rate(node, tree),
-            Dimension::TTL => write_ttl(node, tree),
-            path if path.starts_with(Dimension::OF_KEYS) => write_in_space(path, node, tree),
-            name => overrides::set_in_every_phase(tree, name, node),
+            name => places::write_compared(name, node, &mut combination.tree),
         };
         if let Err(message) = written {
             problems.report(node.span, message);
@@ -171,22 +152,6 @@ fn named((key, node): &(Node, Node), problems: &ProblemList) -> Option<Item> {
         node: node.clone(),
         is_named: true,
     })
-}
-
-fn map_of(key: Node, value: Node) -> Node {
-    Node {
-        span: value.span,
-        content: Content::Map(vec![(key, value)]),
-    }
-}
-
-/// The value of the key `key` in a YAML map.
-fn field<'a>(node: &'a Node, key: &str) -> Option<&'a Node> {
-    let Content::Map(entries) = &node.content else {
-        return None;
-    };
-    let entry = entries.iter().find(|(name, _)| name.text() == Some(key));
-    entry.map(|(_, value)| value)
 }
 
 /// The text of a value, or of the first of its `keys` that it has, with that key.
@@ -270,7 +235,7 @@ pub(super) fn unmasked_label(node: &Node) -> Option<String> {
     }
 }
 
-fn target_in(node: &Node) -> Option<Target> {
+pub(crate) fn target_in(node: &Node) -> Option<Target> {
     if let Some(inner) = field(node, Dimension::TARGET) {
         return target_in(inner);
     }
@@ -312,96 +277,4 @@ fn write_target(node: &Node, combination: &mut Combination) -> Result<(), String
         None => put(&mut combination.tree, Dimension::TARGET, target.clone()),
     }
     Ok(())
-}
-
-fn write_in_space(path: &str, node: &Node, tree: &mut Node) -> Result<(), String> {
-    let known = spaces(tree);
-    match path.trim_start_matches(Dimension::OF_KEYS).split_once('.') {
-        Some((space, _)) if !known.iter().any(|name| name == space) => {
-            Err(words::unknown("key space", space, &known))
-        }
-        _ => overrides::set(tree, path, node.clone(), node.span),
-    }
-}
-
-/// A number of keys keeps the `tolerance` of the workload.
-fn write_capacity(node: &Node, tree: &mut Node) -> Result<(), String> {
-    let with_unit = |unit| map_of(Node::scalar(node.span, unit), node.clone());
-    let mut capacity = match node.text().filter(|text| *text != "as_configured") {
-        Some(text) if matches!(quantity::capacity(text)?, Capacity::Keys(_)) => with_unit("keys"),
-        Some(_) => with_unit("bytes"),
-        None => node.clone(),
-    };
-    if field(&capacity, "keys").is_some() {
-        inherit(
-            &mut capacity,
-            field(tree, Dimension::CAPACITY),
-            &["tolerance"],
-        );
-    }
-    put(tree, Dimension::CAPACITY, capacity);
-    Ok(())
-}
-
-/// A size keeps what the workload says about the contents of its values.
-fn write_values(node: &Node, tree: &mut Node) {
-    let mut values = node.clone();
-    if node.text().is_some() {
-        values = map_of(Node::scalar(node.span, "fixed"), values);
-        inherit(
-            &mut values,
-            field(tree, Dimension::VALUES),
-            &["contents", "verify", "new_each_write"],
-        );
-    }
-    put(tree, Dimension::VALUES, values);
-}
-
-/// Copies those of the `keys` from `written` that `node` lacks.
-fn inherit(node: &mut Node, written: Option<&Node>, keys: &[&str]) {
-    for key in keys {
-        if let (None, Some(value)) = (field(node, key), written.and_then(|one| field(one, key))) {
-            put(node, key, value.clone());
-        }
-    }
-}
-
-/// The rate is for the phases that have one. Without such phases, it is for all but those that prepare the cache.
-fn write_rate(node: &Node, tree: &mut Node) -> Result<(), String> {
-    let mut phases = overrides::phases_with(tree, Dimension::RATE);
-    let rank = |(kind, settings): &(String, &mut Node)| match field(settings, Dimension::RATE) {
-        _ if overrides::is_warm_up(settings) => 0,
-        Some(_) => 3,
-        None if kind == "save" => 1,
-        None => 2,
-    };
-    let highest = phases.iter().map(rank).max();
-    let highest = highest.ok_or(
-        "no phase of the workload has a `rate`; to change the pace of a replay, use its `speed`",
-    )?;
-    phases.retain(|phase| rank(phase) == highest);
-    for (_, settings) in phases {
-        put(settings, Dimension::RATE, node.clone());
-    }
-    Ok(())
-}
-
-/// An application and the key spaces of `traffic` phases have their own `ttl`.
-fn write_ttl(node: &Node, tree: &mut Node) -> Result<(), String> {
-    if field(tree, "application").is_some() || field(tree, "origin").is_some() {
-        return overrides::set(tree, "application.ttl", node.clone(), node.span);
-    }
-    let has_traffic = overrides::phases_with(tree, Dimension::RATE)
-        .iter()
-        .any(|(kind, _)| kind == "traffic");
-    if let (true, Some(Content::Map(spaces))) = (
-        has_traffic,
-        child(tree, "keys").map(|keys| &mut keys.content),
-    ) {
-        for (_, space) in spaces {
-            put(space, Dimension::TTL, node.clone());
-        }
-    }
-    let in_phases = overrides::set_in_every_phase(tree, Dimension::TTL, node);
-    if has_traffic { Ok(()) } else { in_phases }
 }

@@ -80,7 +80,7 @@ fn an_option_for_another_kind_of_input_is_named_in_a_warning() {
         ("run workload.yaml", "--wait 1s"),
         ("run workload.yaml", "--key-prefix team:"),
         ("run workload.yaml", "--trace-format ids"),
-        ("simulate trace.txt --capacity 1", "--set seed=1"),
+        ("simulate trace.txt --capacity 1", "--set nothing=1"),
         (
             "simulate workload.yaml --capacity 5",
             "--memory-like redis-7.0",

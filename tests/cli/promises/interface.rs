@@ -124,8 +124,13 @@ fn the_options_are_those_that_are_listed() {
         "simulate --server",
         "gate --cell",
         "trend --cell",
+        "capture --rate",
+        "compare --allow",
+        "cluster --set",
+        "export --to",
     ] {
-        Ending::of(cachebench().args(old.split(' ')).args(["x", "--help"])).must_be(0, &[]);
+        let ending = Ending::of(cachebench().args(old.split(' ')));
+        ending.must_be(2, &["a value is required"]);
         assert!(present.insert(old.to_owned()), "{old}");
     }
     let listed = [

@@ -16,7 +16,6 @@ use super::{OwnArgs, positive, totals};
 use crate::command_line::exit_code::Exit;
 use crate::command_line::options::objective_args::ObjectiveArgs;
 use crate::command_line::options::option_values::{self, List};
-use crate::command_line::source::zipf_line;
 use crate::command_line::{signals, terminal};
 use cachebench_model::limits;
 use cachebench_model::recording::records::Recording;
@@ -106,20 +105,14 @@ pub(in crate::command_line) struct Arguments {
     /// Size of values, such as 512 or 2kb; several are compared [default: 3; in the short mix, 100]
     #[arg(short = 'd', long = "values", alias = "value-size", value_name = "SIZE,...", value_parser = sizes)]
     size: Option<List<u64>>,
-    /// Number of times that each variant runs [default: 1; for two servers, 3]
-    #[arg(long, value_name = "N", value_parser = option_values::repeat)]
-    repeat: Option<u32>,
     #[command(flatten)]
     goals: ObjectiveArgs,
     /// Replace __rand_int__ by a random number below this one [default: all requests use the same key]
     #[arg(short = 'r', long, value_parser = workload::count)]
     keys: Option<u64>,
     /// With -r, use sequential numbers instead of random ones
-    #[arg(long)]
+    #[arg(long, conflicts_with = "--zipf")]
     sequential: bool,
-    /// The exponent of the popularity of the keys, such as 0.99 [default: 0, which is uniform]
-    #[arg(long, value_name = "EXPONENT", conflicts_with = "sequential", value_parser = zipf_line::exponent)]
-    zipf: Option<f64>,
     /// Random seed
     #[arg(long, value_name = "N")]
     seed: Option<u64>,
@@ -282,7 +275,7 @@ impl Arguments {
         let has_objectives = !self.goals.objective.is_empty();
         let why = if (self.quiet || self.csv) && (has_lists || has_objectives) {
             "-q and --csv have no place for compared values or objectives; use --output-format json"
-        } else if self.own.print_workload && has_objectives {
+        } else if *self.own.print_workload && has_objectives {
             "--objective is no part of the printed workload; give it to `cachebench run`"
         } else if self.keep_alive == 0
             && self
@@ -328,7 +321,9 @@ pub(in crate::command_line) fn run(arguments: &Arguments) -> anyhow::Result<Exit
     }
     let is_quiet = arguments.quiet || arguments.csv;
     let (translation, titles) = phases::translate(arguments)?;
-    arguments.check_lists(translation.compared.clone().if_any().is_some())?;
+    arguments.check_lists(
+        translation.compared.clone().if_any().is_some() || arguments.own.options.has_lists(),
+    )?;
     let Some(mut plan) = arguments.own.prepare(&translation, is_quiet)? else {
         return Ok(Exit::Done);
     };

@@ -6,12 +6,14 @@ use super::Arguments;
 use super::suite::{self, Test};
 use crate::command_line::one_line::template::{Command, Piece, Templates};
 use crate::command_line::one_line::{Translation, at_most, seed_of_time, send};
+use crate::command_line::options;
 use crate::command_line::options::option_values::{List, rate_setting};
 use cachebench_model::limits;
 use cachebench_model::plan::SLOTS;
 use cachebench_support::input::BadInput;
 use cachebench_support::words;
-use cachebench_support::yaml_text::{Map, Yaml};
+use cachebench_support::yaml_text::Map;
+use cachebench_workload::Setting;
 
 const REQUESTS: u64 = 100_000;
 const VALUE_BYTES: u64 = 3;
@@ -46,14 +48,6 @@ impl Arguments {
         self.size.as_ref().map_or(default, List::first)
     }
 
-    fn distribution(&self) -> Yaml {
-        match self.zipf {
-            Some(exponent) if exponent > 0.0 => Map::of("zipfian", exponent.to_string()).into(),
-            _ if self.sequential => "sequential".into(),
-            _ => "uniform".into(),
-        }
-    }
-
     /// The options with several values, as the setting `compare`. A request has `length` commands.
     fn compared(&self, length: u64) -> Map {
         let rate = |rate: &Option<f64>| rate_setting(rate.map(|rate| rate / length as f64));
@@ -85,9 +79,24 @@ pub(super) fn translate(arguments: &Arguments) -> Result<(Translation, Titles), 
     at_most(arguments.keys.unwrap_or(0), limits::KEYS, "keys", "-r")?;
     let own = &arguments.own;
     let is_mix = arguments.is_mix();
-    if arguments.zipf.is_some() && arguments.keys.is_none() && !is_mix {
+    if own.options.has(Setting::Zipf) && arguments.keys.is_none() && !is_mix {
         let message = "--zipf needs several keys to choose from; add their number, as in -r 1M";
         return Err(BadInput(message.to_owned()));
+    }
+    let of_mix = [
+        Setting::KeySize,
+        Setting::Type,
+        Setting::Elements,
+        Setting::Writes,
+    ];
+    if let Some(setting) = of_mix
+        .into_iter()
+        .find(|setting| own.options.has(*setting) && !is_mix)
+    {
+        let option = options::name(setting);
+        return Err(BadInput(format!(
+            "{option} is for the short mix, because a test or a command has its own keys; give a target without -t or a command"
+        )));
     }
     // Only a command of the user's can be several.
     let mut length = 1;
@@ -112,7 +121,6 @@ pub(super) fn translate(arguments: &Arguments) -> Result<(Translation, Titles), 
         versus: arguments.versus.clone(),
         seed: arguments.seed.or_else(|| leaves_keys.then(seed_of_time)),
         compared: arguments.compared(length),
-        repeat: arguments.repeat.map(u64::from),
         keys,
         settings: Map::of("values", Map::of("fixed", format!("{size}b"))).maybe("threads", threads),
         phases,
@@ -138,8 +146,8 @@ fn mix(arguments: &Arguments) -> (Map, Vec<Map>, Titles) {
         arguments,
     ));
     let keys = Map::of("name", format!("key:{{i{PADDING}}}")).with("count", count);
-    // --set may have replaced the operations.
-    let title = if arguments.own.set.is_empty() {
+    // An option may have replaced the operations.
+    let title = if arguments.own.options.names().next().is_none() {
         "MIX (90% GET, 10% SET)"
     } else {
         "MIX"
@@ -222,7 +230,14 @@ fn measured(
         .own
         .pipeline(arguments.pipeline.as_ref().map(List::first));
     let load = Map::of("operations", operations.clone())
-        .with("keys", arguments.distribution())
+        .with(
+            "keys",
+            if arguments.sequential {
+                "sequential"
+            } else {
+                "uniform"
+            },
+        )
         .with("clients", u64::from(arguments.clients.first()))
         .maybe("pipeline", (pipeline > 1).then_some(pipeline))
         .maybe(

@@ -342,7 +342,7 @@ pub(in crate::command_line) fn run(arguments: &Arguments) -> anyhow::Result<Exit
     let (translation, runs) = phases::translate(arguments)?;
     let (own, results) = (&arguments.own, &arguments.results);
     if results.show_config {
-        terminal::note(&own.workload(&translation)?);
+        terminal::note(&own.resolve(&translation, false)?.text());
     }
     let Some(plan) = own.prepare(&translation, results.quiet)? else {
         return Ok(Exit::Done);

@@ -65,7 +65,6 @@ pub(super) fn translate(arguments: &Arguments) -> Result<(Translation, Runs), Ba
         name: "memtier",
         versus: None,
         compared: Map::default(),
-        repeat: None,
         only_pings: false,
         options: OPTIONS,
         server: arguments.server(),

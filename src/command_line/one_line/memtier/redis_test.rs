@@ -57,19 +57,20 @@ pub(in crate::command_line) struct Translated {
 
 impl Translated {
     /// Adds the warnings to the `plan` of its text, whose target the command line may have replaced.
-    pub(in crate::command_line) fn complete(mut self, plan: &mut Plan) -> anyhow::Result<()> {
-        match self.several_servers {
+    pub(in crate::command_line) fn complete(&self, plan: &mut Plan) -> anyhow::Result<()> {
+        let mut warnings = self.warnings.clone();
+        match &self.several_servers {
             Some(name) if plan.target.is_embedded() => {
                 return skipped(format!(
                     "it needs the topology {name}, which only a `spawn:` target gets"
                 ));
             }
-            Some(name) if plan.target.is_external() => self.warnings.push(format!(
+            Some(name) if plan.target.is_external() => warnings.push(format!(
                 "the running server is used as it is; make sure that it has the topology {name}"
             )),
             _ => {}
         }
-        plan.change_all(|own| own.warnings.extend_from_slice(&self.warnings));
+        plan.change_all(|own| own.warnings.extend_from_slice(&warnings));
         Ok(())
     }
 }

@@ -1,9 +1,7 @@
 //! The values of `--policy` and `--capacity` for simulated caches.
 
-use crate::command_line::options::server_name;
-use crate::command_line::source::trace_workload;
+use crate::{Policy, SimulateError, profile};
 use cachebench_model::plan::{Capacity, Plan};
-use cachebench_simulator::{Policy, SimulateError, profile};
 use cachebench_support::input::BadInput;
 use cachebench_support::words::{counted, percent};
 use cachebench_traces::Traces;
@@ -11,7 +9,7 @@ use cachebench_workload::simulated_policy::is_script;
 use cachebench_workload::{capacity, share};
 
 /// `words` were separated by commas, which may also stand between the parameters of one policy.
-pub(crate) fn policies(words: &[impl AsRef<str>]) -> Result<Vec<Policy>, BadInput> {
+pub fn policies(words: &[impl AsRef<str>]) -> Result<Vec<Policy>, BadInput> {
     let words = words.iter().map(AsRef::as_ref).collect::<Vec<_>>();
     let is_parameter = |word: &str| {
         !is_script(word)
@@ -22,7 +20,6 @@ pub(crate) fn policies(words: &[impl AsRef<str>]) -> Result<Vec<Policy>, BadInpu
     };
     let mut policies = Vec::new();
     for parts in words.chunk_by(|_, next| is_parameter(next)) {
-        server_name::refuse_memcached("--policy", parts[0])?;
         let policy = Policy::named(&parts.join(":"))
             .map_err(|error| BadInput(format!("--policy: {error}")))?;
         if !policies.contains(&policy) {
@@ -34,7 +31,7 @@ pub(crate) fn policies(words: &[impl AsRef<str>]) -> Result<Vec<Policy>, BadInpu
 
 /// The size of a cache, which may be a share of a trace's footprint.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub(crate) enum Size {
+pub enum Size {
     Fixed(Capacity),
     OfKeys(f64),
     OfBytes(f64),
@@ -53,7 +50,7 @@ impl Size {
         }
     }
 
-    pub(crate) fn text(self) -> String {
+    pub fn text(self) -> String {
         match self {
             Self::Fixed(Capacity::Keys(keys)) => counted(keys, "key"),
             Self::Fixed(Capacity::Bytes(bytes)) => cachebench_support::words::bytes(bytes),
@@ -64,8 +61,7 @@ impl Size {
     }
 }
 
-pub(crate) fn sizes(words: &[String]) -> Result<Vec<Size>, BadInput> {
-    trace_workload::warn_of_millions(words);
+pub fn sizes(words: &[String]) -> Result<Vec<Size>, BadInput> {
     let mut sizes = Vec::new();
     for word in words {
         let size = Size::parse(word).map_err(|error| BadInput(format!("--capacity: {error}")))?;
@@ -77,7 +73,7 @@ pub(crate) fn sizes(words: &[String]) -> Result<Vec<Size>, BadInput> {
 }
 
 /// Reads the requests of `plan` if a size is a share. Keys are counted in the share `sample` of them.
-pub(crate) fn capacities(
+pub fn capacities(
     sizes: &[Size],
     plan: &Plan,
     traces: &Traces,
@@ -101,7 +97,7 @@ pub(crate) fn capacities(
     Ok(sizes.iter().map(capacity).collect())
 }
 
-pub(crate) fn part(whole: u64, share: f64) -> u64 {
+pub fn part(whole: u64, share: f64) -> u64 {
     // As a float, 29% of 100 is just below 29.
     ((whole as f64 * share).next_up() as u64).max(1)
 }

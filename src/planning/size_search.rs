@@ -1,52 +1,39 @@
 //! `simulate --objective`: which sizes are simulated, and which of them must meet it.
 
-use crate::command_line::terminal::long_step::LongStep;
+use crate::steady::{self, auto_warm_up, computed};
 use cachebench_model::plan::{Capacity, Plan};
 use cachebench_model::recording::records::Recording;
 use cachebench_model::recording::size_search::{GIVEN, SEARCHED, SIZES, WARM_UP};
 use cachebench_model::recording::warning::Warning;
 use cachebench_model::server_memory::ServerMemory;
-use cachebench_planning::steady::{self, auto_warm_up, computed};
 use cachebench_simulator::smallest::{self, Search};
 use cachebench_simulator::{CacheSetting, CacheSize, SimulateError};
 use cachebench_support::input::BadInput;
 use cachebench_traces::Traces;
 use cachebench_workload::nominal_rate;
-use cachebench_workload::objectives::{add_objectives, objective};
 
 /// With fewer measured reads, the standard error of a hit ratio can exceed one point.
 const READS_MIN: u64 = 2500;
 
 /// Returns the caches with some sizes, and makes them the variants of a plan.
-type Caches<'a> = &'a dyn Fn(&mut Plan, &[Capacity]) -> anyhow::Result<Vec<CacheSetting>>;
+type Caches<'a> = &'a dyn Fn(&mut Plan, &[Capacity]) -> Result<Vec<CacheSetting>, BadInput>;
 
-/// Adds the conditions in `texts` to the expectations of `plan`.
-fn add(texts: &[String], plan: &mut Plan) -> anyhow::Result<()> {
-    let mut all = Vec::new();
-    for text in texts {
-        all.extend(objective("--objective", text, plan)?);
-    }
-    add_objectives(plan, &all).map_err(BadInput)?;
-    Ok(())
-}
+/// Gets the share of a step that is done.
+pub type Progress = Box<dyn Fn(f64)>;
 
 /// How caches are simulated.
 #[derive(Clone, Copy)]
-pub(crate) struct Method {
+pub struct Method {
     /// The share of the keys.
-    pub(crate) share: f64,
-    pub(crate) server: Option<ServerMemory>,
+    pub share: f64,
+    pub server: Option<ServerMemory>,
     /// Whether the user has asked for the steady state.
-    pub(crate) is_steady: bool,
-    pub(crate) counts_living_keys: bool,
+    pub is_steady: bool,
+    pub counts_living_keys: bool,
 }
 
 impl Method {
-    pub(crate) fn caches<'a>(
-        self,
-        plan: &'a Plan,
-        settings: &'a [CacheSetting],
-    ) -> steady::Caches<'a> {
+    pub fn caches<'a>(self, plan: &'a Plan, settings: &'a [CacheSetting]) -> steady::Caches<'a> {
         steady::Caches {
             plan,
             settings,
@@ -57,30 +44,25 @@ impl Method {
 }
 
 /// What a search has found out before the simulation that is reported.
-pub(crate) struct Findings {
+pub struct Findings {
     /// The smallest size for each variant of the workload and policy; empty if the sizes are given.
     least: Vec<Option<u64>>,
     state: Option<&'static str>,
     notes: Vec<String>,
     /// Whether the caches are judged by their steady state.
-    pub(crate) is_steady: bool,
+    pub is_steady: bool,
 }
 
-/// Gives `plan` the objectives in `texts` and the warm-up that they need, and returns the caches to report. These have the `given`
-/// sizes, or else the smallest that are enough.
-pub(crate) fn search(
-    texts: &[String],
+/// Gives `plan` the warm-up that its expectations need, and returns the caches to report. These have the `given`
+/// sizes, or else the smallest that are enough. `begin` gets the title of each step, and returns what gets its progress.
+pub fn search(
+    begin: &dyn Fn(&str) -> Progress,
     given: &[Capacity],
     plan: &mut Plan,
     traces: &Traces,
     caches: Caches<'_>,
     method: Method,
-) -> anyhow::Result<(Vec<CacheSetting>, Findings)> {
-    add(texts, plan)?;
-    let begin = |title: &str| -> Box<dyn Fn(f64)> {
-        let step = LongStep::begin(title, false);
-        Box::new(move |share| step.reached(share))
-    };
+) -> Result<(Vec<CacheSetting>, Findings), BadInput> {
     let mut unit: fn(u64) -> Capacity = Capacity::Bytes;
     loop {
         let (mut trial, any) = (plan.clone(), [unit(1)]);
@@ -97,7 +79,7 @@ pub(crate) fn search(
             traces,
             &settings,
             method.share,
-            &begin,
+            begin,
             is_steady.then_some(&compute),
         );
         if method.is_steady {
@@ -150,7 +132,7 @@ fn reported(
     searched: &Plan,
     sizes: &[Capacity],
     caches: Caches<'_>,
-) -> anyhow::Result<Vec<CacheSetting>> {
+) -> Result<Vec<CacheSetting>, BadInput> {
     let settings = caches(
         plan,
         if sizes.is_empty() {
@@ -190,7 +172,7 @@ fn curve(least: &[Option<u64>]) -> Vec<u64> {
 impl Findings {
     /// Objectives ask for a size, so once a cache meets all of them, it is no failure that smaller ones do not. Only the verdicts of
     /// the smallest such cache of each policy stay.
-    pub(crate) fn add_to(
+    pub fn add_to(
         self,
         recording: &mut Recording,
         plan: &Plan,

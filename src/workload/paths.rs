@@ -1,6 +1,4 @@
-//! Options of the command line that change a workload, such as `--set PATH=VALUE`.
-//!
-//! The options change the YAML tree before it is read, so that the new values are checked like those in the file. A
+//! Finds and sets values in the YAML tree of a workload by their paths, as `--set PATH=VALUE` does. A
 //! path consists of keys and list indices, separated by dots: `keys.count=1M`, `phases.1.mix.rate=10k/s`. A phase can
 //! be given by its kind or its name instead of its index, as in `phases.mix.rate`, and `*` stands for every phase that
 //! accepts the key. Missing keys are added.
@@ -13,47 +11,10 @@ use super::yaml::{Content, Node};
 use cachebench_support::words;
 
 /// The path prefix that overrides a setting in every phase.
-pub const EVERY_PHASE: &str = "phases.*.";
+pub(super) const EVERY_PHASE: &str = "phases.*.";
 
 /// The path prefix that overrides a setting in every phase except those that warm up or fill the cache.
-pub const MEASURED_PHASES: &str = "phases.(measured).";
-
-/// The option that stands for `key` after [`MEASURED_PHASES`].
-pub(super) fn option_of_measured(key: &str) -> String {
-    format!("--{}", if key == "for" { "duration" } else { key })
-}
-
-/// The changes that the command line makes to a workload.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Overrides {
-    /// The server that receives the load, instead of the one in the file. The directives in the file still apply.
-    pub target: Option<String>,
-    /// The permissions on a server that is given as `target`: `flush`, `config`, `cluster` and `evict`.
-    pub allow: Vec<String>,
-    /// The number of clients of every phase, from 1 to [`limits::CLIENTS`](cachebench_model::limits::CLIENTS).
-    pub clients: Option<u32>,
-    /// The seed of all random choices in the run.
-    pub seed: Option<u64>,
-    /// Whether the workload is only simulated. It then needs no permissions, because no server is contacted.
-    pub is_simulated: bool,
-    /// The values of `--set`, each in the form `PATH=VALUE`.
-    pub set: Vec<String>,
-}
-
-/// Splits the value of `--set`, such as `keys.count=1M`, into path and value.
-///
-/// # Errors
-///
-/// The error is a message for the user.
-pub(super) fn split(setting: &str) -> Result<(&str, &str), String> {
-    match setting.split_once('=') {
-        Some((path, value)) if !path.trim().is_empty() => Ok((path.trim(), value.trim())),
-        _ => Err(
-            "the path or the value is missing; write PATH=VALUE, as in --set keys.count=1M or --set \
-            phases.mix.rate=10k/s".to_owned(),
-        ),
-    }
-}
+pub(super) const MEASURED_PHASES: &str = "phases.(measured).";
 
 /// Sets the value at `path` below `node` in the YAML tree. New keys get the position `span`.
 ///
@@ -106,7 +67,11 @@ pub(super) fn set_in_every_phase(tree: &mut Node, key: &str, value: &Node) -> Re
 }
 
 /// Sets `key` in the measured phases. A `save` counts only if there are no others.
-fn set_in_measured_phases(tree: &mut Node, key: &str, value: &Node) -> Result<(), String> {
+pub(super) fn set_in_measured_phases(
+    tree: &mut Node,
+    key: &str,
+    value: &Node,
+) -> Result<(), String> {
     let mut phases = phases_with(tree, "for");
     phases.retain(|(_, settings)| !is_warm_up(settings));
     if phases.iter().any(|(kind, _)| kind != "save") {
@@ -179,6 +144,27 @@ pub(super) fn child<'a>(node: &'a mut Node, key: &str) -> Option<&'a mut Node> {
         .iter_mut()
         .find(|(name, _)| name.text() == Some(key));
     entry.map(|(_, value)| value)
+}
+
+/// Like [`child`], for reading.
+pub(super) fn field<'a>(node: &'a Node, key: &str) -> Option<&'a Node> {
+    let Content::Map(entries) = &node.content else {
+        return None;
+    };
+    let entry = entries.iter().find(|(name, _)| name.text() == Some(key));
+    entry.map(|(_, value)| value)
+}
+
+pub(super) fn remove(node: &mut Node, key: &str) {
+    if let Content::Map(entries) = &mut node.content {
+        entries.retain(|(name, _)| name.text() != Some(key));
+    }
+}
+
+/// Sets the entry `name` of `compare`. Unlike a step of a path, it can contain dots.
+pub(super) fn set_compared(tree: &mut Node, name: &str, values: Node) -> Result<(), String> {
+    put(descend(tree, "compare", "", values.span)?, name, values);
+    Ok(())
 }
 
 /// Sets `key` in a YAML map. Other nodes stay as they are, and the check reports them.
@@ -293,7 +279,7 @@ fn no_such_item(items: &[Node], step: &str, walked: &str) -> String {
 }
 
 /// The kind of an item in a YAML list: `mix` for both `mix` and `mix: { … }`.
-fn kind_of(item: &Node) -> Option<&str> {
+pub(super) fn kind_of(item: &Node) -> Option<&str> {
     match &item.content {
         Content::Map(entries) => entries.first().filter(|_| entries.len() == 1)?.0.text(),
         _ => item.text(),
@@ -421,37 +407,5 @@ mod tests {
         for (text, path, message) in cases {
             assert_eq!(after(text, path, "1").unwrap_err(), message);
         }
-    }
-
-    #[test]
-    fn a_duration_and_a_rate_replace_those_of_the_measured_phases() {
-        let workload = |read: &str| {
-            format!(
-                "keys: 9\nphases: [save, read: {{ name: warm, warm_up: true }}, read: {{ {read} }}]"
-            )
-        };
-        let overrides = Overrides {
-            set: vec![
-                "phases.read.count=7".to_owned(),
-                format!("{MEASURED_PHASES}for=3s"),
-                format!("{MEASURED_PHASES}rate=5/s"),
-            ],
-            ..Overrides::default()
-        };
-        let text = workload("count: 5") + "\ncompare: { rate: [1/s, 2/s] }";
-        let plan = crate::load("w.yaml", &text, &overrides).unwrap();
-        assert_eq!(
-            plan.phases,
-            crate::parse(&workload("for: 3s, rate: 5/s"))
-                .unwrap()
-                .phases
-        );
-        assert_eq!(
-            plan.warnings,
-            [
-                "--set phases.read.count is ignored: --duration replaces it; remove one of the two",
-                "--rate replaces the values of `rate` in `compare`; to compare them, leave --rate out"
-            ]
-        );
     }
 }

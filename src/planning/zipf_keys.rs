@@ -1,0 +1,226 @@
+//! `--keys` without a file: the commonest workload. Reads follow Zipf's law, and a miss stores its key.
+
+use crate::steady::{Caches, computed};
+use crate::zipf_share;
+use cachebench_model::limits;
+use cachebench_model::plan::{Capacity, KeyDistribution, Members, Plan};
+use cachebench_model::server_memory::{ServerMemory, ServerVersion};
+use cachebench_model::stats::format;
+use cachebench_simulator::miniature::{EXACT, ROUGH};
+use cachebench_simulator::variants;
+use cachebench_support::input::BadInput;
+use cachebench_workload::{Changes, Edit, Resolved, Setting, unused};
+
+/// The options give the key space its settings.
+pub const WORKLOAD: &str = "name: zipf
+question: How many reads does the warm cache serve?
+target: embedded
+keys: { item: { count: 1 } }
+phases: [ traffic: { name: warm, warm_up: auto }, traffic: { name: day, count: 1M } ]
+answer: day.hit_ratio";
+
+const HIT_RATIO: &str = "--hit-ratio";
+const TODAYS_POLICY: &str = "--maxmemory-policy";
+
+/// What the user knows of today's cache.
+#[derive(Clone, Copy)]
+pub struct Today<'a> {
+    pub hit_ratio: Option<f64>,
+    pub maxmemory: Option<u64>,
+    pub policy: Option<&'a str>,
+    /// Whether the workload is the start of a plan, whose `--policy` is for the planned cache.
+    pub precedes_plan: bool,
+}
+
+/// Adds to `changes` the defaults of [`WORKLOAD`], and the exponent that gives today's hit ratio. Returns the result of `resolve` for them,
+/// and sentences for the answer that say what it assumes.
+pub fn describe<E: From<BadInput>>(
+    changes: &mut Changes,
+    today: Today<'_>,
+    resolve: &dyn Fn(&Changes) -> Result<Resolved, E>,
+) -> Result<(Resolved, Vec<String>), E> {
+    let is_given = |setting| changes.edits.iter().any(|edit| edit.setting == setting);
+    if today.hit_ratio.is_some() && is_given(Setting::Zipf) {
+        return Err(BadInput(format!(
+            "{HIT_RATIO} and --zipf both give the exponent; remove one of the two"
+        ))
+        .into());
+    }
+    // Beside today's hit ratio, --policy asks what another policy would give.
+    let is_todays = today.precedes_plan || today.hit_ratio.is_some() || today.policy.is_some();
+    let has_policy = today.policy.is_some() || !is_todays && is_given(Setting::Policy);
+    let defaults = defaults(
+        if is_todays { TODAYS_POLICY } else { "--policy" },
+        today.policy,
+    );
+    changes
+        .edits
+        .extend(defaults.map(|(option, setting, value)| Edit::default(option, setting, value)));
+    let mut resolved = resolve(changes)?;
+    let mut assumptions = Vec::new();
+    match today.hit_ratio {
+        Some(hit_ratio) if resolved.has_default(Setting::Zipf) => {
+            let why = "--hit-ratio needs the memory that gives it today; add --maxmemory, as in --maxmemory 8gb";
+            let bytes = today.maxmemory.ok_or_else(|| BadInput(why.to_owned()))?;
+            let exponent = fit(resolved.plan.of_variant(0), hit_ratio, bytes)?;
+            changes.edits.push(Edit::new(
+                HIT_RATIO,
+                Setting::Zipf,
+                vec![exponent.to_string()],
+            ));
+            resolved = resolve(changes)?;
+            assumptions.push(fitted_to(&resolved.plan, hit_ratio, bytes));
+        }
+        Some(_) => unused::add(
+            &mut resolved.plan,
+            HIT_RATIO,
+            "--set gives the distribution; remove one of the two",
+        ),
+        None => {}
+    }
+    if today.policy.is_some() && !resolved.has_default(Setting::Policy) {
+        unused::add(
+            &mut resolved.plan,
+            TODAYS_POLICY,
+            &unused::replaced_by("--set"),
+        );
+    }
+    assumptions.extend(popularity(&resolved.plan));
+    let is_used =
+        |setting| resolved.has_default(setting) && !(setting == Setting::Policy && has_policy);
+    let used = defaults.iter().filter(|(_, setting, _)| is_used(*setting));
+    let used: Vec<String> = used
+        .map(|(option, _, value)| format!("{option} {value}"))
+        .collect();
+    assumptions.extend((!used.is_empty()).then(|| format!("Defaults: `{}`.", used.join(" "))));
+    Ok((resolved, assumptions))
+}
+
+/// Each default with its option.
+fn defaults<'a>(
+    policy_option: &'a str,
+    policy: Option<&'a str>,
+) -> [(&'a str, Setting, &'a str); 6] {
+    let server = ServerVersion::USUAL.name();
+    [
+        ("--zipf", Setting::Zipf, "0.9"),
+        ("--values", Setting::Values, "1kb"),
+        ("--rate", Setting::Rate, "10k/s"),
+        ("--ttl", Setting::Ttl, "none"),
+        (
+            policy_option,
+            Setting::Policy,
+            policy.unwrap_or("allkeys-lru"),
+        ),
+        ("--memory-like", Setting::MemoryLike, server),
+    ]
+}
+
+/// Finds by bisection the exponent with which the first variant of `plan` gets `hit_ratio` in so many `bytes`.
+fn fit(plan: &Plan, hit_ratio: f64, bytes: u64) -> Result<f64, BadInput> {
+    let mut plan = plan.clone();
+    plan.variants.truncate(1);
+    let server = Some(ServerMemory::Embedded);
+    let mut settings = variants::of_workload(&plan, server)?;
+    let capacity = if bytes > 0 {
+        Capacity::Bytes(bytes)
+    } else {
+        Capacity::AsConfigured
+    };
+    for (setting, variant) in settings.iter_mut().zip(&plan.variants) {
+        setting.size = variants::size(capacity, variants::server_of(&plan, variant, server));
+    }
+    let mut with = |exponent: f64, effort: f64| {
+        let spaces = plan
+            .key_traffic
+            .iter_mut()
+            .flat_map(|traffic| &mut traffic.spaces);
+        for class in spaces.take(1).flat_map(|space| &mut space.classes) {
+            if let Members::Lasting { order, .. } = &mut class.members {
+                *order = if exponent > 0.0 {
+                    KeyDistribution::Zipfian { exponent }
+                } else {
+                    KeyDistribution::Uniform
+                };
+            }
+        }
+        computed::hit_ratio(Caches::new(&plan, &settings, server), effort)
+    };
+    let least = with(0.0, ROUGH)?;
+    if least > hit_ratio + 0.005 || least > 0.9999 {
+        return Err(BadInput(format!(
+            "--hit-ratio tells no exponent, because even equally popular keys would get {} hits with this memory; check --keys, --values and --ttl, or give --zipf",
+            format::percent(least)
+        )));
+    }
+    let (mut low, mut high) = (0.0, limits::EXPONENT);
+    while high - low > 0.002 {
+        let middle = f64::midpoint(low, high);
+        let effort = if high - low > 0.01 { ROUGH } else { EXACT };
+        if with(middle, effort)? < hit_ratio {
+            low = middle;
+        } else {
+            high = middle;
+        }
+    }
+    if high == limits::EXPONENT {
+        return Err(BadInput("--hit-ratio is higher than any exponent gives with this memory; check --maxmemory, --rate and --ttl".to_owned()));
+    }
+    Ok((1000.0 * f64::midpoint(low, high)).round() / 1000.0)
+}
+
+fn fitted_to(plan: &Plan, hit_ratio: f64, bytes: u64) -> String {
+    let memory = if bytes > 0 {
+        format::bytes(bytes as f64)
+    } else {
+        "no limit".to_owned()
+    };
+    let variant = match plan.variants.as_slice() {
+        [first, _, ..] => format!(
+            " The first variant, `{}`, is taken for today's.",
+            first.label
+        ),
+        _ => String::new(),
+    };
+    let hits = format::percent(hit_ratio);
+    format!(
+        "This assumes a Zipf distribution, with the exponent that gives today's {hits} hits with {memory}.{variant}"
+    )
+}
+
+/// What the exponents of `plan` mean; `None` if it has other distributions.
+fn popularity(plan: &Plan) -> Option<String> {
+    let (keys, mut exponents) = (plan.keys.count, Vec::new());
+    for own in plan.own_plans() {
+        let [class] = own.key_traffic.as_ref()?.classes().collect::<Vec<_>>()[..] else {
+            return None;
+        };
+        let exponent = match &class.members {
+            Members::Lasting {
+                order: KeyDistribution::Zipfian { exponent },
+                ..
+            } => *exponent,
+            Members::Lasting {
+                order: KeyDistribution::Uniform,
+                ..
+            } => 0.0,
+            _ => return None,
+        };
+        if !exponents.contains(&exponent) {
+            exponents.push(exponent);
+        }
+    }
+    let top = keys.div_ceil(100);
+    let share = |exponent: &f64| {
+        format::percent((100.0 * zipf_share(top, keys, *exponent)).round() / 100.0)
+    };
+    let lists: [Vec<String>; 2] = [
+        exponents.iter().map(f64::to_string).collect(),
+        exponents.iter().map(share).collect(),
+    ];
+    let [exponents, shares] = lists.map(|all| format::list(&all, usize::MAX));
+    Some(format!(
+        "With Zipf {exponents}, {} of the keys get {shares} of the reads.",
+        format::percent(top as f64 / keys as f64)
+    ))
+}

@@ -1,0 +1,178 @@
+//! What a command line says about a workload: its options as edits, and the server that it names.
+
+/// What an edit changes. Edits are applied in this order within their stage, and their lists are compared in this order.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Setting {
+    Capacity,
+    Policy,
+    MemoryLike,
+    Masters,
+    Keys,
+    KeySize,
+    Type,
+    Elements,
+    Ttl,
+    Values,
+    Zipf,
+    Writes,
+    Speed,
+    /// Any setting, by its path, as `--set` gives it.
+    Path,
+    /// Targets to compare. A single one is [`Changes::target`].
+    Targets,
+    Clients,
+    Pipeline,
+    Duration,
+    Rate,
+    Repeat,
+    Seed,
+    KeyPrefix,
+    /// Like [`Self::Path`], after all options.
+    LastPath,
+}
+
+/// One option of a command line.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Edit {
+    /// What errors and warnings call it, such as `--policy` or `--set keys.count`.
+    pub option: String,
+    pub setting: Setting,
+    /// Texts in YAML; several are compared. There is none if the caller applies the option to the plan, as a simulation does with its sizes.
+    pub values: Vec<String>,
+    /// Empty unless the setting is given by its path.
+    pub path: String,
+    /// Whether the user has not typed it, so that it gives way without a warning.
+    pub(super) is_default: bool,
+}
+
+impl Edit {
+    pub fn new(option: &str, setting: Setting, values: Vec<String>) -> Self {
+        Self {
+            option: option.to_owned(),
+            setting,
+            values,
+            path: String::new(),
+            is_default: false,
+        }
+    }
+
+    /// A value that applies unless another edit gives the setting.
+    pub fn default(option: &str, setting: Setting, value: &str) -> Self {
+        Self {
+            is_default: true,
+            ..Self::new(option, setting, vec![value.to_owned()])
+        }
+    }
+
+    /// An edit after all options. An empty `value` removes an entry of `compare`.
+    pub fn at(option: &str, path: &str, value: &str) -> Self {
+        Self {
+            path: path.to_owned(),
+            ..Self::new(option, Setting::LastPath, vec![value.to_owned()])
+        }
+    }
+
+    /// The edit for a `text` of the form `PATH=VALUE`. Without a path, applying it reports that.
+    pub fn set(option: &str, setting: Setting, text: &str) -> Self {
+        let parts = text.split_once('=');
+        let edit = match parts.map(|(path, value)| (path.trim(), value.trim())) {
+            Some((path, value)) if !path.is_empty() => {
+                Self::at(&format!("{option} {path}"), path, value)
+            }
+            _ => Self::at(&format!("{option} {text}"), "", ""),
+        };
+        Self { setting, ..edit }
+    }
+
+    pub(super) fn has_path(&self) -> bool {
+        matches!(self.setting, Setting::Path | Setting::LastPath)
+    }
+}
+
+/// Where the text of a workload comes from.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Origin {
+    /// A file of the user's, or an example.
+    #[default]
+    File,
+    /// cachebench has written it for a trace.
+    Trace,
+    /// cachebench has written it for `--keys`.
+    Keys,
+    /// cachebench has written it for the options of another tool, such as redis-benchmark.
+    Tool,
+}
+
+/// All that a command line says about a workload.
+#[derive(Debug, Clone, Default)]
+pub struct Changes {
+    pub origin: Origin,
+    pub edits: Vec<Edit>,
+    /// See [`Overrides::target`]. It is no edit, because it can contain a password, and it gets settings from the target in the tree.
+    pub target: Option<String>,
+    /// See [`Overrides::allow`].
+    pub allow: Vec<String>,
+    /// See [`Overrides::is_simulated`].
+    pub is_simulated: bool,
+}
+
+impl Changes {
+    /// Leaves the options for `settings` to the caller, which applies them to the plan. They still replace those of `--set`.
+    pub fn defer(&mut self, settings: &[Setting]) {
+        let deferred = self
+            .edits
+            .iter_mut()
+            .filter(|edit| settings.contains(&edit.setting));
+        deferred.for_each(|edit| edit.values.clear());
+    }
+
+    /// Removes the entry `name` from `compare` without a warning.
+    pub fn compare_no(&mut self, name: &str) {
+        self.edits
+            .push(Edit::at(name, &format!("compare.{name}"), ""));
+    }
+}
+
+/// The changes that the command line makes to a workload.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Overrides {
+    /// The server that receives the load, instead of the one in the file. The directives in the file still apply.
+    pub target: Option<String>,
+    /// The permissions on a server that is given as `target`: `flush`, `config`, `cluster` and `evict`.
+    pub allow: Vec<String>,
+    /// The number of clients of every phase, from 1 to [`limits::CLIENTS`](cachebench_model::limits::CLIENTS).
+    pub clients: Option<u32>,
+    /// The seed of all random choices in the run.
+    pub seed: Option<u64>,
+    /// Whether the workload is only simulated. It then needs no permissions, because no server is contacted.
+    pub is_simulated: bool,
+    /// The values of `--set`, each in the form `PATH=VALUE`.
+    pub set: Vec<String>,
+}
+
+impl From<&Overrides> for Changes {
+    fn from(overrides: &Overrides) -> Self {
+        let paths = overrides
+            .set
+            .iter()
+            .map(|text| Edit::set("--set", Setting::Path, text));
+        let numbers = [
+            (
+                "--clients",
+                Setting::Clients,
+                overrides.clients.map(u64::from),
+            ),
+            ("--seed", Setting::Seed, overrides.seed),
+        ];
+        let numbers = numbers.into_iter().filter_map(|(option, setting, number)| {
+            Some(Edit::new(option, setting, vec![number?.to_string()]))
+        });
+        Self {
+            origin: Origin::File,
+            edits: paths.chain(numbers).collect(),
+            target: overrides.target.clone(),
+            allow: overrides.allow.clone(),
+            is_simulated: overrides.is_simulated,
+        }
+    }
+}
