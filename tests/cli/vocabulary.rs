@@ -291,10 +291,14 @@ fn a_printed_workload_has_no_password() {
         printed.stdout
     );
     let place = Place::with(&format!(
-        "{READS}\ntarget: {{ embedded: {{ requirepass: Hush1 }} }}"
+        "{READS}\ntarget: redis://user:Hush1@a"
     ));
-    let printed = place.must_end(0, "simulate workload.yaml --print-workload");
-    assert!(!printed.stdout.contains("Hush1"), "{}", printed.stdout);
+    let printed = place.must_end(0, "gate workload.yaml --print-workload");
+    assert!(
+        printed.stdout.contains("redis://user:***@a"),
+        "{}",
+        printed.stdout
+    );
 }
 
 #[test]
