@@ -15,7 +15,7 @@ use cachebench_report::comparison;
 use cachebench_report::comparison::{ComparisonFigures, WithAnswer};
 use cachebench_stored::read;
 use cachebench_support::input::BadInput;
-use cachebench_verdicts::gate::comparable::{Aspect, Difference, differences, matching_variants};
+use cachebench_verdicts::gate::comparable::{Aspect, Difference, matching_variants, obstacles};
 
 /// Maximum number of recordings in a comparison, which is the number of distinguishable colours in a plot.
 const RECORDINGS_MAX: usize = 7;
@@ -121,14 +121,12 @@ fn require_comparable(
         return Ok(());
     };
     for (other_name, other) in others {
-        let forbids = |one: &Difference| {
-            one.aspect.makes_incomparable()
-                && !allowed.iter().any(|allowed| allowed.admits(one.aspect))
-        };
-        let found: Vec<Difference> = differences(first, other)
-            .into_iter()
-            .filter(forbids)
-            .collect();
+        // Speed on the virtual clock is not compared.
+        let compares_speed = ![first, other]
+            .iter()
+            .any(|run| run.plan.target.has_virtual_clock());
+        let mut found = obstacles(first, other, compares_speed);
+        found.retain(|one| !allowed.iter().any(|allowed| allowed.admits(one.aspect)));
         if !found.is_empty() {
             return Err(BadInput(incomparable_message(name, other_name, &found)).into());
         }

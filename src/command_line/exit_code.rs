@@ -3,6 +3,7 @@
 use std::io;
 
 use cachebench_support::input::BadInput;
+use cachebench_verdicts::verdict::Ending;
 use cachebench_workload::Problems;
 
 /// An exit code of cachebench.
@@ -20,6 +21,17 @@ pub enum Exit {
     CannotTell = 4,
     /// The run was interrupted; its results are kept.
     Interrupted = 130,
+}
+
+/// Returns the exit code for a verdict. `is_strict` says whether an inconclusive one is a failure.
+pub(super) fn of_verdict(ending: Ending, is_strict: bool) -> Exit {
+    match ending {
+        Ending::NotRun => Exit::Interrupted,
+        Ending::Failed => Exit::ExpectationFailed,
+        Ending::Error | Ending::Skipped => Exit::CouldNot,
+        Ending::CannotTell if is_strict => Exit::CannotTell,
+        Ending::CannotTell | Ending::Passed => Exit::Done,
+    }
 }
 
 impl From<Exit> for std::process::ExitCode {

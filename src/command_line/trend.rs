@@ -10,8 +10,7 @@ use super::{exit_code::Exit, terminal};
 use cachebench_files::write::RECORDING_FILE;
 use cachebench_model::recording::provenance::Provenance;
 use cachebench_model::recording::records::Recording;
-use cachebench_report::TrendFiguresExt as _;
-use cachebench_report::trend::{History, Question, TrendFigures, describe, write_history};
+use cachebench_report::trend::{History, Question, describe, write_history};
 use cachebench_stored::read;
 use cachebench_support::input::BadInput;
 use cachebench_support::shell;
@@ -68,15 +67,15 @@ pub(super) fn run(arguments: &Arguments) -> anyhow::Result<Exit> {
         text: &arguments.metric[0],
         variant: variant(arguments.variant.first().map(String::as_str), newest)?,
     };
-    let Some(figures) = TrendFigures::of_any(&recordings, &question) else {
+    let Some(mut history) = History::of(&recordings, &question, |path| {
+        provenances.get(path).cloned()
+    }) else {
         return Ok(Exit::Done);
     };
     let file = arguments
         .out
         .clone()
         .unwrap_or_else(|| arguments.folder.join("trend.svg"));
-    let mut history = History::of(figures, |path| provenances.get(path).cloned());
-    history.mark_methods(&recordings, question.metric);
     let written = write_history(&history, &file, arguments.png.wanted())?;
     if written.is_empty() {
         arguments

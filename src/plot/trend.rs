@@ -30,22 +30,31 @@ pub struct Trend<'a> {
     pub changes: &'a [ChangePoint],
 }
 
+/// The indices of the runs that get a line before them.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Marks<'a> {
+    /// The runs that were measured in another way than the one before.
+    pub methods: &'a [usize],
+    /// The runs with other settings than the one before.
+    pub settings: &'a [usize],
+}
+
 /// Draws the plot with values formatted by `say`. Returns `None` for fewer than two measurements.
 ///
 /// # Errors
 /// When the SVG cannot be written, which would be a bug.
 pub fn draw(trend: &Trend<'_>, say: impl Fn(f64) -> String) -> Result<Option<Svg>, PlotError> {
-    Ok(draw_named(trend, &[], &[], say))
+    Ok(draw_named(trend, &[], Marks::default(), say))
 }
 
-/// Like [`draw`], with the `names` of the runs instead of their numbers, and a mark before each run in `method_changes`.
+/// Like [`draw`], with the `names` of the runs instead of their numbers, and with `marks`.
 pub fn draw_named(
     trend: &Trend<'_>,
     names: &[&str],
-    method_changes: &[usize],
+    marks: Marks<'_>,
     say: impl Fn(f64) -> String,
 ) -> Option<Svg> {
-    let lay_out = |canvas: &mut Canvas| lay_out(canvas, trend, names, method_changes, &say);
+    let lay_out = |canvas: &mut Canvas| lay_out(canvas, trend, names, marks, &say);
     (trend.values.len() > 1).then(|| canvas::draw(trend.title, trend.how_to_read, lay_out))
 }
 
@@ -78,11 +87,11 @@ fn lay_out(
     canvas: &mut Canvas,
     trend: &Trend<'_>,
     names: &[&str],
-    method_changes: &[usize],
+    marks: Marks<'_>,
     say: impl Fn(f64) -> String,
 ) -> f64 {
     let values = trend.values;
-    let top = legend(canvas, trend, method_changes);
+    let top = legend(canvas, trend, marks);
     let area = canvas.panel_area(top + 20.0, if canvas.is_narrow() { 220.0 } else { HEIGHT });
     let finite = values.iter().copied().filter(|value| value.is_finite());
     let largest = finite.fold(0.0, f64::max);
@@ -108,7 +117,7 @@ fn lay_out(
         .map(|(at, value)| (number(at), Some(*value).filter(|value| value.is_finite())))
         .collect();
     let mut start = 0;
-    for end in method_changes.iter().copied().chain([values.len()]) {
+    for end in marks.methods.iter().copied().chain([values.len()]) {
         panel.draw_line(
             canvas,
             &curve[start..end],
@@ -128,13 +137,23 @@ fn lay_out(
         value: say(*value),
     });
     canvas.read_line(Ink::Series(0), trend.title, points);
-    levels(canvas, &panel, trend, method_changes, &say);
+    for x in marks
+        .settings
+        .iter()
+        .map(|index| panel.x(number(*index) - 0.5))
+    {
+        canvas.line(
+            vec![(x, area.top), (x, area.bottom)],
+            Stroke::new(Ink::Series(3), theme::LINE),
+        );
+    }
+    levels(canvas, &panel, trend, marks.methods, &say);
     draw_x_axis_name(canvas, &area, "runs, oldest first");
     area.below_axis()
 }
 
 /// Returns where the legend ends.
-fn legend(canvas: &mut Canvas, trend: &Trend<'_>, method_changes: &[usize]) -> f64 {
+fn legend(canvas: &mut Canvas, trend: &Trend<'_>, marks: Marks<'_>) -> f64 {
     let mut entries = vec![Entry::new(Ink::Series(0), Swatch::Dot, "run")];
     if !trend.changes.is_empty() {
         entries.push(Entry::new(
@@ -143,12 +162,13 @@ fn legend(canvas: &mut Canvas, trend: &Trend<'_>, method_changes: &[usize]) -> f
             "mean between changes",
         ));
     }
-    if !method_changes.is_empty() {
-        entries.push(Entry::new(
-            Ink::Series(2),
-            Swatch::Bare,
-            "measured differently from here",
-        ));
+    for (marked, series, name) in [
+        (marks.methods, 2, "measured differently from here"),
+        (marks.settings, 3, "other settings from here"),
+    ] {
+        if !marked.is_empty() {
+            entries.push(Entry::new(Ink::Series(series), Swatch::Bare, name));
+        }
     }
     labels::legend(canvas, 0.0, &entries)
 }

@@ -8,7 +8,8 @@ use hdrhistogram::Histogram;
 use serde_json::{Number, Value};
 
 use super::comparison::ComparisonFigures;
-use super::gate::{GateFigures, Parts, junit, markdown};
+use super::gate::{GateFigures, junit, markdown};
+use super::released::Parts;
 use super::trend::{Question, TrendFigures};
 use super::{Figures, comparison, html, text, trend};
 use crate::ComparisonFiguresExt as _;
@@ -95,9 +96,9 @@ fn read_everything(recording: &Recording, whole: &Recording) {
         let figures = ComparisonFigures::new(&both);
         assert!(!comparison::text::summary(&figures, 80).is_empty());
         comparison::overlays(&both, &[]).unwrap();
-        let figures = GateFigures::new(&Parts {
-            recording: Some(other),
-            baseline: Some(first),
+        let figures = GateFigures::of(&Parts {
+            recording: Some(&other.into()),
+            baseline: Some(&first.into()),
             exact: &exact::decide(first, other, &[]),
             ..Parts::default()
         });

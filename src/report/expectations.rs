@@ -9,8 +9,8 @@ use cachebench_model::recording::merge::leaves_out;
 use cachebench_model::recording::metric::Selector;
 use cachebench_model::recording::records::{Outcome, Recording, VariantRecord, Verdict};
 use cachebench_model::stats::format;
-use cachebench_verdicts::gate::expectations::{has_missed_goal, holds, open_range};
-use cachebench_verdicts::gate::{batched_latency, failed_latency};
+use cachebench_verdicts::gate::expectations::{has_missed_goal, holds, is_of_batches, open_range};
+use cachebench_verdicts::gate::failed_latency;
 
 pub(super) fn section(figures: &Figures) -> Section {
     let open = figures
@@ -48,7 +48,7 @@ pub(super) fn section(figures: &Figures) -> Section {
 }
 
 /// Returns one table row per expectation and variant.
-pub(super) fn rows(recording: &Recording) -> Vec<ExpectationFigures> {
+pub(crate) fn rows(recording: &Recording) -> Vec<ExpectationFigures> {
     let row = |verdict: &Verdict| {
         let expectation = recording
             .plan
@@ -56,20 +56,11 @@ pub(super) fn rows(recording: &Recording) -> Vec<ExpectationFigures> {
             .iter()
             .find(|expectation| expectation.text == verdict.text);
         let observed = observed(recording, verdict, expectation);
-        let variant = recording
-            .variants
-            .iter()
-            .find(|variant| variant.label == verdict.variant);
-        let is_of_batches = expectation
-            .zip(variant)
-            .is_some_and(|(expectation, variant)| {
-                batched_latency::is_inconclusive(&recording.plan, expectation, variant, verdict)
-            });
         ExpectationFigures {
             variant: verdict.variant.clone(),
             text: verdict.text.clone(),
             observed: match recording.excuse(verdict) {
-                _ if is_of_batches => format!(
+                _ if is_of_batches(recording, verdict) => format!(
                     "{}only whole batches were measured: {observed}",
                     ExpectationFigures::INCONCLUSIVE
                 ),

@@ -17,6 +17,7 @@ pub mod comparison;
 pub mod contents;
 #[cfg(test)]
 mod damaged_recordings;
+mod difference;
 pub mod document;
 mod environment;
 mod expectations;
@@ -73,7 +74,6 @@ pub use gate::sections::GateFiguresExt;
 pub use simulation::SimulationExt;
 pub use stalls::stalls_text;
 pub use summary::FiguresExt;
-pub use trend::TrendFiguresExt;
 
 use std::io::Write as _;
 use std::path::{Path, PathBuf};

@@ -10,10 +10,9 @@ use serde_json::Value;
 use super::Figures;
 use super::comparison::ComparisonFigures;
 use super::metric_values::WithMetrics;
-use super::trend::{Question, TrendFigures};
+use super::trend::{History, Question};
 use crate::ComparisonFiguresExt as _;
 use crate::FiguresExt as _;
-use crate::TrendFiguresExt as _;
 use cachebench_model::SurvivalExt as _;
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure, RunMeasure};
 use cachebench_model::plan::{Comparison, Expectation, Plan, Side};
@@ -431,7 +430,9 @@ impl Shown {
                 text: &name,
                 variant: 0,
             };
-            let trend = TrendFigures::of_any(&history, &question).unwrap();
+            let trend = History::of(&history, &question, |_| None)
+                .map(|history| history.figures)
+                .unwrap();
             assert_eq!(trend.points.len(), 1, "{:?}", trend.left_out);
             self.add(&name, "trend", trend.points[0].value);
             objectives.push(match metric.public() {
@@ -493,7 +494,7 @@ impl Shown {
             "failed_checks=1",
         ]
         .map(|text| gate::figures::allowance("--tolerance", text, &recording.plan).unwrap());
-        let gates = gate::exact::compare(recording, recording, &tolerances, None);
+        let gates = gate::exact::released(&gate::exact::compare(recording, recording, &tolerances));
         assert!(gates.len() >= 5, "{gates:?}");
         for one in gates {
             let name = names.get(&one.figure).unwrap_or(&one.figure);

@@ -5,18 +5,21 @@ use std::path::PathBuf;
 
 use super::Figures;
 use super::comparison::ComparisonFigures;
-use super::gate::GateFigures;
+use super::gate::{Basis, Explained, GateFigures};
 use super::simulation::Simulation;
 use super::trend::{Question, TrendFigures};
 use crate::ComparisonFiguresExt as _;
 use crate::FiguresExt as _;
 use crate::SimulationExt as _;
+use cachebench_model::recording::provenance::Provenance;
 use cachebench_model::recording::records::Outcome;
 use cachebench_plot::PlotError;
 use cachebench_stored::convert::named;
 use cachebench_stored::records::Recording;
 use cachebench_verdicts::gate::Contested;
-use cachebench_verdicts::gate::exact::ExactGate;
+use cachebench_verdicts::gate::ab::suite::AbSuite;
+use cachebench_verdicts::gate::checks::Results;
+use cachebench_verdicts::gate::exact::{self, ExactGate};
 
 impl ComparisonFigures {
     #[must_use]
@@ -36,7 +39,35 @@ impl Figures {
 impl GateFigures {
     #[must_use]
     pub fn of(parts: &Parts<'_>) -> Self {
-        parts.with_own(Self::new)
+        let (recording, baseline) = (
+            parts.recording.map(Into::into),
+            parts.baseline.map(Into::into),
+        );
+        let (recording, baseline) = (recording.as_ref(), baseline.as_ref());
+        let suite = parts.contest.map(|contest| AbSuite::of(contest.into()));
+        let mut figures = Vec::new();
+        if let (Some(baseline), Some(recording)) = (baseline, recording) {
+            figures = exact::of_released(baseline, parts.exact);
+            let unknown = &Provenance::default();
+            exact::excuse_releases(&mut figures, (baseline, unknown), (recording, unknown));
+        }
+        let results = Results {
+            recording,
+            baseline,
+            is_baseline_early: true,
+            figures: &figures,
+            ab_test: suite.as_ref(),
+            stopped: parts.stopped,
+            ..Results::default()
+        };
+        let basis = Basis {
+            has_tolerance: parts.has_tolerance,
+            ..Basis::default()
+        };
+        Self {
+            exact: parts.exact.to_vec(),
+            ..Explained::of(&results, &basis).figures
+        }
     }
 }
 
@@ -55,28 +86,6 @@ pub struct Parts<'a> {
     pub contest: Option<&'a Contested>,
     /// Why the A/B test ended early or did not run.
     pub stopped: Option<&'a Outcome>,
-}
-
-impl Parts<'_> {
-    fn with_own<T>(&self, then: impl FnOnce(&crate::gate::Parts<'_>) -> T) -> T {
-        let Self {
-            recording,
-            baseline,
-            exact,
-            has_tolerance,
-            contest,
-            stopped,
-        } = *self;
-        let (recording, baseline) = (recording.map(Into::into), baseline.map(Into::into));
-        then(&crate::gate::Parts {
-            recording: recording.as_ref(),
-            baseline: baseline.as_ref(),
-            exact,
-            has_tolerance,
-            contest,
-            stopped,
-        })
-    }
 }
 
 impl Simulation {

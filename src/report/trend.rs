@@ -21,15 +21,23 @@ use cachebench_model::plan::metric::{AnyMetric, FigureKind, Topic};
 use cachebench_model::recording::metric::Selector;
 use cachebench_model::recording::provenance::Provenance;
 use cachebench_model::recording::records::{Outcome, Recording};
-use cachebench_model::stats::change_points::{ChangePoint, MEASUREMENTS_MIN, change_points};
+use cachebench_model::stats::change_points::{ChangePoint, MEASUREMENTS_MIN};
+use cachebench_model::stats::format;
 use cachebench_plot as plot;
 use cachebench_plot::PlotError;
 use cachebench_plot::Svg;
+use cachebench_plot::trend::Marks;
 use cachebench_stored::read::RECORDING_FILE;
-use cachebench_verdicts::gate::comparable::{matching_variants, plan_differences};
-use cachebench_verdicts::gate::exact::nondeterminism_reason_of_pair;
+use cachebench_verdicts::difference::runs::{self, Side};
+use cachebench_verdicts::difference::{Difference, Doubt};
+use cachebench_verdicts::gate::comparable::{self, Aspect, matching_variants};
+use cachebench_verdicts::gate::settings;
+use cachebench_verdicts::history;
 
 const PAGE_FILE: &str = "trend.html";
+
+/// A sentence or a cell names so many changed settings.
+const SETTINGS_SHOWN: usize = 3;
 
 /// The name and version of the trend's JSON format.
 pub const SCHEMA: &str = "cachebench.trend/1";
@@ -104,8 +112,13 @@ pub struct History {
     /// The indices of the `points` whose load reached the server in another way than that of the point before, as through a Unix
     /// socket. Changes are looked for only among the points of one way.
     method_changes: Vec<usize>,
+    /// For each of `points`, the settings that differ from those of the point before, which is `first`.
+    changed_settings: Vec<Vec<comparable::Difference>>,
+    /// How the newest of `points` clearly differs from the one before, if values vary and no later run has confirmed that yet.
+    unconfirmed: Option<Difference>,
+    /// The number of runs like the newest in which a change can be found, if there are fewer.
     #[serde(skip)]
-    unlike_newest: usize,
+    runs_needed: Option<usize>,
 }
 
 /// The commits on both sides of a change. If runs have skipped commits, one of those can be the cause.
@@ -116,37 +129,93 @@ struct Step {
     first: Provenance,
     /// The last run before the change.
     previous: Provenance,
+    /// Whether the change is for the better or the worse.
+    difference: Option<Difference>,
 }
 
 impl History {
-    /// `provenance` gives that of the recording with a path.
-    pub fn of(figures: TrendFigures, provenance: impl Fn(&str) -> Option<Provenance>) -> Self {
-        let commits = figures.points.iter().map(|one| provenance(&one.path));
-        let commits: Vec<Provenance> = commits.map(Option::unwrap_or_default).collect();
-        let at = |index: usize| commits.get(index).cloned().unwrap_or_default();
-        let steps = figures.changes.iter().map(|change| Step {
-            first: at(change.index),
-            previous: at(change.index.saturating_sub(1)),
+    /// Collects the values of the metric from `recordings`, which are in time order and given with their file names. Skips those that
+    /// cannot be compared with the newest one. `provenance` gives that of the recording with a path.
+    pub fn of(
+        recordings: &[(String, Recording)],
+        question: &Question<'_, AnyMetric>,
+        provenance: impl Fn(&str) -> Option<Provenance>,
+    ) -> Option<Self> {
+        let (_, newest) = recordings.last()?;
+        let (points, runs, left_out) = comparable_points(recordings, newest, question);
+        // The user has asked about this very metric, so no other one makes up for it.
+        let metric = Selector::of(&newest.plan, question.metric).map(|selector| runs::Metric {
+            may_be_traded: false,
+            ..runs::Metric::of(&newest.plan, selector)
         });
-        Self {
-            changed_at: steps.collect(),
-            method_changes: Vec::new(),
-            unlike_newest: 0,
+        let steps = metric
+            .map(|metric| history::steps(metric, &runs, &values(&points)))
+            .unwrap_or_default();
+        let methods = metric
+            .map(|metric| history::methods(metric, &runs))
+            .unwrap_or_default();
+        let commits: Vec<_> = points
+            .iter()
+            .map(|one| provenance(&one.path).unwrap_or_default())
+            .collect();
+        let changed_at = steps.changes.iter().map(|step| Step {
+            first: commits[step.change.index].clone(),
+            previous: commits[step.change.index - 1].clone(),
+            difference: Some(step.difference),
+        });
+        let changed = runs
+            .windows(2)
+            .map(|pair| settings::changed(pair[0].run, pair[1].run));
+        let like_newest = methods
+            .iter()
+            .filter(|method| Some(*method) == methods.last())
+            .count();
+        Some(Self {
+            changed_at: changed_at.collect(),
             commits,
-            figures,
-        }
+            method_changes: (1..methods.len())
+                .filter(|index| methods[*index] != methods[index - 1])
+                .collect(),
+            changed_settings: runs
+                .first()
+                .map(|_| Vec::new())
+                .into_iter()
+                .chain(changed)
+                .collect(),
+            unconfirmed: steps.unconfirmed,
+            runs_needed: (!steps.are_exact && like_newest < MEASUREMENTS_MIN)
+                .then_some(MEASUREMENTS_MIN),
+            figures: TrendFigures {
+                schema: SCHEMA.to_owned(),
+                workload: newest.plan.name.clone(),
+                metric: question.text.to_owned(),
+                variant: newest
+                    .variants
+                    .get(question.variant)
+                    .map_or_else(String::new, |variant| variant.label.clone()),
+                unit: question.metric.definition().unit,
+                changes: steps
+                    .changes
+                    .iter()
+                    .filter_map(|step| level(&step.change, &points))
+                    .collect(),
+                points,
+                left_out,
+                files: Vec::new(),
+            },
+        })
     }
 
-    /// Marks where the `recordings` of the trend were measured in different ways.
-    pub fn mark_methods(&mut self, recordings: &[(String, Recording)], metric: AnyMetric) {
-        let methods = methods(&self.figures.points, recordings, metric);
-        self.method_changes = (1..methods.len())
-            .filter(|index| methods[*index] != methods[index - 1])
-            .collect();
-        self.unlike_newest = methods
+    /// Says what the user has changed before the point with this `index`.
+    fn settings_at(&self, index: usize) -> Option<String> {
+        let changed = self
+            .changed_settings
+            .get(index)
+            .filter(|all| !all.is_empty())?;
+        let each = changed
             .iter()
-            .filter(|method| Some(*method) != methods.last())
-            .count();
+            .map(|one| format!("{} from {} to {}", one.what, one.first, one.other));
+        Some(format::list(&each.collect::<Vec<_>>(), SETTINGS_SHOWN))
     }
 
     fn method_note(&self) -> Option<String> {
@@ -170,7 +239,20 @@ impl History {
     }
 
     fn without_commits(figures: &TrendFigures) -> Self {
-        Self::of(figures.clone(), |_| None)
+        let step = |_| Step {
+            first: Provenance::default(),
+            previous: Provenance::default(),
+            difference: None,
+        };
+        Self {
+            figures: figures.clone(),
+            commits: Vec::new(),
+            changed_at: figures.changes.iter().map(step).collect(),
+            method_changes: Vec::new(),
+            changed_settings: Vec::new(),
+            unconfirmed: None,
+            runs_needed: (figures.points.len() < MEASUREMENTS_MIN).then_some(MEASUREMENTS_MIN),
+        }
     }
 }
 
@@ -221,8 +303,7 @@ pub struct Question<'a, M = Metric> {
 }
 
 impl TrendFigures {
-    /// Collects the values of the metric from `recordings`, which are in time order and given with their file names.
-    /// Skips recordings with another workload than the newest one, and those of another machine unless the metric repeats exactly.
+    /// The figures of [`History::of`].
     #[must_use]
     pub(crate) fn new(recordings: &[(String, Recording)], question: &Question<'_>) -> Option<Self> {
         let question = Question {
@@ -230,7 +311,7 @@ impl TrendFigures {
             text: question.text,
             variant: question.variant,
         };
-        Self::of_any(recordings, &question)
+        Some(History::of(recordings, &question, |_| None)?.figures)
     }
 
     /// Draws the plot of the trend. Returns `None` for fewer than two measurements.
@@ -238,11 +319,11 @@ impl TrendFigures {
     /// # Errors
     /// When the plot cannot be drawn, which would be a bug.
     pub(crate) fn plot(&self) -> Result<Option<Svg>, PlotError> {
-        Ok(self.plot_with(&[], &[]))
+        Ok(self.plot_with(&[], Marks::default()))
     }
 
     /// Names each run by its commit, or else by its folder.
-    fn plot_with(&self, commits: &[Provenance], method_changes: &[usize]) -> Option<Svg> {
+    fn plot_with(&self, commits: &[Provenance], marks: Marks<'_>) -> Option<Svg> {
         let names = self.points.iter().enumerate().map(|(index, point)| {
             commits
                 .get(index)
@@ -256,7 +337,7 @@ impl TrendFigures {
         let means = if self.changes.is_empty() {
             ""
         } else {
-            " The orange lines are the means between significant changes (p < 0.001)."
+            " The orange lines are the levels between significant changes."
         };
         let values = values(&self.points);
         let never = match values.contains(&f64::INFINITY) {
@@ -277,9 +358,7 @@ impl TrendFigures {
                 .map(Level::change_point)
                 .collect::<Vec<_>>(),
         };
-        plot::trend::draw_named(&trend, &names, method_changes, |value| {
-            self.say(finite(value))
-        })
+        plot::trend::draw_named(&trend, &names, marks, |value| self.say(finite(value)))
     }
 
     /// Formats a measurement or a mean.
@@ -288,86 +367,29 @@ impl TrendFigures {
     }
 }
 
-#[easy_ext::ext(TrendFiguresExt)]
-pub impl TrendFigures
-where
-    Self: Sized,
-{
-    /// Like [`Self::of`], for all metrics of the catalogue.
-    fn of_any(
-        recordings: &[(String, Recording)],
-        question: &Question<'_, AnyMetric>,
-    ) -> Option<Self> {
-        let (_, newest) = recordings.last()?;
-        let (mut points, mut left_out) = (Vec::new(), Vec::new());
-        for (path, one) in recordings {
-            match value(newest, one, question) {
-                Ok(value) => points.push(Point {
+/// Returns the points of the trend, their runs, and a reason for each recording that is left out.
+fn comparable_points<'a>(
+    recordings: &'a [(String, Recording)],
+    newest: &Recording,
+    question: &Question<'_, AnyMetric>,
+) -> (Vec<Point>, Vec<Side<'a>>, Vec<String>) {
+    let (mut points, mut runs, mut left_out) = (Vec::new(), Vec::new(), Vec::new());
+    for (path, one) in recordings {
+        match value(newest, one, question) {
+            Ok((value, run)) => {
+                runs.push(run);
+                points.push(Point {
                     path: path.clone(),
                     started_at: one.started_at.clone(),
                     server: one.of_all_servers(|server| server.product()),
                     value: finite(value),
                     warnings: warnings(newest, one, question),
-                }),
-                Err(why) => left_out.push(format!("{path}: {why}")),
+                });
             }
+            Err(why) => left_out.push(format!("{path}: {why}")),
         }
-        let changes = changes_between(
-            &values(&points),
-            &methods(&points, recordings, question.metric),
-        );
-        Some(Self {
-            schema: SCHEMA.to_owned(),
-            workload: newest.plan.name.clone(),
-            metric: question.text.to_owned(),
-            variant: newest
-                .variants
-                .get(question.variant)
-                .map_or_else(String::new, |variant| variant.label.clone()),
-            unit: question.metric.definition().unit,
-            changes: changes
-                .iter()
-                .filter_map(|change| level(change, &points))
-                .collect(),
-            points,
-            left_out,
-            files: Vec::new(),
-        })
     }
-}
-
-/// For each point, the index of the first one that was measured in the same way.
-fn methods(points: &[Point], recordings: &[(String, Recording)], metric: AnyMetric) -> Vec<usize> {
-    let drawn = recordings
-        .iter()
-        .filter(|(path, _)| points.iter().any(|point| point.path == *path));
-    let drawn: Vec<&Recording> = drawn.map(|(_, recording)| recording).collect();
-    let is_speed = metric.definition().kind == FigureKind::Speed;
-    let first = |index: usize| {
-        drawn.iter().position(|other| {
-            is_speed && drawn.get(index).is_some_and(|own| own.has_path_like(other))
-        })
-    };
-    (0..points.len())
-        .map(|index| first(index).unwrap_or(0))
-        .collect()
-}
-
-/// Finds the changes among the `values` of each method.
-fn changes_between(values: &[f64], methods: &[usize]) -> Vec<ChangePoint> {
-    let mut changes = Vec::new();
-    for method in std::collections::BTreeSet::from_iter(methods) {
-        let own: Vec<_> = (0..values.len())
-            .filter(|index| methods[*index] == *method)
-            .collect();
-        let found = change_points(&own.iter().map(|index| values[*index]).collect::<Vec<_>>());
-        changes.extend(found.into_iter().map(|change| ChangePoint {
-            index: own[change.index],
-            ..change
-        }));
-    }
-    changes.sort_by_key(|change| change.index);
-    changes
+    (points, runs, left_out)
 }
 
 /// Returns `None` for an infinite value, which JSON cannot contain.
@@ -396,10 +418,14 @@ pub fn write_history(
     file: &Path,
     pngs: Pngs,
 ) -> Result<Vec<PathBuf>, ReportError> {
-    let Some(svg) = history
-        .figures
-        .plot_with(&history.commits, &history.method_changes)
-    else {
+    let changed = 0..history.figures.points.len();
+    let marks = Marks {
+        methods: &history.method_changes,
+        settings: &changed
+            .filter(|index| history.settings_at(*index).is_some())
+            .collect::<Vec<_>>(),
+    };
+    let Some(svg) = history.figures.plot_with(&history.commits, marks) else {
         return Ok(Vec::new());
     };
     let page = file.with_file_name(PAGE_FILE);
@@ -424,18 +450,6 @@ pub fn write_history(
 pub fn describe(history: &History, svg: Option<Svg>) -> Document {
     let figures = &history.figures;
     let has_commits = history.commits.iter().any(|one| one.commit.is_some());
-    let changes = TableOf::new(figures.changes.iter().zip(&history.changed_at))
-        .column_if(has_commits, "commit", |(_, step)| {
-            Cell::or_missing(step.first.short_commit().map(str::to_owned))
-        })
-        .column("first run after the change", |(one, _)| {
-            time(&one.started_at)
-        })
-        .column("mean before", |(one, _)| figures.say(one.before))
-        .column("mean after", |(one, _)| figures.say(one.after))
-        .column(Column::figures("p-value").if_room(), |(one, _)| {
-            format!("{:.1e}", one.p_value)
-        });
     let measurements = TableOf::new((1_usize..).zip(&figures.points))
         .column("recording", |(number, one)| {
             Text::from(format!("{number} ")) + literal(&one.path)
@@ -459,6 +473,14 @@ pub fn describe(history: &History, svg: Option<Svg>) -> Document {
         id: Some("trend"),
         svg,
     });
+    let changed = figures
+        .points
+        .iter()
+        .enumerate()
+        .filter_map(|(index, point)| {
+            let commit = crate::at_commit(history.commits.get(index));
+            Some(literal(point.place()) + format!("{commit}: {}", history.settings_at(index)?))
+        });
     let skipped = figures.left_out.iter().map(|why| format!("Skipped {why}"));
     Document {
         name: format!("{} over time – cachebench", figures.metric),
@@ -470,11 +492,15 @@ pub fn describe(history: &History, svg: Option<Svg>) -> Document {
         subject: detail(history.span().unwrap_or_default()),
         answer: (answer(history)
             + &newest_change(history).unwrap_or_default()
+            + &newest_unconfirmed(history).unwrap_or_default()
             + &history.method_note().unwrap_or_default())
             .into(),
         sections: vec![
             Section::default().with_all(plot),
-            Section::new("Significant changes").with(changes),
+            changes(history, has_commits),
+            Section::headed("Changed settings").with(Block::List(
+                changed.map(|text| (Tone::Plain, text)).collect(),
+            )),
             Section::new("Measurements")
                 .folded_if(figures.points.len() > 12)
                 .detail(measurements)
@@ -485,23 +511,57 @@ pub fn describe(history: &History, svg: Option<Svg>) -> Document {
     }
 }
 
+fn changes(history: &History, has_commits: bool) -> Section {
+    let figures = &history.figures;
+    let has_p_values = figures.changes.iter().any(|change| change.p_value > 0.0);
+    let table = TableOf::new(figures.changes.iter().zip(&history.changed_at))
+        .column_if(has_commits, "commit", |(_, step)| {
+            Cell::or_missing(step.first.short_commit().map(str::to_owned))
+        })
+        .column("first run after the change", |(one, _)| {
+            time(&one.started_at)
+        })
+        .column("mean before", |(one, _)| figures.say(one.before))
+        .column("mean after", |(one, _)| figures.say(one.after))
+        .column(Column::words("verdict"), |(_, step)| {
+            match step.difference {
+                Some(Difference::Better) => "better",
+                Some(Difference::Worse) => "worse",
+                Some(Difference::Unclear(_)) => "unclear",
+                _ => "different",
+            }
+        })
+        .column_if(
+            has_p_values,
+            Column::figures("p-value").if_room(),
+            |(one, _)| format!("{:.1e}", one.p_value),
+        );
+    Section::new("Changes").with(table)
+}
+
 fn answer(history: &History) -> String {
     let figures = &history.figures;
     let count = figures.points.len();
     let newest = figures.points.last();
     let newest = newest.map_or(MISSING.to_owned(), |point| figures.say(point.value));
-    let changes = match figures.changes.len() {
-        0 if count < MEASUREMENTS_MIN => {
-            format!("At least {MEASUREMENTS_MIN} recordings are needed to find a change.")
+    let is_unclear = |step: &Step| matches!(step.difference, Some(Difference::Unclear(_)));
+    let kind = if history.changed_at.iter().any(is_unclear) {
+        ""
+    } else {
+        "significant "
+    };
+    let changes = match (figures.changes.len(), history.runs_needed) {
+        (0, Some(needed)) => {
+            let which = if count < needed {
+                ""
+            } else {
+                " like the newest"
+            };
+            format!("At least {needed} recordings{which} are needed to find a change.")
         }
-        0 if count - history.unlike_newest < MEASUREMENTS_MIN => {
-            format!(
-                "At least {MEASUREMENTS_MIN} recordings like the newest are needed to find a change."
-            )
-        }
-        0 => "No significant change.".to_owned(),
-        1 => "One significant change.".to_owned(),
-        many => format!("{many} significant changes."),
+        (0, None) => "No significant change.".to_owned(),
+        (1, _) => format!("One {kind}change."),
+        (many, _) => format!("{many} {kind}changes."),
     };
     let plural = if count == 1 { "" } else { "s" };
     format!("{count} recording{plural}, newest value {newest}. {changes}")
@@ -517,8 +577,18 @@ fn newest_change(history: &History) -> Option<String> {
             " That run also had another release of cachebench, whose results can differ by design."
         }
     };
+    let doubt = match step.difference {
+        Some(Difference::Unclear(Doubt::Chance | Doubt::Luck)) => {
+            " Other seeds may vary as much.".to_owned()
+        }
+        Some(Difference::Unclear(why)) => format!(
+            " That is unclear, because {}.",
+            crate::difference::doubt(why)
+        ),
+        _ => String::new(),
+    };
     Some(format!(
-        " The mean {}went from {} to {} {}.{release}",
+        " The mean {}went from {} to {} {}.{}{doubt}{release}",
         if figures.changes.len() > 1 {
             "last "
         } else {
@@ -526,7 +596,23 @@ fn newest_change(history: &History) -> Option<String> {
         },
         figures.say(change.before),
         figures.say(change.after),
-        step.place()?
+        step.place()
+            .or_else(|| Some(format!("at {}", figures.points.get(change.index)?.place())))?,
+        history
+            .settings_at(change.index)
+            .map_or(String::new(), |text| format!(" That run changed {text}."))
+    ))
+}
+
+fn newest_unconfirmed(history: &History) -> Option<String> {
+    let figures = &history.figures;
+    let ([.., before, _], Some(_)) = (figures.points.as_slice(), history.unconfirmed) else {
+        return None;
+    };
+    Some(format!(
+        " The newest run{} clearly differs from the {} of the run before, but no later run has confirmed that yet.",
+        crate::at_commit(history.commits.last()),
+        figures.say(before.value)
     ))
 }
 
@@ -551,28 +637,26 @@ fn level(change: &ChangePoint, points: &[Point]) -> Option<Level> {
     })
 }
 
-/// Returns the value of the metric in the recording `one`, or the reason to skip this recording. The time of
+/// Returns the value of the metric in the recording `one` with its variant, or the reason to skip this recording. The time of
 /// a recovery that did not happen, or of a lost delivery, is infinite.
-fn value(
+fn value<'a>(
     newest: &Recording,
-    one: &Recording,
+    one: &'a Recording,
     question: &Question<'_, AnyMetric>,
-) -> Result<f64, String> {
-    if let Some(difference) = plan_differences(&newest.plan, &one.plan).first() {
-        return Err(format!(
-            "its {}{} differs from that of the newest recording",
-            difference.aspect.name(),
-            match difference.what == difference.aspect.name() {
-                true => String::new(),
-                false => format!(" ({})", difference.what),
+) -> Result<(f64, Side<'a>), String> {
+    let selector = Selector::of(&newest.plan, question.metric);
+    let is_speed =
+        selector.is_some_and(|selector| runs::Metric::of(&newest.plan, selector).is_speed);
+    if let Some(comparable::Difference { aspect, what, .. }) =
+        comparable::obstacles(newest, one, is_speed).first()
+    {
+        return Err(match aspect.name() {
+            _ if *aspect == Aspect::Machine => {
+                "it ran on another machine than the newest recording".to_owned()
             }
-        ));
-    }
-    // The runners of a CI system differ from job to job, which exact metrics do not notice.
-    let is_exact = question.metric.definition().kind != FigureKind::Speed
-        && nondeterminism_reason_of_pair(newest, one).is_none();
-    if newest.machine != one.machine && !is_exact {
-        return Err("it ran on another machine than the newest recording".to_owned());
+            name if name == what => format!("its {name} differs from that of the newest recording"),
+            name => format!("its {name} ({what}) differs from that of the newest recording"),
+        });
     }
     if one.outcome != Outcome::Complete {
         return Err("its run was interrupted or failed".to_owned());
@@ -587,6 +671,7 @@ fn value(
             format!("it does not contain the variant `{label}`")
         })?;
     let value = Selector::of(&one.plan, question.metric).and_then(|metric| metric.value(variant));
+    let value = value.map(|value| (value, Side { run: one, variant }));
     value.ok_or_else(|| match question.metric {
         AnyMetric::Phase(phase, _, measure) if measure.topic() == Topic::Recovery => {
             let phase = one.plan.phases.get(phase);
@@ -752,32 +837,30 @@ events: [ { phase: mix, at: 7s, kill: master 1 } ]
             let figures = TrendFigures::new(&recordings, &question()).unwrap();
             let changes: Vec<usize> = figures.changes.iter().map(|change| change.index).collect();
             assert_eq!((figures.points.len(), changes), (30, expected));
-            let mut history = History::without_commits(&figures);
-            history.mark_methods(&recordings, question().metric.into());
+            let Question {
+                metric,
+                text,
+                variant,
+            } = question();
+            let any = Question {
+                metric: metric.into(),
+                text,
+                variant,
+            };
+            let history = History::of(&recordings, &any, |_| None).unwrap();
             assert_eq!(history.method_changes, [first_with_socket]);
             assert!(
                 figures
-                    .plot_with(&[], &history.method_changes)
+                    .plot_with(
+                        &[],
+                        Marks {
+                            methods: &history.method_changes,
+                            settings: &[]
+                        }
+                    )
                     .unwrap()
                     .contains("measured differently")
             );
         }
-    }
-
-    #[test]
-    fn runs_that_were_measured_alike_are_compared_across_others() {
-        let values: Vec<_> = (0..40)
-            .map(
-                |run| if run % 2 == 1 && run > 20 { 2.0 } else { 1.0 } + f64::from(run % 7) / 100.0,
-            )
-            .collect();
-        let changes = changes_between(&values, &[0, 1].repeat(20));
-        assert_eq!(
-            changes
-                .iter()
-                .map(|change| change.index)
-                .collect::<Vec<_>>(),
-            [21]
-        );
     }
 }

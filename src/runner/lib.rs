@@ -156,7 +156,6 @@ pub fn run_part(
         true => expectations::verdicts(plan, &run.variants),
         false => Vec::new(),
     };
-    let parts = run.parts.as_ref().map(|parts| parts.records());
     let mut repetitions = run.variants.iter().flat_map(|variant| &variant.repetitions);
     let measured = repetitions.any(|repetition| !repetition.phases.is_empty());
     let (outcome, server) = match (outcome, run.server) {
@@ -179,11 +178,12 @@ pub fn run_part(
         server,
         machine: host::machine(),
         expectations,
-        parts: parts.unwrap_or_default(),
+        parts: run.parts.map_or_else(Vec::new, |parts| parts.records()),
         variants: run.variants,
         warnings: run.warnings,
         servers,
         merged: Vec::new(),
+        seed_variation: Vec::new(),
     };
     recording.sum_up_warnings();
     shown_errors::hide_in_timelines(&mut recording);

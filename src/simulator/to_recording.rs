@@ -139,6 +139,7 @@ pub(super) fn of_repetitions(
         warnings: warnings.into_iter().map(Into::into).collect(),
         servers: Vec::new(),
         merged: Vec::new(),
+        seed_variation: Vec::new(),
         parts: Vec::new(),
     }
     .masked()

@@ -10,8 +10,8 @@ use super::plan::{frozen, notes};
 use super::warnings::{self, Doubt};
 use cachebench_model::recording::provenance::Provenance;
 use cachebench_model::recording::records::{
-    Machine, MergedRecord, Outcome, PartRecord, PhaseRecord, Recording, Server, VariantRecord,
-    Verdict,
+    Machine, MergedRecord, Outcome, PartRecord, PhaseRecord, Recording, SeedVariation, Server,
+    VariantRecord, Verdict,
 };
 use cachebench_model::recording::warning::Warning;
 use cachebench_support::json;
@@ -58,6 +58,9 @@ pub struct StoredRecording<'a> {
     /// The kind and the places of each warning, in the order of `warnings`; absent in recordings of earlier releases.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warning_details: Vec<Warning>,
+    /// How much the metrics vary between seeds; absent unless a gate has measured that for its verdict.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub seed_variation: Vec<SeedVariation>,
 }
 
 /// The results of a run.
@@ -101,7 +104,7 @@ impl<'a> From<&'a Recording> for StoredRecording<'a> {
         #[rustfmt::skip]
         let Recording {
             schema, cachebench, started_at, command, outcome, plan, server, servers, machine, parts, merged, variants, expectations,
-            warnings,
+            warnings, seed_variation,
         } = recording;
         let mut plan = frozen::Plan::from(plan);
         plan.notes.extend(
@@ -129,6 +132,7 @@ impl<'a> From<&'a Recording> for StoredRecording<'a> {
             warnings: recording.warning_sentences(),
             doubts: warnings::doubts(warnings),
             warning_details: warnings.iter().map(without_concerns).collect(),
+            seed_variation: seed_variation.clone(),
         }
     }
 }
@@ -138,7 +142,7 @@ impl From<StoredRecording<'_>> for Recording {
         #[rustfmt::skip]
         let StoredRecording {
             schema, cachebench, started_at, command, outcome, mut plan, server, machine, parts, merged, variants, expectations, warnings,
-            doubts, warning_details,
+            doubts, warning_details, seed_variation,
         } = stored;
         let mut variants = variants.into_owned();
         phases(&mut variants).for_each(entries::take_all);
@@ -159,6 +163,7 @@ impl From<StoredRecording<'_>> for Recording {
             merged,
             variants,
             expectations,
+            seed_variation,
         })
     }
 }

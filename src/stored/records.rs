@@ -85,7 +85,7 @@ impl From<&own::Recording> for Recording {
         #[rustfmt::skip]
         let StoredRecording {
             schema, cachebench, started_at, command, outcome, plan, server, machine, parts, merged, variants, expectations, warnings,
-            doubts, warning_details: _,
+            doubts, warning_details: _, seed_variation: _,
         } = recording.into();
         Self {
             variants: converted(&variants),
@@ -124,6 +124,7 @@ impl From<&Recording> for own::Recording {
             doubts: old.doubts.clone(),
             variants: Cow::Owned(converted(&old.variants)),
             warning_details: Vec::new(),
+            seed_variation: Vec::new(),
         })
     }
 }

@@ -226,13 +226,22 @@ fn a_comparison_begins_with_its_verdict() {
     let runs = [
         with(100, 900, 0),
         with(990, 480, 0),
-        with(500, 905, 0),
+        with(500, 900, 0),
         with(100, 990, 5),
     ];
     assert_eq!(
         output("compare", &runs.each_ref(), &[])["answer"],
         "B (1) is worse than A (0): hit ratio in phase \u{201c}read\u{201d} is 48% instead of 90% (−42 points). C (2) agrees with A (0): no clear difference. \
-         D (3) is worse than A (0): number of failed requests in phase \u{201c}warm\u{201d} is 5 instead of 0."
+         D (3) is worse than A (0): number of failed requests in phase \u{201c}warm\u{201d} is 5 instead of 0. Hit ratio in phase \u{201c}read\u{201d} is 99% \
+         instead of 90% (+9 points), but failed requests have made the better value look good."
+    );
+    let slight = output("compare", &[&runs[0], &with(500, 905, 0)], &[]);
+    let start = "It is unclear whether B (1) differs from A (0): hit ratio in phase \u{201c}read\u{201d} is 90.5% instead of 90% (+0.5 points), but \
+                 other seeds may vary as much. `cachebench gate ";
+    assert!(
+        slight["answer"].as_str().unwrap().starts_with(start),
+        "{}",
+        slight["answer"]
     );
 }
 
@@ -272,6 +281,7 @@ fn a_starved_machine_makes_only_reachable_limits_inconclusive() {
     // With this clock the server can use any core, as the last case assumes.
     let yaml = "target: { embedded: { clock: real } }\nkeys: { count: 200 }\nrepeat: 2\nphases: [ save ]\nexpect: [ save.p99 < 1h, save.p99 < 1ns, save.errors == 1 ]";
     let mut idle = run(yaml);
+    phases(&mut idle).for_each(|phase| phase.elapsed_s = 1.0);
     // The first limit is missed by less than a single wait for a core.
     let first = &mut idle.expectations[0];
     (first.left, first.right, first.held) = (Some(1_000.000_001), Some(1000.0), false);
@@ -311,9 +321,11 @@ fn a_starved_machine_makes_only_reachable_limits_inconclusive() {
     );
     assert!(report["answer"].as_str().unwrap().contains("too busy"));
     let compared = output("compare", &[&idle, &starved], &[]);
-    assert_eq!(
-        compared["answer"],
-        "B (1) agrees with A (0): no clear difference. Speed is inconclusive, because the machine was too busy."
+    let answer = compared["answer"].as_str().unwrap();
+    assert!(
+        answer.starts_with("It is unclear whether B (1) differs from A (0): throughput is ")
+            && answer.ends_with(", but the machine was too busy."),
+        "{answer}"
     );
     // A server that takes the cores itself is a result.
     phases(&mut starved).last().unwrap().server_cpu_s = Some(60.0 * f64::from(idle.machine.cores));

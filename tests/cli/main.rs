@@ -42,6 +42,7 @@ mod modes;
 mod network;
 mod old_paths;
 mod one_answer;
+mod one_comparison;
 mod one_line;
 mod one_name;
 mod one_screen;

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use cachebench::recording::model::Recording;
 use cachebench::report::{self, Figures};
+use cachebench::workload::plan::{ClockKind, Target};
 
 use crate::answer_kinds::{output, run};
 use crate::tool::{Ending, cachebench};
@@ -113,6 +114,9 @@ pub(crate) fn must_agree(recording: &Recording) {
 
 const CACHE: &str =
     "target: { embedded: { maxmemory-policy: allkeys-lru } }\nvalues: { fixed: 1kb }\n";
+const REAL_CLOCK: Target = Target::Embedded {
+    clock: ClockKind::Real,
+};
 const KEYS: &str = "keys: { count: 100 }\n";
 const READS: &str = "keys: uniform, count: 300, pipeline: 10";
 
@@ -204,6 +208,8 @@ fn no_side_is_worse_within_the_tolerance_of_the_calibration() {
         "{CACHE}{KEYS}capacity: {{ keys: 80 }}\nphases: [ save, read ]"
     ));
     first.plan.capacity_tolerance = 0.02;
+    // Results that repeat exactly have no such error.
+    first.plan.target = REAL_CLOCK;
     let with = |hits, bytes| {
         let mut recording = first.clone();
         let only = &mut recording.variants[0].repetitions[0];
@@ -238,8 +244,10 @@ fn no_side_is_worse_within_the_tolerance_of_the_calibration() {
 #[test]
 fn sides_that_differ_only_in_speed_agree_otherwise() {
     let mut slow = run(&format!("{KEYS}phases: [ save, read ]"));
+    slow.plan.target = REAL_CLOCK;
     // A pause of the machine would explain the difference.
     slow.variants[0].repetitions[0].timeline.clear();
+    slow.variants[0].repetitions[0].phases[1].elapsed_s = 1000.0;
     let mut fast = slow.clone();
     let read = &mut fast.variants[0].repetitions[0].phases[1];
     (read.throughput, read.elapsed_s) = (read.throughput * 1000.0, read.elapsed_s / 1000.0);

@@ -290,9 +290,7 @@ fn a_printed_workload_has_no_password() {
         "{}",
         printed.stdout
     );
-    let place = Place::with(&format!(
-        "{READS}\ntarget: redis://user:Hush1@a"
-    ));
+    let place = Place::with(&format!("{READS}\ntarget: redis://user:Hush1@a"));
     let printed = place.must_end(0, "gate workload.yaml --print-workload");
     assert!(
         printed.stdout.contains("redis://user:***@a"),

@@ -101,14 +101,16 @@ fn speeds_with_and_without_a_shared_core_are_not_compared() {
         older.to_string(),
     )
     .unwrap();
-    let says = |line: &str, text: &str| {
-        place
-            .must_end(0, &format!("{line} --output-format json"))
-            .stdout
-            .contains(text)
-    };
-    assert!(says("compare all/a all/b", "Speed is not comparable"));
-    assert!(!says("compare all/c all/b", "Speed is not comparable"));
+    let compared = place
+        .must_end(0, "compare all/a all/b --output-format json")
+        .stdout;
+    let rows = serde_json::from_str::<serde_json::Value>(&compared).unwrap()["rows"].take();
+    let median = rows
+        .as_array()
+        .unwrap()
+        .iter()
+        .find(|row| row["figure"] == "read: p50");
+    assert_eq!(median.unwrap()["differences"][0]["kind"], "not_compared");
     let method_changes = |metric: &str| {
         let line = format!("trend all --metric {metric} --output-format json");
         serde_json::from_str::<serde_json::Value>(&place.must_end(0, &line).stdout).unwrap()["method_changes"].to_string()

@@ -1,7 +1,7 @@
 //! Compares a run with a stored baseline. Where chance or another release may be the cause of a difference, further runs on the embedded
 //! server find out.
 
-use super::old_baseline;
+use super::{old_baseline, unmeasured};
 use crate::command_line::terminal::long_step::LongStep;
 use cachebench_model::plan::Plan;
 use cachebench_model::recording::provenance::BEHAVIOUR;
@@ -9,8 +9,10 @@ use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_report::gate::Basis;
 use cachebench_runner::{self as runner, NoObserver, StopFlag};
 use cachebench_traces::Traces;
-use cachebench_verdicts::gate::exact::{self, ExactGate};
+use cachebench_verdicts::difference::runs;
+use cachebench_verdicts::gate::exact::{self, FigureGate};
 use cachebench_verdicts::gate::settings;
+use cachebench_workload::tolerance::Allowance;
 
 /// Number of repetitions that show the scatter between seeds if the baseline has only one.
 const SEEDS: u32 = 5;
@@ -27,25 +29,33 @@ pub(super) struct Rerun {
 
 #[derive(Default)]
 pub(super) struct Compared {
-    pub(super) gates: Vec<ExactGate>,
+    pub(super) gates: Vec<FigureGate>,
     /// The results that take the place of a baseline from an earlier release.
     pub(super) measured_again: Option<Recording>,
     /// They name the further runs that have failed.
     pub(super) notes: Vec<String>,
 }
 
+/// `candidate` keeps the variation between seeds if that is measured, so that its stored results give the same verdict.
 pub(super) fn compare(
-    [baseline, candidate]: [&Recording; 2],
-    basis: &Basis<'_>,
+    baseline: &Recording,
+    candidate: &mut Recording,
+    (allowances, basis): (&[Allowance], &Basis<'_>),
     rerun: &Rerun,
 ) -> Compared {
-    let with = |baseline: &Recording, seeds: Option<&Recording>| {
-        exact::compare(baseline, candidate, basis.allowances, seeds)
+    let mut compared = Compared::default();
+    let update = |compared: &mut Compared, candidate: &Recording| {
+        let again = compared.measured_again.as_ref();
+        compared.gates = exact::compare(again.unwrap_or(baseline), candidate, allowances);
+        if again.is_none() {
+            exact::excuse_releases(
+                &mut compared.gates,
+                (baseline, &basis.baseline),
+                (candidate, &basis.candidate),
+            );
+        }
     };
-    let mut compared = Compared {
-        gates: with(baseline, None),
-        ..Compared::default()
-    };
+    update(&mut compared, candidate);
     if candidate.outcome != Outcome::Complete {
         return compared;
     }
@@ -59,32 +69,30 @@ pub(super) fn compare(
             rerun,
             || old_baseline::measure_again(baseline, candidate, rerun),
         );
+        update(&mut compared, candidate);
     }
-    if let Some(again) = &compared.measured_again {
-        compared.gates = with(again, None);
-    }
-    let lacks_scatter = baseline.plan.repeat < 2
+    let lacks_variation = baseline.plan.repeat < 2
+        && candidate.seed_variation.is_empty()
+        && !exact::is_simulated(candidate)
         && exact::nondeterminism_reason_of_pair(baseline, candidate).is_none();
-    if let Some(plan) = &rerun.plan
-        && lacks_scatter
-        && compared.has_failed()
-    {
-        let mut plan = plan.clone();
-        plan.change_all(|own| own.repeat = SEEDS);
+    if lacks_variation && compared.has_failed() {
         let seeds = compared.attempt("measuring the variation between seeds", rerun, || {
+            let mut plan = match &rerun.plan {
+                Some(plan) => Plan::clone(plan),
+                None => unmeasured::repeatable_plan(candidate, &rerun.traces)?,
+            };
+            plan.change_all(|own| own.repeat = SEEDS);
             rerun.run(&plan)
         });
-        compared.gates = with(
-            compared.measured_again.as_ref().unwrap_or(baseline),
-            seeds.as_ref(),
-        );
+        candidate.seed_variation = seeds.iter().flat_map(runs::seed_variation).collect();
+        update(&mut compared, candidate);
     }
     compared
 }
 
 impl Compared {
     fn has_failed(&self) -> bool {
-        self.gates.iter().any(|gate| !gate.held)
+        self.gates.iter().any(|one| !one.gate.held)
     }
 
     fn attempt(

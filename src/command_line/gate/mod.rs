@@ -6,6 +6,7 @@
 
 mod ab;
 mod baseline;
+mod comparable;
 mod folder_baseline;
 mod inputs;
 mod link;
@@ -20,6 +21,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 pub(super) use self::output::CiFiles;
+use super::exit_code::{self, Exit};
 use super::options::objective_args::{self, ObjectiveArgs};
 use super::options::password;
 use super::options::shared::{Out, PrintWorkload, Quiet};
@@ -30,23 +32,21 @@ use super::source::workload_args::WorkloadArgs;
 use super::source::workload_source::WorkloadSource;
 use super::terminal::long_step::LongStep;
 use super::terminal::progress::Progress;
-use super::{exit_code::Exit, signals, terminal};
+use super::{signals, terminal};
 use cachebench_files::write::RECORDING_FILE;
 use cachebench_model::plan::Plan;
 use cachebench_model::recording::provenance::Provenance;
 use cachebench_model::recording::records::{Outcome, Recording};
-use cachebench_report::gate::{Basis, Explained, GateFigures, Parts, Passage, STOP_IF_CHECK};
+use cachebench_report::gate::{Basis, Explained, Passage};
 use cachebench_runner::ab_test::Whole;
-use cachebench_runner::{RunError, StopFlag, own_data};
+use cachebench_runner::{RunError, StopFlag};
 use cachebench_stored::read;
 use cachebench_support::input::BadInput;
 use cachebench_traces::Traces;
 use cachebench_verdicts::RulesExt as _;
-use cachebench_verdicts::gate;
 use cachebench_verdicts::gate::ab::suite::AbSuite;
 use cachebench_verdicts::gate::ab::whole::WholeRuns;
-use cachebench_verdicts::gate::comparable;
-use cachebench_verdicts::gate::comparable::Aspect;
+use cachebench_verdicts::gate::checks::Results;
 use cachebench_verdicts::gate::traces::leeway::Leeway;
 use cachebench_verdicts::gate::{exact, figures};
 use cachebench_workload::tolerance::Allowance;
@@ -89,7 +89,8 @@ pub(super) struct Arguments {
     #[command(flatten)]
     goals: ObjectiveArgs,
     /// How much worse a metric may be than in the baseline: hit_ratio=0.5% (percentage points), mix.sessions.hit_ratio=2%rel (of the
-    /// baseline's value), evicted_keys=100, bytes_per_key=1%; in an A/B test also throughput=10%, p99=200us, stall=100ms; for two traces
+    /// baseline's value), evicted_keys=100, bytes_per_key=1%; in an A/B test also throughput=10%, p99=200us, stall=100ms (the first two also for
+    /// runs with repetitions); for two traces
     /// round_trips=20%, "product:*.bytes=1kb"; may be repeated
     #[arg(long, value_name = "METRIC=AMOUNT")]
     tolerance: Vec<String>,
@@ -247,7 +248,8 @@ fn judge(arguments: &Arguments, kept_verdict: &mut Option<Explained>) -> anyhow:
         _ => tolerances(arguments, plan)?,
     };
     if let Some(baseline) = &baseline {
-        require_same_workload(baseline, plan)?;
+        comparable::require_same_workload(baseline, plan)?;
+        comparable::require_timed_runs(baseline, plan, &tolerances)?;
     }
     require_a_check(&subject, baseline.as_ref(), &tolerances)?;
     if !matches!(subject, Subject::Stored(..)) {
@@ -263,11 +265,11 @@ fn judge(arguments: &Arguments, kept_verdict: &mut Option<Explained>) -> anyhow:
             _ => provenance::here(),
         },
         baseline: of_baseline.unwrap_or_default(),
-        allowances: &tolerances,
+        has_tolerance: !tolerances.is_empty(),
         plans: plans.as_ref(),
         ..Basis::default()
     };
-    let result = match run_checks(arguments, subject, &basis) {
+    let mut result = match run_checks(arguments, subject, &tolerances) {
         Ok(result) => result,
         Err(RunError::NotAllowed(why)) => return Err(BadInput(why).into()),
         Err(error @ RunError::Interrupted) => {
@@ -276,7 +278,8 @@ fn judge(arguments: &Arguments, kept_verdict: &mut Option<Explained>) -> anyhow:
         }
         Err(error) => return Err(error.into()),
     };
-    write_verdict(arguments, &result, baseline.as_ref(), &basis, kept_verdict)
+    let verdict = verdict(&mut result, baseline.as_ref(), &tolerances, &basis);
+    write_verdict(arguments, &result, verdict, &basis, kept_verdict)
 }
 
 fn refuse_options_of_traces(arguments: &Arguments) -> Result<(), BadInput> {
@@ -465,64 +468,6 @@ fn complete_baseline(file: &Path) -> Result<(Recording, Provenance), BadInput> {
     Ok(baseline)
 }
 
-/// What to do if the baseline was recorded with another workload.
-const SAME_WORKLOAD: &str = "use the same workload file, --clients, --seed and --set as for the baseline, or record a new baseline \
-                             with `cachebench run`";
-
-/// Returns an error if the baseline was recorded with another workload, because its metrics are not comparable.
-fn require_same_workload(baseline: &Recording, plan: &Plan) -> anyhow::Result<()> {
-    let mut plan = plan.clone();
-    // The baseline knows a file of values by its hash, which a plan gets only when it is run.
-    let is_unread = |own: &Plan| {
-        own.value_options
-            .files
-            .iter()
-            .any(|file| file.xxh128.is_none())
-    };
-    plan.try_change_all(|own| {
-        if is_unread(own) {
-            own_data::describe_value_files(own)
-        } else {
-            Ok(())
-        }
-    })
-    .map_err(BadInput)?;
-    let plan = &plan.masked();
-    let differing: Vec<String> = gate::changes::others(&baseline.plan, plan)
-        .into_iter()
-        .filter(|one| one.aspect.makes_incomparable())
-        .map(|one| {
-            let what = if one.aspect == Aspect::Seed {
-                String::new()
-            } else {
-                format!(": {}", one.what)
-            };
-            format!(
-                "different {}{what} ({} in the baseline, {} now)",
-                one.aspect.name(),
-                one.first,
-                one.other
-            )
-        })
-        .collect();
-    let missing = comparable::missing_variants(&baseline.plan, plan);
-    if !missing.is_empty() {
-        let message = format!(
-            "the baseline has variants that this workload does not have: {}; {SAME_WORKLOAD}",
-            missing.join(", ")
-        );
-        return Err(BadInput(message).into());
-    }
-    if differing.is_empty() {
-        return Ok(());
-    }
-    let message = format!(
-        "the baseline is not comparable with this run: {}; {SAME_WORKLOAD}",
-        differing.join("; ")
-    );
-    Err(BadInput(message).into())
-}
-
 const ADD_A_CHECK: &str = "add an objective, as in --objective \"p99 < 2ms\", or results to compare with, as in --baseline RESULTS";
 
 /// Returns an error if the gate has nothing to check, because it would always pass.
@@ -567,7 +512,7 @@ fn require_a_check(
 fn run_checks(
     arguments: &Arguments,
     subject: Subject,
-    basis: &Basis<'_>,
+    tolerances: &[Allowance],
 ) -> Result<GateResult, RunError> {
     let interrupt = match (&subject, &arguments.company) {
         (Subject::Stored(..), _) => StopFlag::new(),
@@ -617,7 +562,7 @@ fn run_checks(
             let whole = Whole {
                 runner: &mut run,
                 runs: &mut runs,
-                have_failed: &|runs| have_failed(runs, basis),
+                have_failed: &|runs| have_failed(runs, tolerances),
             };
             let contested = ab::drive(&pair, traces, whole, *arguments.quiet, &interrupt);
             // A run that the time limit has ended is an inconclusive check, and no interrupted gate.
@@ -635,13 +580,15 @@ fn run_checks(
     }
 }
 
-fn have_failed(runs: &WholeRuns, basis: &Basis<'_>) -> bool {
-    let result = GateResult {
-        recording: runs.candidate.clone(),
-        whole_runs: Some(runs.clone()),
-        ..GateResult::default()
+fn have_failed(runs: &WholeRuns, allowances: &[Allowance]) -> bool {
+    let results = Results {
+        recording: runs.candidate.as_ref(),
+        figures: &runs.figures,
+        allowances,
+        whole_runs: Some(runs),
+        ..Results::default()
     };
-    verdict(&result, None, basis).figures.verdict == Passage::Failed
+    results.verdict(&results.checks()).passage == Passage::Failed
 }
 
 impl GateResult {
@@ -664,41 +611,38 @@ impl GateResult {
     }
 }
 
-fn verdict(result: &GateResult, baseline: Option<&Recording>, basis: &Basis<'_>) -> Explained {
-    let compared = match (baseline, &result.recording) {
+fn verdict(
+    result: &mut GateResult,
+    baseline: Option<&Recording>,
+    allowances: &[Allowance],
+    basis: &Basis<'_>,
+) -> Explained {
+    let compared = match (baseline, &mut result.recording) {
         (Some(baseline), Some(recording)) => {
-            baseline::compare([baseline, recording], basis, &result.rerun)
+            baseline::compare(baseline, recording, (allowances, basis), &result.rerun)
         }
-        _ => {
-            let figures = result.whole_runs.iter().flat_map(|runs| &runs.figures);
-            baseline::Compared {
-                gates: figures.map(|one| one.gate.clone()).collect(),
-                ..baseline::Compared::default()
-            }
-        }
+        _ => baseline::Compared::default(),
     };
     let is_cut_short = !compared.notes.is_empty() && result.rerun.interrupt.is_stopped();
-    let parts = Parts {
+    let whole_runs = result.whole_runs.as_ref();
+    let results = Results {
         recording: result.recording.as_ref(),
         baseline: compared.measured_again.as_ref().or(baseline),
-        exact: &compared.gates,
-        has_tolerance: !basis.allowances.is_empty(),
-        contest: (result.contested.as_ref().and_then(AbSuite::primary))
-            .map(|test| &test.result.contested),
+        is_baseline_early: basis.baseline.behaviour.is_none(),
+        figures: whole_runs.map_or(&compared.gates, |runs| &runs.figures),
+        allowances,
+        ab_test: result.contested.as_ref(),
+        whole_runs,
         stopped: result
             .stopped
             .as_ref()
             .or(is_cut_short.then_some(&Outcome::Interrupted)),
     };
-    let mut verdict = Explained::of(
-        &parts,
-        &Basis {
-            is_baseline_measured_again: compared.measured_again.is_some(),
-            ab_test: result.contested.as_ref(),
-            whole_runs: result.whole_runs.as_ref(),
-            ..basis.clone()
-        },
-    );
+    let basis = Basis {
+        is_baseline_measured_again: compared.measured_again.is_some(),
+        ..basis.clone()
+    };
+    let mut verdict = Explained::of(&results, &basis);
     verdict
         .figures
         .notes
@@ -709,11 +653,10 @@ fn verdict(result: &GateResult, baseline: Option<&Recording>, basis: &Basis<'_>)
 fn write_verdict(
     arguments: &Arguments,
     result: &GateResult,
-    baseline: Option<&Recording>,
+    mut verdict: Explained,
     basis: &Basis<'_>,
     kept_verdict: &mut Option<Explained>,
 ) -> anyhow::Result<Exit> {
-    let mut verdict = verdict(result, baseline, basis);
     if verdict.figures.workload.is_empty() {
         verdict.figures.workload = arguments
             .subject
@@ -755,30 +698,15 @@ fn publish(
     );
     drop(step);
     let printed = arguments.output.print(&verdict, kept.folder.as_deref());
-    let figures = &kept_verdict.insert(verdict).figures;
+    let ending = kept_verdict.insert(verdict).verdict.ending;
     printed?;
     if let Some(failure) = kept.failure {
         return Err(failure);
     }
     Ok(match kept.is_elsewhere {
         true => Exit::CouldNot,
-        false => exit(figures, arguments.strict),
+        false => exit_code::of_verdict(ending, arguments.strict),
     })
-}
-
-/// Returns the exit code for the verdict. An incomplete run never gives the exit code for success.
-fn exit(figures: &GateFigures, is_strict: bool) -> Exit {
-    let has_crossed_limit = figures
-        .checks
-        .iter()
-        .any(|check| check.name == STOP_IF_CHECK);
-    match (&figures.outcome, figures.verdict) {
-        (Outcome::Interrupted, _) => Exit::Interrupted,
-        (Outcome::Failed(_), _) if !has_crossed_limit => Exit::CouldNot,
-        (_, Passage::Failed) => Exit::ExpectationFailed,
-        (_, Passage::CannotTell) if is_strict => Exit::CannotTell,
-        _ => Exit::Done,
-    }
 }
 
 /// Parses a duration such as `5ms` on the command line.

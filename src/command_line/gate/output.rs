@@ -292,7 +292,9 @@ fn keep_gate(kept: &mut Kept, verdict: &mut Explained, folder: PathBuf, pngs: Pn
             return folder;
         }
     };
-    let Explained { figures, context } = verdict;
+    let Explained {
+        figures, context, ..
+    } = verdict;
     let fallback = runs::fallback_folder(&figures.workload);
     let (folder, written) = match write_text(&folder.join(GATE_FILE), &json) {
         Err(error) => match write_text(&fallback.join(GATE_FILE), &json) {

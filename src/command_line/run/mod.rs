@@ -173,12 +173,11 @@ fn run_all(arguments: &Arguments, paths: &[PathBuf]) -> anyhow::Result<Exit> {
             true,
             &|_, _, _, _| Ok(()),
         )?;
-        let ending = match exit {
-            Exit::Done => Ending::Passed,
-            Exit::ExpectationFailed => Ending::Failed,
-            Exit::CannotTell => Ending::CannotTell,
-            Exit::Interrupted => Ending::NotRun,
-            Exit::CouldNot | Exit::BadInput => Ending::Error,
+        // Results that could be saved only in another folder are an error too.
+        let ending = if exit == Exit::CouldNot {
+            Ending::Error
+        } else {
+            Ending::of_run(&recording)
         };
         Ok(TestResult::of_run(&recording, ending))
     });

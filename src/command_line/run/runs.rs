@@ -16,13 +16,13 @@ use cachebench_files::write::{Saved, WriteError};
 use cachebench_model::plan::Plan;
 use cachebench_model::recording::provenance::Provenance;
 use cachebench_model::recording::records::{Outcome, Recording};
-use cachebench_model::recording::warning::Kind;
 use cachebench_report::plot_files::Pngs;
 use cachebench_runner as runner;
 use cachebench_runner::{Event, Observer, RunError, StopFlag};
 use cachebench_stored::read;
 use cachebench_traces::Traces;
 use cachebench_traces::usage::table::KeyTable;
+use cachebench_verdicts::verdict::Ending;
 
 /// Folder that contains the folders of all runs if `--out` is not given.
 pub(crate) const REPORTS_FOLDER: &str = "reports";
@@ -175,15 +175,7 @@ pub(crate) fn save_and_print(
 
 /// Returns the exit code for the outcome and the expectations of `recording`.
 pub(crate) fn exit_of(recording: &Recording) -> Exit {
-    let mut unmet = recording.expectations.iter().filter(|one| !one.held);
-    match recording.outcome {
-        Outcome::Interrupted => Exit::Interrupted,
-        Outcome::Failed(_) if recording.has_warning(Kind::LimitCrossed) => Exit::ExpectationFailed,
-        Outcome::Failed(_) => Exit::CouldNot,
-        Outcome::Complete if unmet.clone().next().is_none() => Exit::Done,
-        Outcome::Complete if unmet.all(|one| recording.is_inconclusive(one)) => Exit::CannotTell,
-        Outcome::Complete => Exit::ExpectationFailed,
-    }
+    exit_code::of_verdict(Ending::of_run(recording), true)
 }
 
 /// Returns the folder given with `--out`, or a new default folder.

@@ -117,13 +117,7 @@ fn time_left(done: &[TestResult], left: usize) -> String {
 }
 
 pub(crate) fn exit(results: &TestResults) -> Exit {
-    match results.ending() {
-        Ending::NotRun => Exit::Interrupted,
-        Ending::Failed => Exit::ExpectationFailed,
-        Ending::Error | Ending::Skipped => Exit::CouldNot,
-        Ending::CannotTell if results.is_strict => Exit::CannotTell,
-        Ending::CannotTell | Ending::Passed => Exit::Done,
-    }
+    crate::command_line::exit_code::of_verdict(results.ending(), results.is_strict)
 }
 
 /// The subject and the further files of a command line.

@@ -46,6 +46,7 @@ use cachebench_sizing::predict::outlook::Observation;
 use cachebench_support::input::BadInput;
 use cachebench_support::words;
 use cachebench_traces::usage::table::KeyTable;
+use cachebench_verdicts::verdict::Ending;
 use cachebench_workload::simulated_policy::name_on_servers;
 use cachebench_workload::{self as workload, Changes, Edit, Resolved, Setting, unused};
 
@@ -453,12 +454,15 @@ fn of_capture(arguments: &Arguments, source: &Path) -> anyhow::Result<Exit> {
     let files = files.map_err(|error| format.print_unsaved(&output, &report, error.into()))?;
     let written = output::describe_files(&folder, &files);
     format.print(&output, &report, written, &folder.join(report::PAGE_FILE))?;
-    Ok(
-        match output.expectations.iter().all(|verdict| verdict.held) {
-            true => Exit::Done,
-            false => Exit::ExpectationFailed,
+    let is_met = output.expectations.iter().all(|verdict| verdict.held);
+    Ok(crate::command_line::exit_code::of_verdict(
+        if is_met {
+            Ending::Passed
+        } else {
+            Ending::Failed
         },
-    )
+        true,
+    ))
 }
 
 fn save_and_print(recording: &Recording, arguments: &Arguments) -> anyhow::Result<Exit> {

@@ -453,6 +453,7 @@ fn recording(plan: Plan, variants: Vec<VariantRecord>, expectations: Vec<Verdict
         servers: Vec::new(),
         parts: Vec::new(),
         merged: Vec::new(),
+        seed_variation: Vec::new(),
     }
 }
 

@@ -27,7 +27,7 @@ impl Recording {
             plan, command, merged, variants,
             // `change_servers` and `messages` have these.
             server: _, servers: _, outcome: _, warnings: _,
-            schema: _, cachebench: _, started_at: _, machine: _, parts: _, expectations: _,
+            schema: _, cachebench: _, started_at: _, machine: _, parts: _, expectations: _, seed_variation: _,
         } = &mut self;
         *plan = plan.clone().masked();
         let merged = merged.iter_mut().map(|one| &mut one.command);

@@ -18,7 +18,7 @@ use crate::plan::metric::{AnyMetric, Combine, Definition, Part, PhaseMeasure, Ru
 use crate::stats::Summary;
 
 /// The requests that a [`PhaseMeasure`] describes. Names instead of indices let it apply to recordings with different plans.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Scope<'a> {
     /// `None` for all phases together.
     phase: Option<&'a str>,
@@ -27,7 +27,7 @@ pub struct Scope<'a> {
 }
 
 /// A metric, and the part of a repetition that it describes.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, PartialEq)]
 pub enum Selector<'a> {
     Requests(Scope<'a>, PhaseMeasure),
     Run(RunMeasure),
@@ -53,6 +53,14 @@ impl<'a> Selector<'a> {
         match self {
             Self::Requests(_, measure) => measure.definition(),
             Self::Run(measure) => measure.definition(),
+        }
+    }
+
+    /// The name of the phase; `None` for a metric of the whole repetition.
+    pub fn phase(self) -> Option<&'a str> {
+        match self {
+            Self::Requests(scope, _) => scope.phase,
+            Self::Run(_) => None,
         }
     }
 

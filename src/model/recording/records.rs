@@ -52,6 +52,20 @@ pub struct Recording {
     pub expectations: Vec<Verdict>,
     /// Warnings that limit how far the results can be trusted, each with advice.
     pub warnings: Vec<Warning>,
+    /// How much the metrics vary between seeds; empty unless a gate has measured that for its verdict.
+    pub seed_variation: Vec<SeedVariation>,
+}
+
+/// How much a metric of a variant varies between seeds.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct SeedVariation {
+    /// The index of the variant.
+    #[serde(rename = "cell")]
+    pub variant: usize,
+    /// The metric's name in the result of a gate.
+    pub figure: String,
+    /// The standard deviation, in the unit of the metric.
+    pub standard_deviation: f64,
 }
 
 /// How a run ended.

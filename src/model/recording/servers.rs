@@ -76,6 +76,7 @@ impl Recording {
             variants: Vec::new(),
             expectations: Vec::new(),
             warnings: Vec::new(),
+            seed_variation: Vec::new(),
         })
     }
 }

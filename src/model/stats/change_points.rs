@@ -12,7 +12,7 @@ use super::student_t;
 /// Number of measurements that are searched for changes at once.
 const WINDOW: usize = 50;
 /// A change is reported only if its p-value is below this level.
-const SIGNIFICANT: f64 = 0.001;
+pub const SIGNIFICANT: f64 = 0.001;
 /// A split of the measurements is a candidate for a change if its p-value is below this level. Candidates are kept
 /// until their neighbours are known, because a second change makes the first one look less significant.
 const CANDIDATE: f64 = 0.01;

@@ -1,38 +1,13 @@
-//! Decides whether a metric is better or worse in another recording.
+//! The change of a metric in the form that scripts and programs know.
 
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use cachebench_model::plan::Better;
 use cachebench_model::stats::{Summary, welch};
+use cachebench_verdicts::difference::{Difference, Margin};
 
-/// Confidence level of the intervals around the differences.
+/// Confidence level of the intervals that the tables show.
 const LEVEL: f64 = 0.95;
-
-/// Relative change that reports round to 0%. Between two single repetitions, a smaller change is none.
-const ROUNDED: f64 = 0.0005;
-
-/// The largest change, relative to the first mean, that a confidence interval around zero may contain for the verdict "no change".
-/// A wider interval says that there are too few repetitions, not that nothing has changed.
-const NEGLIGIBLE: f64 = 0.1;
-
-/// What a recording says about a metric.
-#[derive(Debug, Clone, Copy, PartialEq)]
-pub(super) enum Measured {
-    /// The value over all repetitions, as the mean of the summary, and its spread.
-    Values(Summary),
-    /// The metric is the time of a recovery that did not happen, or of a delivery that was lost, in at least one repetition.
-    Never,
-}
-
-impl Measured {
-    pub(super) fn mean(&self) -> Option<f64> {
-        match self {
-            Self::Values(summary) => Some(summary.mean),
-            Self::Never => None,
-        }
-    }
-}
 
 /// Whether a metric is better or worse than in the first recording.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
@@ -46,7 +21,7 @@ pub enum Verdict {
     Different,
     /// There is no difference, or none that is larger than the differences between repetitions.
     Same,
-    /// The repetitions differ so much that the metric may be the same or have changed by more than 10%.
+    /// The runs cannot tell whether the metric has changed.
     Unclear,
 }
 
@@ -77,99 +52,26 @@ pub struct Change {
 }
 
 impl Change {
-    /// Compares a metric of the `first` recording with that of the `other` one.
-    pub(super) fn between(first: &Measured, other: &Measured, better: Better) -> Self {
-        let without_mean = |verdict| Self {
-            difference: None,
-            interval: None,
-            verdict,
-        };
-        let (first, other) = match (first, other) {
-            (Measured::Values(first), Measured::Values(other)) => (first, other),
-            (Measured::Never, Measured::Never) => return without_mean(Verdict::Same),
-            (Measured::Never, _) => return without_mean(Verdict::Better),
-            (_, Measured::Never) => return without_mean(Verdict::Worse),
-        };
-        let difference = other.mean - first.mean;
-        let interval = welch::difference_interval(first, other, LEVEL);
-        let differs = match interval {
-            Some((low, high)) => low > 0.0 || high < 0.0,
-            None => difference.abs() > ROUNDED * first.mean.abs(),
-        };
-        let negligible = NEGLIGIBLE * first.mean.abs();
-        let is_wide = interval.is_some_and(|(low, high)| low < -negligible || high > negligible);
+    /// A summary has an infinite mean if a recovery did not happen or a delivery was lost.
+    pub(super) fn of([first, other]: [Summary; 2], difference: Difference) -> Self {
+        let change = Some(other.mean - first.mean).filter(|change| change.is_finite());
         Self {
-            difference: Some(difference),
-            interval,
-            verdict: match better {
-                _ if !differs && is_wide => Verdict::Unclear,
-                _ if !differs => Verdict::Same,
-                Better::Neither => Verdict::Different,
-                better if better.worse_by(first.mean, other.mean) > 0.0 => Verdict::Worse,
-                _ => Verdict::Better,
+            difference: change,
+            interval: change.and_then(|_| welch::difference_interval(&first, &other, LEVEL)),
+            verdict: match difference {
+                Difference::Better => Verdict::Better,
+                Difference::Worse | Difference::Missing => Verdict::Worse,
+                Difference::Different | Difference::Within(Margin::Trade) => Verdict::Different,
+                Difference::Same | Difference::Within(_) => Verdict::Same,
+                Difference::NotCompared(_) if change == Some(0.0) => Verdict::Same,
+                Difference::Unclear(_) | Difference::NotCompared(_) => Verdict::Unclear,
             },
         }
     }
 
-    /// Whether the confidence interval of the difference excludes zero. Without an interval, whether reports show a difference.
+    /// Whether the metric differs by more than chance.
     #[must_use]
     pub fn is_clear(&self) -> bool {
         !matches!(self.verdict, Verdict::Same | Verdict::Unclear)
-    }
-
-    /// Whether there is a difference, but too few repetitions to tell it from chance.
-    pub(super) fn may_be_chance(&self) -> bool {
-        self.is_clear() && self.interval.is_none()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn of(values: &[f64]) -> Measured {
-        Measured::Values(Summary::of(values).unwrap())
-    }
-
-    #[test]
-    fn the_verdict_depends_on_the_metric_and_on_the_repetitions() {
-        use Verdict::{Better as Improved, Different, Same, Unclear, Worse};
-        let judge = |first: &[f64], other: &[f64], better| {
-            let change = Change::between(&of(first), &of(other), better);
-            (change.verdict, change.may_be_chance())
-        };
-        let (low, high) = ([3.9, 4.0, 4.1], [5.9, 6.0, 6.1]);
-        assert_eq!(judge(&low, &high, Better::Lower), (Worse, false));
-        assert_eq!(judge(&high, &low, Better::Lower), (Improved, false));
-        assert_eq!(judge(&low, &high, Better::Higher), (Improved, false));
-        assert_eq!(judge(&low, &high, Better::Neither), (Different, false));
-        assert_eq!(
-            judge(&[3.0, 4.0, 5.0], &[3.5, 4.5, 5.0], Better::Lower),
-            (Unclear, false)
-        );
-        assert_eq!(
-            judge(&[3.99, 4.0, 4.01], &[3.98, 4.0, 4.03], Better::Lower),
-            (Same, false)
-        );
-        assert_eq!(
-            judge(&[0.0, 0.0], &[0.0, 3.0], Better::Lower),
-            (Unclear, false)
-        );
-        assert_eq!(
-            judge(&[0.0, 0.0], &[0.0, 0.0], Better::Lower),
-            (Same, false)
-        );
-        assert_eq!(judge(&[4.0], &[6.0], Better::Lower), (Worse, true));
-        assert_eq!(judge(&[0.0], &[1.0], Better::Lower), (Worse, true));
-        assert_eq!(judge(&[4.0], &[4.001], Better::Lower), (Same, false));
-    }
-
-    #[test]
-    fn no_recovery_is_worse_than_any() {
-        let judge = |first, other| Change::between(first, other, Better::Lower).verdict;
-        let (never, late) = (Measured::Never, of(&[3600.0]));
-        assert_eq!(judge(&late, &never), Verdict::Worse);
-        assert_eq!(judge(&never, &late), Verdict::Better);
-        assert_eq!(judge(&never, &never), Verdict::Same);
     }
 }

@@ -1,11 +1,11 @@
 //! The metrics that a comparison of recordings contains.
 
-use super::change::Measured;
 use cachebench_model::SurvivalExt as _;
+use cachebench_model::plan::Plan;
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure, RunMeasure, Topic, compared};
-use cachebench_model::plan::{Better, Plan};
 use cachebench_model::recording::metric::{Scope, Selector, phase_names};
-use cachebench_model::recording::records::{FigureKind, Recording, VariantRecord};
+use cachebench_model::recording::records::{FigureKind, Recording};
+use cachebench_verdicts::gate::figures::has_fixed_requests;
 
 const OF_APPLICATIONS: [PhaseMeasure; 6] = [
     PhaseMeasure::LatencyPercentile(95.0),
@@ -28,29 +28,10 @@ pub(super) struct MetricSpec<'a> {
     pub(super) name: String,
     /// The unit, the direction and the warnings of the metric follow from this value. The index of its phase has no meaning.
     pub(super) metric: AnyMetric,
-    /// The name of the phase that the metric describes; `None` for a metric of the whole repetition.
-    pub(super) phase: Option<&'a str>,
     pub(super) selector: Selector<'a>,
 }
 
 impl MetricSpec<'_> {
-    /// Returns the value of the metric in `variant`, with its spread. `None` if it was not measured.
-    pub(super) fn measured(&self, variant: &VariantRecord) -> Option<Measured> {
-        let summary = self.selector.summary(variant)?;
-        Some(match summary.mean.is_finite() {
-            true => Measured::Values(summary),
-            false => Measured::Never,
-        })
-    }
-
-    /// Whether a higher or a lower value is better. Groups of keys compete for memory, so neither is better for one of them.
-    pub(super) fn better(&self) -> Better {
-        match self.metric {
-            AnyMetric::Run(RunMeasure::GroupSurvival(_)) => Better::Neither,
-            metric => metric.definition().better,
-        }
-    }
-
     /// The kind of metric, which determines the warnings that concern it.
     pub(super) fn kind(&self) -> FigureKind {
         self.metric.definition().kind
@@ -71,7 +52,6 @@ pub(super) fn specs<'a>(
     let of_run = of_run.map(|measure| MetricSpec {
         name: measure.title(groups),
         metric: AnyMetric::Run(measure),
-        phase: None,
         selector: Selector::Run(measure),
     });
     let mut specs: Vec<MetricSpec<'a>> = of_run.collect();
@@ -88,14 +68,19 @@ pub(super) fn specs<'a>(
                 .get(*phase)
                 .is_some_and(|phase| phase.name == name)
         });
+        let is_replay = first
+            .plan
+            .phases
+            .iter()
+            .any(|phase| phase.name == name && has_fixed_requests(phase));
         let measures = of_application
+            .chain(is_replay.then_some(PhaseMeasure::Operations))
             .chain(measures)
             .chain(IF_MEASURED)
             .chain(timed.map(|(_, measure)| measure));
         specs.extend(measures.map(|measure| MetricSpec {
             name: format!("{name}: {}", measure.title()),
             metric: AnyMetric::Phase(0, Part::Whole, measure),
-            phase: Some(name),
             selector: Scope::phase(name).metric(measure),
         }));
         let spaces = first.plan.keys.spaces.iter().enumerate();
@@ -105,7 +90,6 @@ pub(super) fn specs<'a>(
                 .map(|(index, space)| MetricSpec {
                     name: format!("{name}: hit ratio of {}", space.name),
                     metric: AnyMetric::Phase(0, Part::Space(index), PhaseMeasure::HitRatio),
-                    phase: Some(name),
                     selector: Scope::phase(name)
                         .space(&space.name)
                         .metric(PhaseMeasure::HitRatio),

@@ -1,9 +1,9 @@
 //! Compares recordings: every metric that they have in common, the difference, and its confidence interval.
 //!
-//! The first recording is the baseline. The confidence intervals (Welch's t-test) are computed from the repetitions
-//! within each recording. They do not cover changes of the machine between the recordings, and the report says so.
+//! The first recording is the baseline, and `verdicts::difference` decides how each of the others differs from it. The confidence
+//! intervals are computed from the repetitions within each recording. They do not cover changes of the machine between the recordings,
+//! and the report says so.
 
-mod calibration;
 mod change;
 mod metrics;
 pub(crate) mod sections;
@@ -19,7 +19,6 @@ use serde::Serialize;
 
 pub use change::{Change, Verdict};
 
-use self::change::Measured;
 use self::metrics::{MetricSpec, specs};
 use super::ReportError;
 use super::plot_files::{self, Pngs};
@@ -29,13 +28,17 @@ use cachebench_files::write::write_file;
 use cachebench_model::plan::Unit;
 use cachebench_model::plan::metric::AnyMetric;
 use cachebench_model::recording::provenance::Provenance;
-use cachebench_model::recording::records::{FigureKind, Recording, VariantRecord};
-use cachebench_model::recording::starved::suffers;
+use cachebench_model::recording::records::Recording;
 use cachebench_model::stats::format;
 use cachebench_plot as plot;
 use cachebench_plot::{Plot, PlotError};
+use cachebench_verdicts::difference::{
+    self, Omission,
+    runs::{Measured, Metric, Side},
+};
 use cachebench_verdicts::gate::comparable::{Difference, differences, matching_variants};
 use cachebench_verdicts::gate::side_by_side::merge;
+pub use verdict::repeated_line;
 
 /// The name and version of the comparison's JSON format.
 pub const SCHEMA: &str = "cachebench.comparison/1";
@@ -50,11 +53,11 @@ const INTERVAL_NOTE: &str = "The 95% confidence intervals cover the variation be
 
 /// Explains the question marks in the tables.
 const QUESTION_MARK_NOTE: &str = "A question mark marks a change that may be unreliable, because one of the runs has a warning about this metric, \
-    or because there are too few repetitions to tell the change from chance.";
+    or because it was measured only once and does not repeat exactly.";
 
 /// Explains the verdict [`Verdict::Unclear`].
-const UNCLEAR_NOTE: &str = "\"unclear\" means that the repetitions differ too much for a verdict, or that the machine was too busy: the \
-    metric may be the same, or have changed by more than 10%. More repetitions make the confidence interval narrower.";
+const UNCLEAR_NOTE: &str = "\"unclear\" means that chance, a busy machine or failed requests can explain the change. More repetitions leave \
+    less room for chance.";
 
 /// A comparison of recordings. Times are in seconds, sizes in bytes, ratios from 0 to 1.
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
@@ -130,6 +133,11 @@ pub struct Row {
     pub changes: Vec<Option<Change>>,
     /// For each recording, the indices of its warnings about this metric.
     pub doubts: Vec<Vec<usize>>,
+    /// The verdict of each of `changes`, with its reason.
+    differences: Vec<Option<difference::Difference>>,
+    /// For each of `changes`, whether it was measured only once and does not repeat exactly.
+    #[serde(skip)]
+    are_single: Vec<bool>,
     /// The metric, as in expectations. The index of its phase has no meaning.
     #[serde(skip)]
     metric: AnyMetric,
@@ -149,7 +157,12 @@ impl Row {
     #[must_use]
     pub fn is_doubtful(&self, other: usize) -> bool {
         let has = |index: usize| self.doubts.get(index).is_some_and(|one| !one.is_empty());
-        has(0) || has(other) || self.change(other).is_some_and(Change::may_be_chance)
+        let is_single = other
+            .checked_sub(1)
+            .and_then(|index| self.are_single.get(index));
+        has(0)
+            || has(other)
+            || is_single == Some(&true) && self.change(other).is_some_and(Change::is_clear)
     }
 
     /// Returns the change from the first recording to the recording `other`, if both have measured the metric.
@@ -157,14 +170,12 @@ impl Row {
         self.changes.get(other.checked_sub(1)?)?.as_ref()
     }
 
-    /// Whether a speed without repetitions has changed by no more than two runs of one server differ.
-    fn is_noise(&self, other: usize) -> bool {
-        let mean = |index: usize| self.means.get(index).copied().flatten();
-        self.metric.definition().kind == FigureKind::Speed
-            && self.change(other).is_some_and(Change::may_be_chance)
-            && mean(0)
-                .zip(mean(other))
-                .is_some_and(|(a, b)| a.max(b) <= verdict::SPEED_FACTOR * a.min(b))
+    /// Why the metric was not compared with that of the recording `other`, if it was not.
+    fn omission(&self, other: usize) -> Option<Omission> {
+        match self.differences.get(other.checked_sub(1)?) {
+            Some(Some(difference::Difference::NotCompared(why))) => Some(*why),
+            _ => None,
+        }
     }
 
     /// Whether the recording `index` has measured the metric.
@@ -204,8 +215,18 @@ pub impl ComparisonFigures {
             });
         let rows = rows(recordings);
         let unmeasured = (0..recordings.len()).filter_map(|index| unmeasured(&rows, index));
-        let mut changes = rows.iter().flat_map(|row| &row.changes).flatten();
-        let is_unclear = changes.any(|change| change.verdict == Verdict::Unclear);
+        let mut found = rows.iter().flat_map(|row| &row.differences).flatten();
+        let is_unclear = found.any(|one| matches!(one, difference::Difference::Unclear(_)));
+        let omissions = rows
+            .iter()
+            .flat_map(|row| (1..recordings.len()).filter_map(|other| row.omission(other)));
+        let omissions = omissions.collect::<BTreeSet<_>>().into_iter();
+        let untimed = omissions.map(|why| {
+            format!(
+                "Speed is not compared: {}.",
+                crate::difference::omission(why)
+            )
+        });
         let unclear = is_unclear.then(|| UNCLEAR_NOTE.to_owned());
         Self {
             schema: SCHEMA.to_owned(),
@@ -214,6 +235,7 @@ pub impl ComparisonFigures {
             recordings: compared.collect(),
             notes: unmeasured
                 .chain(notes(recordings))
+                .chain(untimed)
                 .chain(unclear)
                 .chain(whose_bytes(recordings))
                 .collect(),
@@ -233,14 +255,16 @@ fn letter(index: usize) -> String {
 }
 
 fn notes(recordings: &[(String, Recording)]) -> Vec<String> {
-    let mut notes = vec![INTERVAL_NOTE.to_owned()];
+    let mut notes = Vec::new();
     let repeated = recordings.iter().all(|(_, one)| {
         one.variants
             .iter()
             .any(|variant| variant.repetitions.len() > 1)
     });
-    if !repeated {
-        notes.push("A run with a single repetition has no confidence intervals, so differences may be random. To get intervals, write `repeat: 3` in the workload.".to_owned());
+    if repeated {
+        notes.push(INTERVAL_NOTE.to_owned());
+    } else {
+        notes.push("A run with a single repetition has no confidence intervals. To get them, write `repeat: 3` in the workload.".to_owned());
     }
     if !repeated || recordings.iter().any(|(_, one)| !one.warnings.is_empty()) {
         notes.push(QUESTION_MARK_NOTE.to_owned());
@@ -288,51 +312,24 @@ fn rows(recordings: &[(String, Recording)]) -> Vec<Row> {
     let specs = specs(first, others);
     let mut rows = Vec::new();
     for (index, variant) in first.variants.iter().enumerate() {
-        let alike: Vec<Option<&VariantRecord>> = others
-            .iter()
-            .zip(&partners)
-            .map(|((_, other), pairs)| {
-                let (_, theirs) = pairs.iter().find(|(mine, _)| *mine == index)?;
-                other.variants.get(*theirs)
+        let alike = others.iter().zip(&partners).map(|((_, run), pairs)| {
+            let (_, theirs) = pairs.iter().find(|(mine, _)| *mine == index)?;
+            Some(Side {
+                run,
+                variant: run.variants.get(*theirs)?,
             })
-            .collect();
+        });
+        let alike: Vec<Option<Side<'_>>> = alike.collect();
         if alike.iter().any(Option::is_some) {
-            let doubts = |spec: &MetricSpec<'_>| {
-                let about = |one: &Recording, variant: &VariantRecord| {
-                    one.warnings_about(&variant.label, spec.phase, spec.kind())
-                };
-                let theirs = others.iter().zip(&alike);
-                let theirs = theirs.map(|((_, one), variant)| {
-                    variant.map_or_else(Vec::new, |variant| about(one, variant))
-                });
-                std::iter::once(about(first, variant))
-                    .chain(theirs)
-                    .collect()
-            };
             rows.extend(specs.iter().filter_map(|spec| {
-                let mut row = row(spec, variant, &alike)?;
-                row.doubts = doubts(spec);
-                let is_starved = |one: &Recording, variant: &VariantRecord| {
-                    suffers(spec.metric.definition()) && one.starved(variant, spec.phase).is_some()
-                };
-                let theirs = others.iter().zip(&alike).zip(&mut row.changes);
-                for (((_, other), theirs), change) in theirs {
-                    let is_open = is_starved(first, variant)
-                        || theirs.is_some_and(|one| is_starved(other, one))
-                        || spec.kind() == FigureKind::Speed && !first.has_speed_like(other);
-                    change
-                        .iter_mut()
-                        .filter(|one| is_open && one.is_clear())
-                        .for_each(|one| one.verdict = Verdict::Unclear);
-                    if theirs.is_some_and(|one| {
-                        calibration::explains(spec.selector, [(first, variant), (other, one)])
-                    }) {
-                        change
-                            .iter_mut()
-                            .for_each(|one| one.verdict = Verdict::Same);
-                    }
-                }
-                Some(row)
+                row(
+                    spec,
+                    Side {
+                        run: first,
+                        variant,
+                    },
+                    &alike,
+                )
             }));
         }
     }
@@ -341,30 +338,55 @@ fn rows(recordings: &[(String, Recording)]) -> Vec<Row> {
 
 /// Compares a metric of the variant `first` with the same variant in the other recordings. Returns `None` if no recording has the
 /// metric.
-fn row(
-    spec: &MetricSpec<'_>,
-    first: &VariantRecord,
-    others: &[Option<&VariantRecord>],
-) -> Option<Row> {
-    let variants = std::iter::once(Some(first)).chain(others.iter().copied());
-    let measured: Vec<Option<Measured>> = variants.map(|one| spec.measured(one?)).collect();
-    measured.iter().any(Option::is_some).then_some(())?;
-    let (mine, theirs) = measured.split_first()?;
-    let change = |other: &Option<Measured>| {
-        let (mine, other) = (mine.as_ref()?, other.as_ref()?);
-        Some(Change::between(mine, other, spec.better()))
+fn row(spec: &MetricSpec<'_>, first: Side<'_>, others: &[Option<Side<'_>>]) -> Option<Row> {
+    let sides = || std::iter::once(Some(first)).chain(others.iter().copied());
+    let summaries: Vec<_> = sides()
+        .map(|side| spec.selector.summary(side?.variant))
+        .collect();
+    let (own, theirs) = summaries
+        .split_first()
+        .filter(|_| summaries.iter().any(Option::is_some))?;
+    let metric = Metric::of(&first.run.plan, spec.selector);
+    let compared = others.iter().zip(theirs).map(|(side, summary)| {
+        let measured = Measured::of(metric, [first, (*side)?])?;
+        let difference = measured.compare(None).difference;
+        let change = Change::of([(*own)?, (*summary)?], difference);
+        Some((
+            change,
+            difference,
+            change.interval.is_none() && !measured.is_exact(),
+        ))
+    });
+    let compared: Vec<_> = compared.collect();
+    let warnings = |Side { run, variant }| {
+        run.warnings_about(&variant.label, spec.selector.phase(), spec.kind())
     };
+    let means = || summaries.iter().map(|summary| summary.map(|one| one.mean));
     Some(Row {
-        variant: first.label.clone(),
+        variant: first.variant.label.clone(),
         figure: spec.name.clone(),
         unit: spec.metric.definition().unit,
-        changes: theirs.iter().map(change).collect(),
-        means: measured.iter().map(|one| one.as_ref()?.mean()).collect(),
-        never: measured
-            .iter()
-            .map(|one| matches!(one, Some(Measured::Never)))
+        means: means()
+            .map(|mean| mean.filter(|one| one.is_finite()))
             .collect(),
-        doubts: Vec::new(),
+        never: means()
+            .map(|mean| mean.is_some_and(f64::is_infinite))
+            .collect(),
+        changes: compared
+            .iter()
+            .map(|one| one.map(|(change, ..)| change))
+            .collect(),
+        differences: compared
+            .iter()
+            .map(|one| one.map(|(_, difference, _)| difference))
+            .collect(),
+        are_single: compared
+            .iter()
+            .map(|one| one.is_some_and(|(.., is_single)| is_single))
+            .collect(),
+        doubts: sides()
+            .map(|side| side.map(warnings).unwrap_or_default())
+            .collect(),
         metric: spec.metric,
     })
 }
@@ -503,24 +525,41 @@ fn change_texts(row: &Row, other: usize) -> ChangeTexts {
         interval: interval.map_or(String::new(), |(low, high)| {
             format!("{} to {}", say(low), say(high))
         }),
-        verdict: format!(
-            "{}{doubt}",
-            if row.is_noise(other) {
-                "noise"
-            } else {
-                change.verdict.name()
-            }
-        ),
+        verdict: if row.omission(other).is_some() {
+            "not compared".to_owned()
+        } else {
+            format!("{}{doubt}", change.verdict.name())
+        },
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use cachebench_model::plan::{ClockKind, Target};
     use cachebench_model::recording::fixture::{
         deliveries, failover, hostile, lru_flood, zipf_read,
     };
-    use cachebench_model::recording::records::AppliedRecord;
+    use cachebench_model::recording::records::{AppliedRecord, FigureKind};
+
+    /// A flood whose speed can be compared.
+    pub(super) fn timed_flood() -> Recording {
+        let mut recording = lru_flood();
+        recording.plan.target = Target::Embedded {
+            clock: ClockKind::Real,
+        };
+        let repetitions = recording
+            .variants
+            .iter_mut()
+            .flat_map(|variant| &mut variant.repetitions);
+        for (index, repetition) in (0..).zip(repetitions) {
+            for phase in &mut repetition.phases {
+                phase.elapsed_s = 1.0;
+                phase.throughput *= 1.0 + 0.001 * f64::from(index);
+            }
+        }
+        recording
+    }
 
     fn compared(a: Recording, b: Recording) -> (Vec<(String, Recording)>, ComparisonFigures) {
         let recordings = vec![
@@ -563,29 +602,6 @@ mod tests {
     }
 
     #[test]
-    fn a_small_change_of_a_speed_measured_once_is_noise() {
-        let (_, figures) = compared(zipf_read(), zipf_read());
-        let verdict = |name: &str, factor: f64| {
-            let mut row = figures
-                .rows
-                .iter()
-                .find(|row| row.figure.ends_with(name))
-                .unwrap()
-                .clone();
-            row.means = vec![Some(1.0), Some(factor)];
-            row.changes = vec![Some(Change {
-                difference: Some(factor - 1.0),
-                interval: None,
-                verdict: Verdict::Worse,
-            })];
-            change_texts(&row, 1).verdict
-        };
-        assert_eq!(verdict("p99", 1.1), "noise ?");
-        assert_eq!(verdict("p99", 2.0), "worse ?");
-        assert_eq!(verdict("hit ratio", 0.9), "worse ?");
-    }
-
-    #[test]
     fn a_recording_does_not_differ_from_itself() {
         let (_, figures) = compared(lru_flood(), lru_flood());
         assert!(figures.rows.len() > 100);
@@ -600,11 +616,11 @@ mod tests {
 
     #[test]
     fn a_difference_in_every_repetition_is_significant() {
-        let mut b = lru_flood();
+        let mut b = timed_flood();
         for repetition in &mut b.variants[0].repetitions {
             repetition.phases[1].throughput *= 1.5;
         }
-        let (_, figures) = compared(lru_flood(), b);
+        let (_, figures) = compared(timed_flood(), b);
         let clear: Vec<&Row> = figures
             .rows
             .iter()
@@ -633,12 +649,12 @@ mod tests {
 
     #[test]
     fn a_shared_core_is_no_gain_in_speed() {
-        let mut b = lru_flood();
+        let mut b = timed_flood();
         for repetition in &mut b.variants[0].repetitions {
             repetition.phases[1].throughput *= 1.5;
             repetition.phases[1].shared_core = true;
         }
-        let (_, figures) = compared(lru_flood(), b);
+        let (_, figures) = compared(timed_flood(), b);
         let row = figures
             .rows
             .iter()
@@ -649,19 +665,19 @@ mod tests {
     /// A warning about the speed of one phase makes only the speed metrics of that phase doubtful.
     #[test]
     fn a_warning_makes_only_its_metrics_doubtful() {
-        let mut b = lru_flood();
+        let mut b = timed_flood();
         for repetition in &mut b.variants[0].repetitions {
             repetition.phases[1].throughput *= 1.5;
             repetition.samples.last_mut().unwrap().evicted_keys += 900;
         }
-        let (_, without) = compared(lru_flood(), b.clone());
+        let (_, without) = compared(timed_flood(), b.clone());
         b.warnings = vec!["the client was busy".to_owned().into()];
         b.warnings[0].concerns = vec![cachebench_model::recording::warning::Concern {
             variant: Some("allkeys-lru".to_owned()),
             phase: Some("read".to_owned()),
             figures: vec![FigureKind::Speed],
         }];
-        let (recordings, with) = compared(lru_flood(), b.clone());
+        let (recordings, with) = compared(timed_flood(), b.clone());
         let sure = |figures: &ComparisonFigures| -> Vec<String> {
             let rows = figures.rows.iter().filter(|row| row.is_sure(1));
             rows.map(|row| row.figure.clone()).collect()
@@ -679,7 +695,7 @@ mod tests {
         assert!(page.contains("the client was busy") && !page.contains("<b>+50%"));
         // Older recordings do not say which metrics a warning concerns. Their warnings concern all metrics.
         b.warnings[0].concerns.clear();
-        assert!(sure(&compared(lru_flood(), b).1).is_empty());
+        assert!(sure(&compared(timed_flood(), b).1).is_empty());
     }
 
     /// A run in which a master is killed, with counters. Its requests succeed again after `recovery_s`.
@@ -739,6 +755,9 @@ events: [ { phase: mix, at: 10s, kill: master 1 } ]
     /// A run that publishes messages with 12 deliveries, of which `lost` are missing.
     fn with_deliveries(lost: u64) -> Recording {
         let mut recording = zipf_read();
+        recording.plan.target = Target::Embedded {
+            clock: ClockKind::Real,
+        };
         let phase = &mut recording.variants[0].repetitions[0].phases[1];
         phase.fan_out = Some(deliveries(12, lost, &phase.latency));
         recording

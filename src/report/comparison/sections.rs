@@ -22,7 +22,7 @@ impl ComparisonFigures {
     }
 
     fn is_in_summary(&self, row: &Row, other: usize) -> bool {
-        self.rows.len() <= ROWS_MAX
+        self.rows.len() <= ROWS_MAX && row.omission(other).is_none()
             || row.metric.definition().topic.is_of_failures()
             || row.change(other).is_some_and(Change::is_clear)
     }
@@ -43,7 +43,7 @@ impl ComparisonFigures {
 
     fn has_changed(&self, row: &Row) -> bool {
         self.others()
-            .any(|other| row.change(other).is_some_and(Change::is_clear) && !row.is_noise(other))
+            .any(|other| row.change(other).is_some_and(Change::is_clear))
     }
 
     /// The significant changes, those for the worse first.
@@ -185,7 +185,7 @@ fn urgency(row: &Row, other: usize) -> u8 {
     if is_blank(row) {
         return u8::MAX;
     }
-    let has_changed = row.change(other).is_some_and(Change::is_clear) && !row.is_noise(other);
+    let has_changed = row.change(other).is_some_and(Change::is_clear);
     let is_speed = row.metric.definition().kind == FigureKind::Speed;
     4 * u8::from(!has_changed) + 2 * u8::from(!row.is_sure(other)) + u8::from(is_speed)
 }

@@ -2,52 +2,58 @@
 
 use std::collections::BTreeSet;
 
-use super::{calibration, letter};
+use super::letter;
+use crate::difference::{doubt, omission};
 use crate::headline::phases::measured;
 use crate::headline::subject::Subject;
+use crate::headline::{self, capitalized};
 use crate::load::BATCHED;
 use cachebench_model::plan::metric::{PhaseMeasure, RunMeasure};
-use cachebench_model::plan::{Better, Load, Phase, Plan, Unit};
-use cachebench_model::recording::metric::phase_names;
-use cachebench_model::recording::records::{Outcome, Recording, VariantRecord};
-use cachebench_model::recording::starved::suffers;
+use cachebench_model::plan::{Load, Phase, Plan, Unit};
+use cachebench_model::recording::metric::{Selector, phase_names};
+use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_model::stats::format;
+use cachebench_support::shell;
+use cachebench_verdicts::difference::runs::{Measured, Metric, SPEED_DRIFT, Side};
+use cachebench_verdicts::difference::{self, Doubt, Margin, Omission};
 use cachebench_verdicts::gate::comparable::{
-    Difference, differences, eviction_differences, matching_variants,
+    Aspect, Difference, differences, eviction_differences, matching_variants,
 };
+use cachebench_verdicts::gate::exact::nondeterminism_reason_of_pair;
+use cachebench_verdicts::gate::{figures, settings};
 
-/// Equal servers that are measured one after the other differ by about 15% in speed, however often each run repeats.
-pub(super) const SPEED_FACTOR: f64 = 1.3;
-const OTHER_CORES: &str = "Speed is not comparable, because only some servers shared a core with the load generator, or used a Unix socket; `clock: real` prevents that.";
+const NOT_INTERLEAVED: &str =
+    "The runs were not interleaved, so a change of the machine can look the same.";
 
-/// A metric that differs by more than chance between two variants.
+/// A metric of two matching variants.
 struct Finding {
     /// Such as `hit ratio is 60% instead of 66%`.
     text: String,
-    /// `None` if neither value is better.
-    is_worse: Option<bool>,
+    difference: difference::Difference,
+    /// Whether `run` answers with this metric.
+    is_answer: bool,
     is_speed: bool,
+    /// Whether the reader should hear of the change, even if it has no verdict.
+    is_notable: bool,
+    is_exact: bool,
+    is_repeated: bool,
+    has_warning: bool,
 }
 
-#[derive(Default)]
-struct Findings {
-    /// The most important first.
-    all: Vec<Finding>,
-    is_starved: bool,
-    /// Whether only one side had its server on the core of the load generator.
-    has_other_cores: bool,
-    is_batched: bool,
-    /// Whether a speed differs, but the runs do not say enough about it.
-    has_open_speed: bool,
-    is_doubted: bool,
-    /// Whether any metric was measured on both sides.
-    has_compared: bool,
-    /// Whether a difference was put down to the calibration.
-    is_tolerated: bool,
-    /// The largest change of a median latency by more than a factor of 2. Even if it may be noise, the runs do not agree.
-    doubled: Option<Finding>,
-    /// Whether a busy machine can explain that change, because the slower run had one.
-    is_slower_run_starved: bool,
+impl Finding {
+    fn omission(&self) -> Option<Omission> {
+        match self.difference {
+            difference::Difference::NotCompared(why) => Some(why),
+            _ => None,
+        }
+    }
+
+    fn doubt(&self) -> Option<Doubt> {
+        match self.difference {
+            difference::Difference::Unclear(doubt) if self.is_notable => Some(doubt),
+            _ => None,
+        }
+    }
 }
 
 /// The address of a target does not show that it leads to several nodes, whose memory is added up.
@@ -81,11 +87,14 @@ fn what_differed(first: &Recording, other: &Recording, index: usize) -> Option<S
             what.clone()
         }
     };
-    let found = [
-        eviction_differences(first, other),
+    // A gate's words name the setting within a phase that has changed.
+    let (mut of_workload, mut others) = (
+        settings::of_recordings(first, other),
         differences(first, other),
-    ]
-    .concat();
+    );
+    of_workload.retain(|one| one.aspect == Aspect::Workload);
+    others.retain(|one| one.aspect != Aspect::Workload);
+    let found = [eviction_differences(first, other), of_workload, others].concat();
     let [before, after] = [first, other].map(topology);
     let shape =
         (before != after).then(|| format!("topology (A: {before}; {}: {after})", letter(index)));
@@ -104,71 +113,176 @@ pub(super) fn verdict(recordings: &[(String, Recording)]) -> String {
     let Some(((_, first), others)) = recordings.split_first() else {
         return String::new();
     };
-    let found: Vec<Findings> = others
-        .iter()
-        .map(|(_, other)| findings(first, other))
-        .collect();
     let most = if others.len() == 1 { 2 } else { 1 };
     let mut sentences = Vec::new();
-    for (index, ((_, other), findings)) in (1..).zip(others.iter().zip(&found)) {
+    for (index, (_, other)) in (1..).zip(others) {
         let mut runs = [(0, first), (index, other)].into_iter();
-        sentences.push(
-            match runs.find(|(_, one)| one.outcome != Outcome::Complete) {
-                Some((at, _)) => format!(
-                    "No verdict on {}, because run {} ended early.",
-                    letter(index),
-                    letter(at)
-                ),
-                None => sentence(
-                    &side(recordings, index),
-                    &side(recordings, 0),
-                    findings,
-                    most,
-                ),
-            },
-        );
+        if let Some((at, _)) = runs.find(|(_, one)| one.outcome != Outcome::Complete) {
+            sentences.push(format!(
+                "No verdict on {}, because run {} ended early.",
+                letter(index),
+                letter(at)
+            ));
+            continue;
+        }
+        let found = findings(first, other);
+        sentences.push(sentence(
+            &side(recordings, index),
+            &side(recordings, 0),
+            &found,
+            most,
+        ));
+        for caveat in reservations(&found, [&recordings[0], &recordings[index]]) {
+            if !sentences.contains(&caveat) {
+                sentences.push(caveat);
+            }
+        }
     }
-    let any = |is: fn(&Findings) -> bool| found.iter().any(is);
-    let caveats = [
-        (
-            any(|one| !one.all.is_empty())
-                && found
-                    .iter()
-                    .all(|one| one.has_compared && one.all.iter().all(|one| one.is_speed))
-                && recordings
-                    .iter()
-                    .all(|(_, one)| one.outcome == Outcome::Complete)
-                && first.plan.answer.is_empty(),
-            "Apart from speed, they agree.",
-        ),
-        (
-            any(|one| one.is_starved),
-            "Speed is inconclusive, because the machine was too busy.",
-        ),
-        (any(|one| one.has_other_cores), OTHER_CORES),
-        (any(|one| one.is_batched), BATCHED),
-        (
-            any(|one| one.has_open_speed) && !any(|one| one.is_starved),
-            match any(|one| one.all.iter().any(|one| one.is_speed)) {
-                true => "Further differences in speed are inconclusive.",
-                false => {
-                    "Speed is inconclusive: it differs, but the runs have too few repetitions or a warning."
-                }
-            },
-        ),
-        (
-            any(|one| one.is_doubted),
-            "See the warning about these figures.",
-        ),
-    ];
-    let caveats = caveats.into_iter().filter(|(applies, _)| *applies);
-    sentences.extend(caveats.map(|(_, text)| text.to_owned()));
     sentences.extend(
         (1..)
             .zip(others)
             .filter_map(|(index, (_, other))| what_differed(first, other, index)),
     );
     sentences.join(" ")
+}
+
+/// What the reader must know beside the verdict on two `runs`, which are given with their paths.
+fn reservations(found: &[Finding], runs: [&(String, Recording); 2]) -> Vec<String> {
+    let clear: Vec<&Finding> = found
+        .iter()
+        .filter(|one| one.difference.is_clear())
+        .collect();
+    let open = found.iter().find_map(|one| Some((one, one.doubt()?)));
+    let mut sentences = Vec::new();
+    if let Some((one, why)) =
+        open.filter(|(one, _)| !clear.is_empty() && (one.is_answer || one.is_speed))
+    {
+        sentences.push(format!(
+            "{}, but {}.",
+            capitalized(&one.text),
+            reason(one, why)
+        ));
+    }
+    let is_about_speed = found.iter().any(|one| one.is_answer && one.is_speed);
+    if is_about_speed
+        && !clear.is_empty()
+        && clear.iter().all(|one| one.is_speed)
+        && open.is_none_or(|(one, _)| one.is_speed)
+    {
+        sentences.push("Apart from speed, they agree.".to_owned());
+    }
+    let is_busy =
+        |one: &Finding| one.difference == difference::Difference::Unclear(Doubt::BusyMachine);
+    if found.iter().any(is_busy) && !open.is_some_and(|(one, _)| is_busy(one)) {
+        sentences.push("Speed is inconclusive, because the machine was too busy.".to_owned());
+    }
+    if clear.iter().any(|one| one.is_speed) {
+        sentences.push(NOT_INTERLEAVED.to_owned());
+    }
+    if clear.iter().any(|one| one.has_warning) {
+        sentences.push("See the warning about these figures.".to_owned());
+    }
+    let is_told = clear.is_empty()
+        && open.is_none()
+        && found
+            .iter()
+            .any(|one| one.is_answer && one.omission().is_some());
+    sentences.extend(found.iter().find_map(|one| match one.omission()? {
+        _ if is_told => None,
+        Omission::Batched => Some(BATCHED.to_owned()),
+        // Nobody expects a verdict on speed from such a workload, if it asks about something else.
+        Omission::VirtualClock | Omission::ShortPhase if !one.is_answer => None,
+        why => Some(format!("Speed was not compared: {}.", omission(why))),
+    }));
+    let undecided = open.filter(|(one, why)| {
+        matches!(why, Doubt::Chance | Doubt::Luck) && (clear.is_empty() || one.is_answer)
+    });
+    let single_speed = clear
+        .iter()
+        .copied()
+        .find(|one| one.is_speed && !one.is_repeated);
+    sentences.extend(
+        undecided
+            .map(|(one, _)| one)
+            .or(single_speed)
+            .map(|one| next_step(one, runs)),
+    );
+    sentences
+}
+
+fn reason(finding: &Finding, why: Doubt) -> String {
+    match why {
+        Doubt::Chance | Doubt::Luck if finding.is_exact => {
+            "other seeds may vary as much".to_owned()
+        }
+        Doubt::Chance | Doubt::Luck if finding.is_speed && finding.is_repeated => format!(
+            "runs that are not interleaved can differ by about {}, and by more if their repetitions vary",
+            format::percent(SPEED_DRIFT)
+        ),
+        _ => doubt(why).to_owned(),
+    }
+}
+
+/// Names what would decide about `finding`.
+fn next_step(finding: &Finding, runs: [&(String, Recording); 2]) -> String {
+    let [first, other] = runs.map(|(path, _)| shell::word(path));
+    if finding.is_exact {
+        return format!(
+            "`cachebench gate {other} --baseline {first}` measures that, and gives the verdict."
+        );
+    }
+    if finding.is_speed && finding.is_repeated {
+        let line = if runs
+            .iter()
+            .all(|(_, run)| run.command.get(1).is_some_and(|name| name == "bench"))
+        {
+            "bench TARGET_A TARGET_B"
+        } else {
+            "gate WORKLOAD --baseline TARGET_A --candidate TARGET_B"
+        };
+        return format!("To decide, measure both servers in turns: `cachebench {line}`.");
+    }
+    match runs.map(|(_, run)| repeated_line(run)) {
+        [Some(first), Some(other)] if first == other => {
+            format!("To decide, make both runs with `{first}`.")
+        }
+        [Some(first), Some(other)] => {
+            format!("To decide, repeat both runs: `{first}` and `{other}`.")
+        }
+        _ => "To decide, raise `repeat` in the workload.".to_owned(),
+    }
+}
+
+/// The command line of `run` with enough repetitions to tell a change from chance; `None` if its subcommand has no option for them.
+pub fn repeated_line(run: &Recording) -> Option<String> {
+    let [_, subcommand, rest @ ..] = run.command.as_slice() else {
+        return None;
+    };
+    if !["run", "bench"].contains(&subcommand.as_str()) || !run.merged.is_empty() {
+        return None;
+    }
+    let is_repeat = |index: usize| {
+        rest[index].split('=').next() == Some("--repeat")
+            || index > 0 && rest[index - 1] == "--repeat"
+    };
+    let others = (0..rest.len()).filter(|index| !is_repeat(*index));
+    // The recording has no passwords, and a placeholder shows where they belong.
+    let others: String = others
+        .map(|index| {
+            format!(
+                " {}",
+                shell::word(&rest[index].replace(cachebench_support::mask::MASK, "PASSWORD"))
+            )
+        })
+        .collect();
+    Some(format!(
+        "cachebench {subcommand} --repeat {}{others}",
+        if run.plan.repeat < 5 {
+            5
+        } else {
+            2 * run.plan.repeat
+        }
+    ))
 }
 
 /// Names a recording by its letter, and by its server or else the part of its path that tells it from the others.
@@ -198,164 +312,117 @@ pub(super) fn side(recordings: &[(String, Recording)], index: usize) -> String {
     format!("{} ({})", letter(index), name.map_or("", String::as_str))
 }
 
-fn sentence(name: &str, first: &str, found: &Findings, most: usize) -> String {
-    let tell = |is_worse, most: usize| {
-        let texts = found.all.iter().filter(|one| one.is_worse == is_worse);
+fn sentence(name: &str, first: &str, found: &[Finding], most: usize) -> String {
+    use difference::Difference::{Better, Different, Within, Worse};
+    let tell = |wanted, most: usize| {
+        let texts = found.iter().filter(|one| one.difference == wanted);
         let mut texts: Vec<String> = texts.map(|one| one.text.clone()).collect();
         let more = texts.len().saturating_sub(most);
         texts.truncate(most);
         texts.extend((more > 0).then(|| format!("and {more} more")));
         (!texts.is_empty()).then(|| texts.join(", "))
     };
-    match (
-        tell(Some(true), most),
-        tell(Some(false), most),
-        tell(None, most),
-    ) {
-        (Some(_), Some(_), _) => format!(
-            "{name} is worse than {first} in one respect: {}. It is better in another: {}.",
-            tell(Some(true), 1).unwrap_or_default(),
-            tell(Some(false), 1).unwrap_or_default()
-        ),
-        (Some(worse), None, _) => format!("{name} is worse than {first}: {worse}."),
-        (None, Some(better), _) => format!("{name} is better than {first}: {better}."),
-        (None, None, Some(different)) => {
-            format!("{name} keeps different keys than {first}: {different}.")
+    let words = [(Worse, "worse"), (Better, "better")];
+    let leading = found
+        .iter()
+        .find_map(|one| words.iter().position(|(of, _)| *of == one.difference));
+    if let Some(leading) = leading {
+        let ((main, main_word), (other, other_word)) = (words[leading], words[1 - leading]);
+        let told = |most| tell(main, most).unwrap_or_default();
+        // The speed of runs that were not interleaved is too uncertain to be the verdict on a workload that asks about something else.
+        if found
+            .iter()
+            .all(|one| !one.difference.is_clear() || one.is_speed)
+            && found.iter().all(|one| !(one.is_answer && one.is_speed))
+        {
+            let speed = if main == Worse { "slower" } else { "faster" };
+            return format!(
+                "{name} agrees with {first} apart from speed, and was {speed}: {}.",
+                told(most)
+            );
         }
-        _ if !found.has_compared => format!("{name} has no result in common with {first}."),
-        _ => match &found.doubled {
-            Some(Finding { text, .. }) if found.is_slower_run_starved => {
-                format!(
-                    "The speed of {name} cannot be compared with that of {first}, although its {text}."
-                )
-            }
-            Some(Finding { text, is_worse, .. }) => {
-                let speed = if *is_worse == Some(true) {
-                    "slower"
-                } else {
-                    "faster"
-                };
-                format!("{name} was {speed} than {first}: {text}.")
-            }
-            None if found.is_tolerated => format!(
-                "{name} agrees with {first} within the tolerance of the calibrated capacity."
+        return match tell(other, 1) {
+            None => format!("{name} is {main_word} than {first}: {}.", told(most)),
+            Some(other) => format!(
+                "{name} is {main_word} than {first} in one respect: {}. It is {other_word} in another: {other}.",
+                told(1)
             ),
-            None => format!("{name} agrees with {first}: no clear difference."),
-        },
+        };
+    }
+    if let Some(traded) = tell(Within(Margin::Trade), most) {
+        format!("{name} keeps different keys than {first}: {traded}.")
+    } else if let Some(different) = tell(Different, most) {
+        format!("{name} differs from {first}: {different}.")
+    } else if let Some((one, why)) = found.iter().find_map(|one| Some((one, one.doubt()?))) {
+        format!(
+            "It is unclear whether {name} differs from {first}: {}, but {}.",
+            one.text,
+            reason(one, why)
+        )
+    } else if let Some(why) = found
+        .iter()
+        .filter(|one| one.is_answer)
+        .find_map(Finding::omission)
+    {
+        format!(
+            "The speed of {name} cannot be compared with that of {first}: {}. In other respects, they agree.",
+            omission(why)
+        )
+    } else if found.is_empty() {
+        format!("{name} has no result in common with {first}.")
+    } else if tell(Within(Margin::Tolerance), 1).is_some() {
+        format!("{name} agrees with {first} within the tolerance of the calibrated capacity.")
+    } else {
+        format!("{name} agrees with {first}: no clear difference.")
     }
 }
 
-fn findings(first: &Recording, other: &Recording) -> Findings {
-    let pairs = matching_variants(first, other).into_iter();
-    let pairs = pairs.filter_map(|(a, b)| Some((first.variants.get(a)?, other.variants.get(b)?)));
-    let pairs: Vec<(&VariantRecord, &VariantRecord)> = pairs.collect();
-    let mut found = Findings::default();
-    let finding = |subject: &Subject<'_>, variant: &VariantRecord, before: f64, now: f64| {
-        let variant = match pairs.len() {
-            1 => String::new(),
-            _ => format!(" with {}", variant.label),
-        };
-        Finding {
-            text: format!(
-                "{}{variant} is {}",
-                subject.title(),
-                instead(subject, before, now)
-            ),
-            is_speed: subject.is_speed(),
-            is_worse: match subject.better() {
-                Better::Neither => None,
-                better => Some(better.worse_by(before, now) > 0.0),
-            },
-        }
-    };
-    for subject in subjects(first) {
+/// The most important first.
+fn findings(first: &Recording, other: &Recording) -> Vec<Finding> {
+    let pairs = matching_variants(first, other);
+    let answers = answers(first);
+    let is_exact = nondeterminism_reason_of_pair(first, other).is_none();
+    let mut found = Vec::new();
+    for subject in subjects(first, &answers, is_exact) {
+        let metric = Metric::of(&first.plan, subject.selector);
+        let is_answer = answers.iter().any(|one| one.selector == subject.selector);
         for (a, b) in &pairs {
-            if let Some((before, now)) = found.change(&subject, [(first, *a), (other, *b)]) {
-                found.all.push(finding(&subject, a, before, now));
-            }
-        }
-    }
-    if first.is_batched() || other.is_batched() {
-        return found;
-    }
-    let phases = phase_names(
-        first
-            .variants
-            .iter()
-            .flat_map(|variant| &variant.repetitions),
-    );
-    let mut largest_factor = 2.0;
-    for phase in phases.iter().filter(|name| !first.plan.is_warm_up(name)) {
-        let median = Subject::of_phase(&first.plan, phase, PhaseMeasure::LatencyPercentile(50.0));
-        for (a, b) in &pairs {
-            if let (Some(before), Some(now)) = (median.selector.value(a), median.selector.value(b))
-                && before.max(now) > largest_factor * before.min(now)
-            {
-                largest_factor = before.max(now) / before.min(now);
-                let starved = if now > before {
-                    other.starved(b, median.phase)
-                } else {
-                    first.starved(a, median.phase)
-                };
-                found.is_slower_run_starved = starved.is_some();
-                found.doubled = Some(finding(&median, a, before, now));
-            }
+            let sides = [(first, a), (other, b)].map(|(run, index)| Side {
+                run,
+                variant: &run.variants[*index],
+            });
+            let Some(measured) = Measured::of(metric, sides) else {
+                continue;
+            };
+            let compared = measured.compare(None);
+            let [before, now] = compared.values;
+            let variant = match pairs.len() {
+                1 => String::new(),
+                _ => format!(" with {}", sides[0].variant.label),
+            };
+            let kind = subject.selector.definition().kind;
+            let is_large = before.max(now) > (1.0 + SPEED_DRIFT) * before.min(now);
+            found.push(Finding {
+                text: format!(
+                    "{}{variant} is {}",
+                    subject.title(),
+                    instead(&subject, before, now)
+                ),
+                difference: compared.difference,
+                is_answer,
+                is_speed: metric.is_speed,
+                is_notable: (is_answer || is_large)
+                    && subject.format(before) != subject.format(now),
+                is_exact: measured.is_exact(),
+                is_repeated: sides.iter().all(|side| side.variant.repetitions.len() > 1),
+                has_warning: sides.iter().any(|Side { run, variant }| {
+                    !run.warnings_about(&variant.label, subject.phase, kind)
+                        .is_empty()
+                }),
+            });
         }
     }
     found
-}
-
-impl Findings {
-    /// Returns both values if they differ by more than chance, and notes why they cannot be trusted.
-    fn change(
-        &mut self,
-        subject: &Subject<'_>,
-        sides: [(&Recording, &VariantRecord); 2],
-    ) -> Option<(f64, f64)> {
-        let [(_, a), (_, b)] = sides;
-        let (before, now) = (subject.selector.value(a)?, subject.selector.value(b)?);
-        self.has_compared = true;
-        let definition = subject.selector.definition();
-        let either = |is: &dyn Fn(&Recording, &VariantRecord) -> bool| {
-            sides.iter().any(|(run, variant)| is(run, variant))
-        };
-        if subject.is_speed() && either(&|run, _| run.is_batched()) {
-            self.is_batched = true;
-            return None;
-        }
-        if subject.is_speed() && !sides[0].0.has_path_like(sides[1].0) {
-            self.has_other_cores = true;
-            return None;
-        }
-        if suffers(definition)
-            && either(&|run, variant| run.starved(variant, subject.phase).is_some())
-        {
-            self.is_starved = true;
-            return None;
-        }
-        let is_doubted = either(&|run, variant| {
-            !run.warnings_about(&variant.label, subject.phase, definition.kind)
-                .is_empty()
-        });
-        let differs = subject.differs(a, b);
-        if differs && calibration::explains(subject.selector, sides) {
-            self.is_tolerated = true;
-            return None;
-        }
-        if subject.is_speed() {
-            let is_large = before.max(now) > SPEED_FACTOR * before.min(now);
-            let is_sure = differs && !(is_doubted && suffers(definition));
-            self.has_open_speed |= is_large && !is_sure;
-            (is_large && is_sure).then_some(())?;
-        }
-        // The side whose requests fail has no advantage: errors are fast, and a cache that refuses writes keeps its keys.
-        let is_better = subject.better().worse_by(before, now) == 0.0;
-        let (winner, loser) = if is_better { (b, a) } else { (a, b) };
-        let is_flattered = |variant| subject.is_flattered(variant);
-        (differs && (!is_flattered(winner) || is_flattered(loser))).then_some(())?;
-        self.is_doubted |= is_doubted && !subject.is_speed();
-        Some((before, now))
-    }
 }
 
 fn instead(subject: &Subject<'_>, before: f64, now: f64) -> String {
@@ -364,6 +431,9 @@ fn instead(subject: &Subject<'_>, before: f64, now: f64) -> String {
             " ({})",
             format::change(now - before).replace('%', " points")
         ),
+        _ if subject.format(before) == subject.format(now) && before > 0.0 => {
+            format!(" ({:+.3}%)", 100.0 * (now / before - 1.0))
+        }
         _ => String::new(),
     };
     format!(
@@ -382,6 +452,7 @@ fn speeds(plan: &Plan, phase: &Phase) -> Vec<PhaseMeasure> {
     let is_closed = !phase.load().is_some_and(Load::is_open_loop);
     let others = [
         Of::DeliveryPercentile(99.0),
+        Of::LatencyPercentile(50.0),
         Of::LatencyPercentile(99.0),
         Of::CpuPerRequest,
     ];
@@ -392,14 +463,50 @@ fn speeds(plan: &Plan, phase: &Phase) -> Vec<PhaseMeasure> {
         .collect()
 }
 
-/// Returns the metrics that decide, the most important first: those that the workload names, failures, and then the results of the
-/// measured phases, beginning with the last.
-fn subjects(recording: &Recording) -> Vec<Subject<'_>> {
+/// The metrics with which `run` answers the workload of `recording`.
+fn answers(recording: &Recording) -> Vec<Subject<'_>> {
+    let plan = &recording.plan;
+    let cited = headline::of(recording).series;
+    let cited: Vec<_> = cited
+        .iter()
+        .filter_map(|series| Subject::of(plan, series.metric?))
+        .collect();
+    let is_group = |subject: &Subject<'_>| {
+        matches!(
+            subject.selector,
+            Selector::Run(RunMeasure::GroupSurvival(_))
+        )
+    };
+    let deciding = match cited.first() {
+        _ if !plan.answer.is_empty() => 0,
+        // The answer to a flood gives the survivors of all groups.
+        Some(first) if is_group(first) => cited.iter().take_while(|one| is_group(one)).count(),
+        _ => 1,
+    };
+    let named = plan
+        .answer_metrics()
+        .filter_map(|one| Subject::of(plan, one));
+    named.chain(cited.into_iter().take(deciding)).collect()
+}
+
+/// Returns the metrics that decide, the most important first: the `answers`, failures, and then the results of the measured phases,
+/// beginning with the last. Evictions and the memory of a key count only if the runs repeat exactly.
+fn subjects<'a>(
+    recording: &'a Recording,
+    answers: &[Subject<'a>],
+    is_exact: bool,
+) -> Vec<Subject<'a>> {
     use PhaseMeasure as Of;
     let plan = &recording.plan;
-    let named = plan.answer_metrics();
-    let mut subjects: Vec<Subject<'_>> = named.filter_map(|one| Subject::of(plan, one)).collect();
-    let has_named = !subjects.is_empty();
+    // A trace that repeats its reads has a higher hit ratio, so its length comes first.
+    let replays = plan
+        .phases
+        .iter()
+        .filter(|phase| figures::has_fixed_requests(phase) && !phase.is_warm_up);
+    let mut subjects: Vec<_> = replays
+        .map(|phase| Subject::of_phase(plan, &phase.name, Of::Operations))
+        .collect();
+    subjects.extend_from_slice(answers);
     let of_run = |measure| Subject::of_run(plan, measure);
     subjects.push(of_run(RunMeasure::LostWrites));
     let all = phase_names(recording.variants.iter().flat_map(|one| &one.repetitions));
@@ -417,7 +524,7 @@ fn subjects(recording: &Recording) -> Vec<Subject<'_>> {
                 .map(|name| Subject::of_phase(plan, name, measure)),
         );
     }
-    let phases = measured(plan).into_iter().rev().filter(|_| !has_named);
+    let phases = measured(plan).into_iter().rev();
     let (mut of_keys, mut of_speed) = (Vec::new(), Vec::new());
     for phase in phases {
         let of = |measure| Subject::of_phase(plan, &phase.name, measure);
@@ -436,19 +543,15 @@ fn subjects(recording: &Recording) -> Vec<Subject<'_>> {
         of_keys.push(of(Of::BusiestNodeShare));
         of_speed.extend(speeds(plan, phase).into_iter().map(of));
     }
-    if !has_named {
-        of_keys.extend(
-            (0..plan.survival.groups.len()).map(|group| of_run(RunMeasure::GroupSurvival(group))),
-        );
-        // With a limit, the peak memory is that limit.
-        let is_limited = recording
-            .variants
-            .iter()
-            .flat_map(|one| &one.repetitions)
-            .any(|one| one.maxmemory_bytes > 0);
-        of_keys.extend(
-            (plan.application.is_none() && !is_limited).then(|| of_run(RunMeasure::UsedMemory)),
-        );
+    of_keys.extend(
+        (0..plan.survival.groups.len()).map(|group| of_run(RunMeasure::GroupSurvival(group))),
+    );
+    // With a limit, the peak memory is that limit.
+    let mut repetitions = recording.variants.iter().flat_map(|one| &one.repetitions);
+    if is_exact {
+        of_keys.extend([RunMeasure::BytesPerKey, RunMeasure::EvictedKeys].map(of_run));
+    } else if plan.application.is_none() && repetitions.all(|one| one.maxmemory_bytes == 0) {
+        of_keys.push(of_run(RunMeasure::UsedMemory));
     }
     let mut titles = BTreeSet::new();
     subjects.extend(of_keys.into_iter().chain(of_speed));
@@ -465,7 +568,11 @@ mod tests {
         let run = |latency_ns: u64, delayed_s: f64| {
             let mut histogram = hdrhistogram::Histogram::<u64>::new(3).unwrap();
             histogram.record(latency_ns).unwrap();
-            let mut recording = cachebench_model::recording::fixture::lru_flood();
+            let mut recording = super::super::tests::timed_flood();
+            recording.plan.phases =
+                cachebench_workload::parse("keys: 9\nphases: [save, read, flood]")
+                    .unwrap()
+                    .phases;
             let repetitions = recording
                 .variants
                 .iter_mut()
@@ -478,12 +585,13 @@ mod tests {
         };
         let said = verdict(&[run(3_000_000, 9.0), run(30_000_000, 0.0)]);
         assert!(
-            said.contains("was slower than A") && said.contains("30 ms instead of 3 ms"),
+            said.contains("was slower") && said.contains("30 ms instead of 3 ms"),
             "{said}"
         );
         let said = verdict(&[run(3_000_000, 0.0), run(30_000_000, 9.0)]);
         assert!(
-            said.starts_with("The speed of B (30000000) cannot be compared"),
+            said.starts_with("It is unclear whether B (30000000) differs")
+                && said.contains("the machine was too busy"),
             "{said}"
         );
     }

@@ -2,7 +2,7 @@
 
 use super::ab_summary::worst;
 use super::sections::{mark, with_checks};
-use super::{Check, GateFigures, Kind, Passage, ab_tests};
+use super::{GateFigures, Kind, Passage, ab_tests};
 use crate::document::{
     Block, Cell, Column, MISSING, Section, TableOf, Text, Tone, detail, quoted, strong,
 };
@@ -10,10 +10,12 @@ use cachebench_model::stats::format;
 use cachebench_verdicts::AbMetricExt as _;
 use cachebench_verdicts::FindingExt as _;
 use cachebench_verdicts::JudgementExt as _;
+use cachebench_verdicts::PassageExt as _;
 use cachebench_verdicts::gate::Contested;
 use cachebench_verdicts::gate::ab::suite::{AbSuite, TimedTest};
 use cachebench_verdicts::gate::ab::{AbMetric, CommandFinding, Finding, Judgement};
 use cachebench_verdicts::gate::ab_decision::Verdict;
+use cachebench_verdicts::gate::checks::Timed;
 use cachebench_workload::AmountExt as _;
 
 impl GateFigures {
@@ -30,8 +32,9 @@ impl GateFigures {
             };
             let mut table = metrics(judgement);
             if suite.tests.len() == 1 {
-                table =
-                    table.stays_on_screen(|finding| super::urgency(passage(judgement.of(finding))));
+                table = table.stays_on_screen(|finding| {
+                    Passage::of_ab_test(judgement.of(finding)).urgency()
+                });
             }
             section = section
                 .with_all(ab_tests::table(suite))
@@ -79,7 +82,7 @@ fn metrics(judgement: &Judgement) -> TableOf<&Finding> {
     };
     TableOf::new(findings)
         .column("", |one| {
-            Cell::from(one.metric.title()).mark(Some(mark(passage(judgement.of(one)))))
+            Cell::from(one.metric.title()).mark(Some(mark(Passage::of_ab_test(judgement.of(one)))))
         })
         .column_if(has_values, "baseline", |one| value(one, 0))
         .column_if(has_values, "candidate", |one| value(one, 1))
@@ -111,7 +114,7 @@ fn method(contest: &Contested) -> Text {
 }
 
 /// The checks of the primary test have the plain names that scripts know.
-pub(super) fn check_name(suite: &AbSuite, test: &TimedTest, title: &str) -> String {
+fn check_name(suite: &AbSuite, test: &TimedTest, title: &str) -> String {
     match suite.primary() {
         Some(primary) if primary.name == test.name => title.to_owned(),
         _ => format!("{}: {title}", test.name),
@@ -123,61 +126,6 @@ pub(super) fn command_title(command: &CommandFinding, finding: &Finding) -> Stri
     match finding.metric {
         AbMetric::CpuPerRequest => format!("server time of {}", command.name),
         metric => format!("{} of {}", metric.title(), command.name),
-    }
-}
-
-/// Returns the findings about single commands that fail `test`.
-pub(super) fn worse_commands(
-    test: &TimedTest,
-) -> impl Iterator<Item = (&CommandFinding, &Finding)> {
-    let commands = test.result.judgement.commands().iter();
-    let findings =
-        commands.flat_map(|command| command.findings().map(move |finding| (command, finding)));
-    findings.filter(|(_, finding)| finding.verdict == Verdict::Worse)
-}
-
-/// The names of the inconclusive checks that a busy machine excuses.
-pub(super) fn not_judged(suite: &AbSuite) -> impl Iterator<Item = String> {
-    suite.tests.iter().flat_map(move |test| {
-        let metrics = test.result.judgement.not_judged().iter();
-        metrics.map(move |metric| check_name(suite, test, metric.title()))
-    })
-}
-
-pub(super) fn checks(suite: &AbSuite) -> Vec<Check> {
-    let mut checks = Vec::new();
-    for test in &suite.tests {
-        let is_timed = suite
-            .untimed
-            .iter()
-            .all(|untimed| untimed.name != test.name);
-        for (title, outcome, detail) in checks_of(test, is_timed) {
-            let name = check_name(suite, test, &title);
-            let place = if name == title && suite.tests.len() > 1 {
-                format!(" (in {})", test.name)
-            } else {
-                String::new()
-            };
-            checks.push(comparison(name, outcome, detail + &place));
-        }
-    }
-    let missing = suite.untimed.iter().filter(|untimed| untimed.is_missing);
-    checks.extend(missing.map(|untimed| {
-        comparison(
-            format!("speed of {}", untimed.name),
-            Passage::CannotTell,
-            format!("not timed, because {}", untimed.reason),
-        )
-    }));
-    checks
-}
-
-fn comparison(name: String, outcome: Passage, detail: String) -> Check {
-    Check {
-        kind: Kind::Comparison,
-        name,
-        outcome,
-        detail,
     }
 }
 
@@ -195,55 +143,57 @@ fn described(word: &str, finding: &Finding, doubt: Option<String>) -> String {
     parts.into_iter().flatten().collect::<Vec<_>>().join("; ")
 }
 
-/// Returns the title, the outcome and the detail of each check.
-fn checks_of(test: &TimedTest, is_timed: bool) -> Vec<(String, Passage, String)> {
+/// Returns the name and the detail of a check of `test`.
+pub(super) fn check(suite: &AbSuite, test: &TimedTest, timed: Timed<'_>) -> (String, String) {
     let result = &test.result;
     let judgement = &result.judgement;
-    let measured = judgement.candidate.iter().map(|finding| {
-        let detail = described(word(judgement, finding), finding, doubt(judgement, finding));
-        (
+    let (title, detail) = match timed {
+        Timed::Metric(finding) => (
             finding.metric.title().to_owned(),
-            passage(judgement.of(finding)),
-            detail,
-        )
-    });
-    let commands = worse_commands(test).map(|(command, finding)| {
-        (
+            described(word(judgement, finding), finding, doubt(judgement, finding)),
+        ),
+        Timed::Command(command, finding) => (
             command_title(command, finding),
-            Passage::Failed,
             described("worse", finding, None),
-        )
-    });
-    let missing = judgement.missing.iter().map(|metric| {
-        let why = match metric {
-            _ if result.is_one_server => "baseline and candidate are the same server; start a second one",
-            AbMetric::HitRatio => "the phase reads too few keys; choose another one with --phase",
-            AbMetric::ResidentMemory => "it is unknown, or was unequal before the gate; let cachebench start both servers with `spawn:`",
-            _ => "a server does not report it in INFO; allow this user to send INFO, or judge other metrics",
-        };
-        (metric.title().to_owned(), Passage::CannotTell, format!("not measured, because {why}"))
-    });
-    let mut checks: Vec<_> = measured.chain(commands).chain(missing).collect();
-    if checks.is_empty() && is_timed && judgement.wants_more() {
-        let cure = if result.is_out_of_time {
-            "raise --time-limit"
-        } else {
-            "run the gate again and let it finish"
-        };
-        let detail = format!(
-            "the A/B test ended after {} of measurements, too few for a verdict; {cure}",
-            cachebench_support::words::counted(judgement.pairs as u64, "pair")
-        );
-        checks.push(("pairs".to_owned(), Passage::CannotTell, detail));
-    }
-    checks
-}
-
-pub(super) fn passage(verdict: Verdict) -> Passage {
-    match verdict {
-        Verdict::Worse => Passage::Failed,
-        Verdict::Same | Verdict::Better => Passage::Passed,
-        Verdict::CannotTell => Passage::CannotTell,
+        ),
+        Timed::Unmeasured(metric) => {
+            let why = match metric {
+                _ if result.is_one_server => {
+                    "baseline and candidate are the same server; start a second one"
+                }
+                AbMetric::HitRatio => {
+                    "the phase reads too few keys; choose another one with --phase"
+                }
+                AbMetric::ResidentMemory => {
+                    "it is unknown, or was unequal before the gate; let cachebench start both servers with `spawn:`"
+                }
+                _ => {
+                    "a server does not report it in INFO; allow this user to send INFO, or judge other metrics"
+                }
+            };
+            (
+                metric.title().to_owned(),
+                format!("not measured, because {why}"),
+            )
+        }
+        Timed::TooFewPairs => {
+            let cure = if result.is_out_of_time {
+                "raise --time-limit"
+            } else {
+                "run the gate again and let it finish"
+            };
+            let pairs = cachebench_support::words::counted(judgement.pairs as u64, "pair");
+            let detail = format!(
+                "the A/B test ended after {pairs} of measurements, too few for a verdict; {cure}"
+            );
+            ("pairs".to_owned(), detail)
+        }
+    };
+    let name = check_name(suite, test, &title);
+    if name == title && suite.tests.len() > 1 {
+        (name, format!("{detail} (in {})", test.name))
+    } else {
+        (name, detail)
     }
 }
 
@@ -286,7 +236,7 @@ pub(super) fn values(one: &Finding) -> Option<[String; 2]> {
     )
 }
 
-fn tolerance(one: &Finding) -> String {
+pub(super) fn tolerance(one: &Finding) -> String {
     one.tolerance.format(one.metric.definition().unit)
 }
 

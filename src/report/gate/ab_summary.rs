@@ -1,14 +1,17 @@
 //! What the first line says about an A/B test: the worst change, or what was decided and how small a regression would have shown.
 
-use super::ab::{check_name, command_title, values, worse_commands};
+use super::Passage;
+use super::ab::{command_title, tolerance, values};
 use super::first_line::{Change, Rank};
 use crate::headline::capitalized;
+use cachebench_model::plan::Unit;
 use cachebench_model::stats::format;
 use cachebench_verdicts::AbMetricExt as _;
 use cachebench_verdicts::JudgementExt as _;
 use cachebench_verdicts::gate::ab::suite::{AbSuite, TimedTest};
 use cachebench_verdicts::gate::ab::{AbMetric, Finding};
 use cachebench_verdicts::gate::ab_decision::Verdict;
+use cachebench_verdicts::gate::checks::{Check, Subject, Timed, worse_commands};
 
 /// The first line names this many tests or metrics in one list.
 const LISTED_MAX: usize = 5;
@@ -41,64 +44,119 @@ fn titles(is_wanted: impl Fn(AbMetric) -> bool) -> Vec<&'static str> {
     metrics.map(AbMetric::title).collect()
 }
 
-fn worse(suite: &AbSuite, test: &TimedTest) -> Vec<Change> {
+/// What the first line says if this check of `test` decides the gate.
+pub(super) fn change(suite: &AbSuite, test: &TimedTest, timed: Timed<'_>) -> Option<Change> {
+    let (title, finding, rank) = match timed {
+        Timed::Metric(finding) if test.result.judgement.of(finding) == Verdict::CannotTell => {
+            return Some(Change::open(undecided(suite).unwrap_or_default()));
+        }
+        Timed::Metric(finding) => {
+            let rank = match finding.metric {
+                AbMetric::HitRatio => Rank::HitRatio,
+                metric if metric.is_wall_time() => Rank::Symptom,
+                _ => Rank::Cause,
+            };
+            (finding.metric.title().to_owned(), finding, rank)
+        }
+        Timed::Command(command, finding) => {
+            let rank = if command.stands_out {
+                Rank::Command
+            } else {
+                Rank::SideEffect
+            };
+            (command_title(command, finding), finding, rank)
+        }
+        Timed::Unmeasured(_) | Timed::TooFewPairs => return None,
+    };
+    let subject = if suite.tests.len() > 1 {
+        format!("{}: {title}", test.name)
+    } else {
+        title
+    };
+    Some(Change::of(
+        &subject,
+        finding.values?,
+        values(finding)?,
+        rank,
+    ))
+}
+
+fn worse<'a>(suite: &'a AbSuite, test: &'a TimedTest) -> impl Iterator<Item = Change> {
     let judgement = &test.result.judgement;
     let findings = judgement
         .candidate
         .iter()
         .filter(|finding| judgement.of(finding) == Verdict::Worse);
-    let of_test = findings.map(|finding| {
-        let rank = match finding.metric {
-            AbMetric::HitRatio => Rank::HitRatio,
-            metric if metric.is_wall_time() => Rank::Symptom,
-            _ => Rank::Cause,
-        };
-        (finding.metric.title().to_owned(), finding, rank)
-    });
-    let of_commands = worse_commands(test).map(|(command, finding)| {
-        let rank = if command.stands_out {
-            Rank::Command
-        } else {
-            Rank::SideEffect
-        };
-        (command_title(command, finding), finding, rank)
-    });
-    let changes = of_test
-        .chain(of_commands)
-        .filter_map(|(title, finding, rank)| {
-            let subject = if suite.tests.len() > 1 {
-                format!("{}: {title}", test.name)
-            } else {
-                title.clone()
-            };
-            Some(
-                Change::of(subject, finding.values?, values(finding)?, rank)
-                    .named(check_name(suite, test, &title)),
-            )
-        });
-    changes.collect()
+    let commands = worse_commands(test).map(|(command, finding)| Timed::Command(command, finding));
+    findings
+        .map(Timed::Metric)
+        .chain(commands)
+        .filter_map(|timed| change(suite, test, timed))
 }
 
-pub(super) fn changes(suite: &AbSuite) -> Vec<Change> {
-    let sentence = undecided(suite).unwrap_or_default();
-    let open = all(suite).filter(|judged| judged.verdict == Verdict::CannotTell);
-    let open = open.map(|judged| {
-        Change::open(
-            check_name(suite, judged.test, judged.finding.metric.title()),
-            sentence.clone(),
-        )
+/// If the user has given tolerances and the gate fails on others, says that these are defaults and how to set them. The sentence begins
+/// with a space.
+pub(super) fn default_tolerances(checks: &[Check<'_>]) -> Option<String> {
+    let failed = checks
+        .iter()
+        .filter(|check| check.passage == Passage::Failed);
+    let on_defaults = failed.filter_map(|check| match check.subject {
+        Subject::Timed(test, Timed::Metric(finding) | Timed::Command(_, finding)) => {
+            let given = &test.result.rules.tolerances;
+            let is_default = given.iter().all(|(metric, _)| *metric != finding.metric);
+            (is_default && !given.is_empty()).then_some(finding)
+        }
+        _ => None,
     });
-    let worse = suite.tests.iter().flat_map(|test| worse(suite, test));
-    worse.chain(open).collect()
+    let on_defaults: Vec<&Finding> = on_defaults.collect();
+    let (mut defaults, mut options) = (Vec::new(), Vec::new());
+    for metric in AbMetric::ALL {
+        let own = on_defaults
+            .iter()
+            .filter(|finding| finding.metric == metric);
+        let Some(worst) = own.max_by(|a, b| widest_change(a).total_cmp(&widest_change(b))) else {
+            continue;
+        };
+        let relative = if metric.definition().unit == Unit::Share {
+            "rel"
+        } else {
+            ""
+        };
+        let percent = (widest_change(worst) * 20.0).ceil() * 5.0;
+        defaults.push(format!("{} for {}", tolerance(worst), metric.title()));
+        options.push(format!(
+            "--tolerance {}={percent}%{relative}",
+            metric.short_name()
+        ));
+    }
+    let (noun, verb) = match defaults.len() {
+        0 => return None,
+        1 => ("tolerance", "is a default"),
+        _ => ("tolerances", "are defaults"),
+    };
+    Some(format!(
+        " The {noun} of {} {verb}; to accept this change, add `{}`.",
+        format::list(&defaults, defaults.len()),
+        options.join(" ")
+    ))
+}
+
+/// The largest relative change that the confidence interval allows.
+fn widest_change(finding: &Finding) -> f64 {
+    let ends = finding
+        .interval
+        .into_iter()
+        .flatten()
+        .chain([finding.change]);
+    ends.map(f64::abs).fold(0.0, f64::max)
 }
 
 /// The test that the result shows in full.
 pub(super) fn worst(suite: &AbSuite) -> Option<&TimedTest> {
-    let weighed = suite.tests.iter().flat_map(|test| {
-        worse(suite, test)
-            .into_iter()
-            .map(move |change| (change.weight, test))
-    });
+    let weighed = suite
+        .tests
+        .iter()
+        .flat_map(|test| worse(suite, test).map(move |change| (change.weight, test)));
     let worst = weighed.reduce(|worst, next| if next.0 > worst.0 { next } else { worst });
     (worst.map(|(_, test)| test))
         .or_else(|| {

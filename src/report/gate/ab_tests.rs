@@ -1,10 +1,11 @@
 //! The table with a row for each test of an A/B suite, and for each command of a mix.
 
-use super::ab::passage;
+use super::Passage;
 use super::sections::mark;
 use crate::document::{Cell, Column, RowStyle, TableOf, strong};
 use cachebench_model::stats::format;
 use cachebench_verdicts::JudgementExt as _;
+use cachebench_verdicts::PassageExt as _;
 use cachebench_verdicts::gate::ab::suite::{AbSuite, TimedTest};
 use cachebench_verdicts::gate::ab::{AbMetric, Finding};
 use cachebench_verdicts::gate::ab_decision::Verdict;
@@ -113,9 +114,9 @@ pub(super) fn table(suite: &AbSuite) -> Option<TableOf<Row<'_>>> {
     }
     let table = table
         .column(Column::words("verdict"), |row| {
-            Cell::from(strong(row.word())).mark(Some(mark(passage(row.verdict))))
+            Cell::from(strong(row.word())).mark(Some(mark(Passage::of_ab_test(row.verdict))))
         })
         .styles(|row| row.style)
-        .stays_on_screen(|row| super::urgency(passage(row.verdict)));
+        .stays_on_screen(|row| Passage::of_ab_test(row.verdict).urgency());
     Some(table)
 }

@@ -1,57 +1,41 @@
-//! Computes the checks and the verdict of a gate, and what explains them: the settings that differ, the commits, and the report.
+//! Words the verdict of a gate, with what explains it: the settings that differ, the commits, and the report.
 
 use std::borrow::Cow;
 
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::baseline::{self, Excuses, Row};
-use super::first_line::{Change, Rank};
+use super::baseline::{self, Row};
+use super::first_line::Change;
 use super::traces::ByPattern;
-use super::{
-    Check, GateFigures, Kind, Parts, Passage, SCHEMA, SPEED_NOTE, ab, ab_notes, ab_summary,
-    failures,
-};
-use super::{candidate, incomparable, not_compared, objective, passage, unchecked, whole_runs};
-use crate::FiguresExt as _;
+use super::{GateFigures, SCHEMA, SPEED_NOTE, ab_notes, ab_summary, checks, failures};
+use super::{candidate, not_compared, whole_runs};
 use crate::document::Section;
-use crate::figures::Figures;
-use cachebench_model::plan::{Expectation, Plan};
+use cachebench_model::plan::Plan;
 use cachebench_model::recording::provenance::Provenance;
-use cachebench_model::recording::records::{Outcome, Recording};
+use cachebench_model::recording::records::Recording;
 use cachebench_model::recording::warning;
 use cachebench_verdicts::AbResultExt as _;
 use cachebench_verdicts::gate::ab::suite::{AbSuite, TimedTest, Untimed};
-use cachebench_verdicts::gate::ab::whole::WholeRuns;
 use cachebench_verdicts::gate::ab::{AbMetric, Judgement};
 use cachebench_verdicts::gate::ab_decision::Verdict;
 use cachebench_verdicts::gate::behaviour::{self, Measured};
+use cachebench_verdicts::gate::checks::{Results, Subject};
 use cachebench_verdicts::gate::comparable::{Aspect, Difference};
 use cachebench_verdicts::gate::coverage::{self, NotCompared};
-use cachebench_verdicts::gate::exact::ExactGate;
-use cachebench_verdicts::gate::failures::Unexpected;
-use cachebench_verdicts::gate::{AbResult, changes, figures, settings, unanswered, warm_up};
-use cachebench_workload::tolerance::Allowance;
+use cachebench_verdicts::gate::{AbResult, changes, exact, settings, warm_up};
+use cachebench_verdicts::verdict::GateVerdict;
 
-/// What a gate knows beside its [`Parts`].
+/// What explains the [`Results`] of a gate.
 #[derive(Debug, Clone, Default)]
 pub struct Basis<'a> {
     pub candidate: Provenance,
     pub baseline: Provenance,
     /// Whether the baseline's figures come from running its plan again with this release.
     pub is_baseline_measured_again: bool,
-    pub allowances: &'a [Allowance],
+    pub has_tolerance: bool,
     /// The plans of the baseline and the candidate in an A/B test, without passwords.
     pub plans: Option<&'a [Plan; 2]>,
-    pub ab_test: Option<&'a AbSuite>,
-    pub whole_runs: Option<&'a WholeRuns>,
-}
-
-impl<'a> Basis<'a> {
-    /// The whole runs of the baseline and the candidate in an A/B test.
-    fn compared_runs(&self) -> Option<&'a [Recording; 2]> {
-        self.whole_runs?.both.as_ref()
-    }
 }
 
 /// The result of a gate.
@@ -62,6 +46,8 @@ pub struct Explained {
     pub figures: GateFigures,
     #[serde(flatten)]
     pub context: Context,
+    #[serde(skip)]
+    pub verdict: GateVerdict,
 }
 
 #[derive(Debug, Clone, Default, Serialize, JsonSchema)]
@@ -99,8 +85,12 @@ pub struct Context {
     pub(super) has_evicted_others: bool,
     #[serde(skip)]
     pub(super) rows: Vec<Row>,
+    /// The figures behind each check, in the order of the checks.
     #[serde(skip)]
-    pub(super) changes: Vec<Change>,
+    pub(super) changes: Vec<Option<Change>>,
+    /// Says that a tolerance which the gate has failed on was a default.
+    #[serde(skip)]
+    pub(super) default_tolerances: Option<String>,
     /// The question and the warnings of the checked run, for the picture.
     #[serde(skip)]
     pub(super) question: String,
@@ -134,138 +124,55 @@ impl From<&TimedTest> for TestFigures {
 }
 
 impl Explained {
-    pub fn of(parts: &Parts<'_>, basis: &Basis<'_>) -> Self {
-        let many = parts.recording.is_some_and(|one| one.variants.len() > 1);
-        let mut context = Context::of(parts, basis);
-        let (inherited, unexpected) = unexpected(parts, basis);
-        let unexpected = unexpected.iter().map(|one| failures::unexpected(one, many));
-        let unexpected: Vec<Check> = unexpected.collect();
-        // The check of a failure has the baseline's number too.
-        context.rows.retain(|row| {
-            let name = row.check(many).name;
-            unexpected.iter().all(|check| check.name != name)
+    pub fn of(results: &Results<'_>, basis: &Basis<'_>) -> Self {
+        let many = results.recording.is_some_and(|one| one.variants.len() > 1);
+        let decided = results.checks();
+        let verdict = results.verdict(&decided);
+        let mut context = Context::of(results, basis);
+        let rows = decided.iter().filter_map(|check| match check.subject {
+            Subject::Figure(gate) => Some(Row::of(gate, results.baseline)),
+            _ => None,
         });
-        let of_rows = context.rows.iter().map(|row| row.change_in_words(many));
-        let of_tests = context.suite.iter().flat_map(ab_summary::changes);
-        context.changes = of_rows.chain(of_tests).collect();
-        let mut checks: Vec<Check> = context.rows.iter().map(|row| row.check(many)).collect();
-        let compared = parts.baseline.zip(parts.recording);
-        checks.extend(compared.and_then(|(baseline, one)| incomparable(parts, baseline, one)));
-        if let Some(recording) = parts.recording {
-            let expected = Figures::new(recording).expectations;
-            checks.extend(expected.iter().map(|one| objective(one, many)));
-            let sides = expected.iter().zip(&recording.expectations);
-            context.changes.extend(sides.filter_map(|(one, sides)| {
-                Some(Change::of_check(
-                    &objective(one, many),
-                    [sides.left?, sides.right?],
-                    rank_of_objective(&recording.plan, &sides.text),
-                ))
-            }));
-            checks.extend(unexpected);
-            checks.extend(unchecked::of_run(recording));
-            let unanswered = unanswered::decide(recording);
-            checks.extend(
-                unanswered
-                    .iter()
-                    .map(|gate| failures::answered(gate, recording, many)),
-            );
-        }
-        let runs = basis.whole_runs.into_iter();
-        checks.extend(
-            runs.flat_map(|runs| &runs.wrong_nils)
-                .map(|nils| failures::wrong_nils(nils, many)),
-        );
-        if let Some(suite) = &context.suite {
-            checks.extend(of_ab_test(suite, parts, basis, &checks));
-        }
-        checks.extend(unused_tolerances(parts, basis));
-        let outcome = parts.outcome();
+        context.rows = rows.collect();
+        context.default_tolerances = ab_summary::default_tolerances(&decided);
+        let worded = checks::worded(&decided, results, basis).into_iter();
+        let checks;
+        (checks, context.changes) = worded.map(|one| (one.check, one.change)).unzip();
         let mut notes = context.notes_on_baseline();
+        let (inherited, _) = results.failures();
         notes.extend(inherited.iter().map(|one| failures::inherited(one, many)));
         notes.extend(context.suite.iter().flat_map(ab_notes::notes));
-        notes.extend(other_notes(parts, basis));
+        notes.extend(other_notes(results, basis));
         let figures = GateFigures {
             schema: SCHEMA.to_owned(),
-            workload: parts
+            workload: results
                 .recording
                 .map_or_else(String::new, |one| one.plan.name.clone()),
-            candidate: candidate(parts),
-            baseline: super::baseline_of(parts),
-            verdict: context.verdict(&checks, &outcome),
-            outcome,
+            candidate: candidate(results),
+            baseline: super::baseline_of(results),
+            verdict: verdict.passage,
+            outcome: verdict.outcome.clone(),
             checks,
-            exact: parts.exact.to_vec(),
-            contest: parts.contest.cloned(),
+            exact: exact::released(results.figures),
+            contest: results.contest().cloned(),
             notes,
             files: Vec::new(),
         };
-        Self { figures, context }
-    }
-}
-
-fn rank_of_objective(plan: &Plan, text: &str) -> Rank {
-    let written = plan
-        .expect
-        .iter()
-        .filter(|objective| objective.text == text);
-    let ranks = written.flat_map(Expectation::metrics).map(Rank::of);
-    ranks.max().unwrap_or(Rank::Symptom)
-}
-
-/// The checks of an A/B test that are not among the `known` ones.
-fn of_ab_test(
-    suite: &AbSuite,
-    parts: &Parts<'_>,
-    basis: &Basis<'_>,
-    known: &[Check],
-) -> Vec<Check> {
-    let mut checks = ab::checks(suite);
-    let plan = parts.recording.map(|one| &one.plan);
-    let many = plan.is_some_and(|plan| plan.variants.len() > 1);
-    for TimedTest {
-        result, wrong_nils, ..
-    } in &suite.tests
-    {
-        let gates =
-            cachebench_verdicts::gate::failures::unexpected_in_contest(&result.contested, plan);
-        let failed = gates.iter().map(|gate| {
-            let mut check = failures::of_contest(gate);
-            // The endless load can fill a server that the workload does not. If it does so to both, it has only spoilt their speed.
-            if basis.compared_runs().is_some() && gate.held() {
-                check.outcome = Passage::CannotTell;
-                check.detail.insert_str(0, "while speed was measured, ");
-            }
-            check
-        });
-        let nils = wrong_nils
-            .iter()
-            .map(|nils| failures::wrong_nils(nils, many));
-        for check in unchecked::held_back(result).chain(failed).chain(nils) {
-            let is_known =
-                |other: &Check| other.name == check.name && other.outcome != Passage::Passed;
-            let is_repeated =
-                |other: &Check| other.name == check.name && other.outcome == check.outcome;
-            if !known.iter().any(is_known) && !checks.iter().any(is_repeated) {
-                checks.push(check);
-            }
+        Self {
+            figures,
+            context,
+            verdict,
         }
     }
-    let runs = basis.whole_runs.into_iter();
-    checks.extend(runs.flat_map(|runs| whole_runs::checks(runs, parts.recording.is_some())));
-    checks
 }
 
 impl Context {
-    fn of(parts: &Parts<'_>, basis: &Basis<'_>) -> Self {
+    fn of(parts: &Results<'_>, basis: &Basis<'_>) -> Self {
         let mut runs = parts
             .recording
             .into_iter()
-            .chain(basis.compared_runs().into_iter().flatten());
-        let suite = basis
-            .ab_test
-            .cloned()
-            .or_else(|| Some(AbSuite::of(parts.contest?.into())));
+            .chain(parts.both_runs().into_iter().flatten());
+        let suite = parts.ab_test.cloned();
         let tests = || suite.iter().flat_map(|suite| &suite.tests);
         let mut context = Self {
             has_evicted_others: runs.any(|one| one.has_warning(warning::Kind::EvictedOthers))
@@ -298,15 +205,11 @@ impl Context {
             suite,
             ..Self::default()
         };
-        if let (Some(contest), Some([baseline, candidate])) = (parts.contest, basis.plans) {
+        if let (Some(contest), Some([baseline, candidate])) = (parts.contest(), basis.plans) {
             context.settings = Some(settings::of_contest(contest, baseline, candidate));
         }
         if let (Some(before), Some(now)) = (parts.baseline, parts.recording) {
-            context.compare_with_stored([before, now], parts.exact, basis);
-        }
-        if let Some((runs, both)) = basis.whole_runs.zip(basis.compared_runs()) {
-            context.rows =
-                baseline::rows(both.each_ref(), parts.exact, Excuses::WholeRuns(runs), &[]);
+            context.compare_with_stored([before, now], parts, basis);
         }
         context
     }
@@ -314,31 +217,24 @@ impl Context {
     fn compare_with_stored(
         &mut self,
         [before, now]: [&Recording; 2],
-        gates: &[ExactGate],
+        results: &Results<'_>,
         basis: &Basis<'_>,
     ) {
         let variants = behaviour::pairs((before, &basis.baseline), (now, &basis.candidate));
         let is_changed = settings::are_changed(before, now);
-        let excusable = if is_changed || basis.is_baseline_measured_again {
-            &[]
-        } else {
-            variants.as_slice()
-        };
+        let gates = results.figures;
         let retraced = changes::phases_with_other_trace(before, now);
         self.settings = Some(settings::of_recordings(before, now));
-        self.rows = baseline::rows(
-            [before, now],
-            gates,
-            Excuses::Stored(basis.allowances, excusable),
-            &retraced,
-        );
-        self.not_compared = coverage::not_compared(before, now, basis.allowances, gates);
+        self.not_compared = coverage::not_compared(before, now, results.allowances, gates);
         self.other_trace = other_trace(&now.plan, &retraced);
         self.other_release = if basis.is_baseline_measured_again {
             Some(MEASURED_AGAIN.to_owned())
         } else {
-            other_release(&variants, is_changed)
-                .filter(|_| gates.iter().any(|gate| !gate.held || gate.difference > 0.0))
+            other_release(&variants, is_changed).filter(|_| {
+                gates
+                    .iter()
+                    .any(|one| !one.gate.held || one.gate.difference > 0.0)
+            })
         };
         self.told_warnings.extend(self.other_release.clone());
         self.told_warnings
@@ -349,13 +245,6 @@ impl Context {
     pub(super) fn suite_of(&self, figures: &GateFigures) -> Option<Cow<'_, AbSuite>> {
         let known = self.suite.as_ref().map(Cow::Borrowed);
         known.or_else(|| Some(Cow::Owned(AbSuite::of(figures.contest.as_ref()?.into()))))
-    }
-
-    fn verdict(&self, checks: &[Check], outcome: &Outcome) -> Passage {
-        let excused: Vec<String> = self.suite.iter().flat_map(ab::not_judged).collect();
-        let judged = checks.iter().filter(|check| !excused.contains(&check.name));
-        let incomplete = (*outcome != Outcome::Complete).then_some(Passage::CannotTell);
-        passage(judged.map(|check| check.outcome).chain(incomplete))
     }
 
     fn notes_on_baseline(&self) -> Vec<String> {
@@ -389,6 +278,9 @@ fn other_trace(plan: &Plan, phases: &[usize]) -> Option<String> {
         )
     })
 }
+
+const NOT_INTERLEAVED: &str = "The two runs were not interleaved, so a change of the machine looks like one of the server's speed. To rule \
+    that out, let the gate alternate between both servers: --baseline TARGET --candidate TARGET.";
 
 const MEASURED_AGAIN: &str = "The baseline is from an earlier release of cachebench, whose results can differ by design. So its workload was \
     run again with this release, and the gate has compared with those results. To save that time, record a new baseline.";
@@ -427,75 +319,36 @@ fn other_release(variants: &[[Measured<'_>; 2]], is_changed: bool) -> Option<Str
     ))
 }
 
-/// The failures that pass, and those that fail the gate.
-///
-/// Earlier releases accepted as many failures as the baseline had. Their baselines are committed, and gates that pass with them today
-/// must not fail without a change, so they keep that rule. A tolerance for a kind of failure is a limit for it.
-fn unexpected(parts: &Parts<'_>, basis: &Basis<'_>) -> (Vec<Unexpected>, Vec<Unexpected>) {
-    let Some(recording) = parts.recording else {
-        return Default::default();
-    };
-    let figures = figures::of(&recording.plan);
-    let is_tolerated = |one: &Unexpected| {
-        let mut kin = figures
-            .iter()
-            .filter(|figure| figure.leader() == one.metric);
-        one.baseline.is_some()
-            && kin.any(|figure| {
-                let is_compared = parts.exact.iter().any(|gate| gate.figure == figure.name);
-                is_compared && figure.tolerance(basis.allowances).is_some()
-            })
-    };
-    let found =
-        cachebench_verdicts::gate::failures::unexpected(recording, parts.baseline).into_iter();
-    found
-        .filter(|one| !is_tolerated(one))
-        .partition(|one| basis.baseline.behaviour.is_none() && one.is_as_in_baseline())
-}
-
-/// A tolerance asks for a comparison, so it does not pass without one.
-fn unused_tolerances(parts: &Parts<'_>, basis: &Basis<'_>) -> Vec<Check> {
-    let figures = parts
-        .baseline
-        .or(parts.recording)
-        .map(|one| figures::of(&one.plan));
-    let is_compared =
-        |one: &&figures::Figure| parts.exact.iter().any(|gate| gate.figure == one.name);
-    let compared: Vec<_> = figures.iter().flatten().filter(is_compared).collect();
-    let unused = basis.allowances.iter();
-    unused
-        .filter(|one| !compared.iter().any(|figure| figure.answers_to(one)))
-        .map(|one| Check {
-            kind: Kind::Objective,
-            name: format!("--tolerance {}", one.name),
-            outcome: Passage::CannotTell,
-            detail: "nothing was compared, because the baseline has no such value, or `never`; remove the option, or measure the metric".to_owned(),
-        })
-        .collect()
-}
-
-fn other_notes(parts: &Parts<'_>, basis: &Basis<'_>) -> Vec<String> {
+fn other_notes(parts: &Results<'_>, basis: &Basis<'_>) -> Vec<String> {
     let mut notes = Vec::new();
     if let (Some(runs), Some(suite), Some([plan, _])) =
-        (basis.whole_runs, basis.ab_test, basis.plans)
+        (parts.whole_runs, parts.ab_test, basis.plans)
     {
         notes.extend(whole_runs::note(runs, suite, plan));
     }
     let warm_ups = parts
         .recording
         .into_iter()
-        .flat_map(|run| warm_up::unjudged(&run.plan, parts.exact));
+        .flat_map(|run| warm_up::unjudged(&run.plan, parts.figures));
     notes.extend(
         warm_ups.map(|name| format!("The hit ratio of the warm-up `{name}` was not judged. To judge it, name `{name}.hit_ratio` in a tolerance or an objective.")),
     );
     if parts.baseline.is_some() {
-        notes.push(SPEED_NOTE.to_owned());
+        let has_speed = parts.figures.iter().any(|gate| gate.figure.is_speed);
+        notes.push(
+            if has_speed {
+                NOT_INTERLEAVED
+            } else {
+                SPEED_NOTE
+            }
+            .to_owned(),
+        );
     }
     let warnings = parts
         .recording
         .map(|run| crate::warnings::for_gate(run, false))
         .unwrap_or_default();
-    let tests = basis.ab_test.into_iter().flat_map(|suite| &suite.tests);
+    let tests = parts.ab_test.into_iter().flat_map(|suite| &suite.tests);
     let mut findings = tests.flat_map(|test| &test.result.judgement.candidate);
     let has_stalls = findings
         .any(|finding| finding.metric == AbMetric::Stall && finding.verdict == Verdict::Worse);
@@ -506,7 +359,7 @@ fn other_notes(parts: &Parts<'_>, basis: &Basis<'_>) -> Vec<String> {
     notes.extend_from_slice(&warnings);
     let of_baseline = parts
         .baseline
-        .or(basis.compared_runs().map(|[baseline, _]| baseline))
+        .or(parts.both_runs().map(|[baseline, _]| baseline))
         .into_iter()
         .flat_map(|run| crate::warnings::for_gate(run, true));
     let of_baseline = of_baseline.filter(|warning| !warnings.contains(warning));

@@ -1,6 +1,6 @@
-//! The checks for failures in the result of a gate: errors, damaged values, lost writes and deliveries, and missing replies.
+//! The names and details of the checks for failures in the result of a gate: errors, damaged values, lost writes and deliveries, and missing replies.
 
-use super::{Check, Kind, Passage, held, in_variant};
+use super::in_variant;
 use cachebench_model::recording::records::Recording;
 use cachebench_model::stats::format::count;
 use cachebench_verdicts::gate::ab::wrong_nils::WrongNils;
@@ -33,21 +33,17 @@ fn advice(name: &str, failed: u64) -> String {
     format!("set a limit, as in --objective \"{name} <= {failed}\"")
 }
 
-pub(super) fn unexpected(one: &Unexpected, many: bool) -> Check {
+pub(super) fn unexpected(one: &Unexpected, many: bool) -> (String, String) {
     let baseline = one
         .baseline
         .map(|failed| format!("; baseline: {}", of_all(failed)));
-    Check {
-        kind: Kind::Objective,
-        name: in_variant(&one.variant, &one.name, many),
-        outcome: Passage::Failed,
-        detail: format!(
-            "{}{}; if that is expected, {}",
-            happened(one),
-            baseline.unwrap_or_default(),
-            advice(&one.name, one.most)
-        ),
-    }
+    let detail = format!(
+        "{}{}; if that is expected, {}",
+        happened(one),
+        baseline.unwrap_or_default(),
+        advice(&one.name, one.most)
+    );
+    (in_variant(&one.variant, &one.name, many), detail)
 }
 
 /// The note for failures that pass only because an earlier release has accepted them with this baseline.
@@ -61,22 +57,19 @@ pub(super) fn inherited(one: &Unexpected, many: bool) -> String {
     )
 }
 
-pub(super) fn wrong_nils(nils: &WrongNils, many: bool) -> Check {
+pub(super) fn wrong_nils(nils: &WrongNils, many: bool) -> (String, String) {
     let name = format!("{}.misses", nils.phase);
-    Check {
-        kind: Kind::Objective,
-        name: in_variant(&nils.variant, &name, many),
-        outcome: Passage::Failed,
-        detail: format!(
-            "{} of {} reads got nil for a stored key, which the baseline has found; no eviction, TTL or deletion explains that; if it is \
+    let detail = format!(
+        "{} of {} reads got nil for a stored key, which the baseline has found; no eviction, TTL or deletion explains that; if it is \
              expected, set a limit, as in --objective \"{name} <= N\"",
-            count(nils.wrong),
-            count(nils.reads)
-        ),
-    }
+        count(nils.wrong),
+        count(nils.reads)
+    );
+    (in_variant(&nils.variant, &name, many), detail)
 }
 
-pub(super) fn of_contest(gate: &FailureGate) -> Check {
+/// `has_only_spoilt_speed` says that both servers had the failures, and only under the endless load of the measurement.
+pub(super) fn of_contest(gate: &FailureGate, has_only_spoilt_speed: bool) -> (String, String) {
     let (name, what, limit) = match gate.failure {
         Failure::Error => ("errors", "requests got an error reply", "error_rate < 1%"),
         Failure::DamagedValue => (
@@ -91,40 +84,38 @@ pub(super) fn of_contest(gate: &FailureGate) -> Check {
         ),
     };
     let phase = &gate.phase;
-    Check {
-        kind: Kind::Comparison,
-        name: format!("{phase}.{name}"),
-        outcome: Passage::Failed,
-        detail: format!(
-            "{} {what}; baseline: {}; if that is expected, set a limit, as in --objective \"{phase}.{limit}\"",
-            of_all(gate.candidate),
-            of_all(gate.baseline.unwrap_or_default()),
-        ),
-    }
+    let when = if has_only_spoilt_speed {
+        "while speed was measured, "
+    } else {
+        ""
+    };
+    let detail = format!(
+        "{when}{} {what}; baseline: {}; if that is expected, set a limit, as in --objective \"{phase}.{limit}\"",
+        of_all(gate.candidate),
+        of_all(gate.baseline.unwrap_or_default()),
+    );
+    (format!("{phase}.{name}"), detail)
 }
 
-pub(super) fn answered(gate: &UnansweredGate, recording: &Recording, many: bool) -> Check {
+pub(super) fn answered(
+    gate: &UnansweredGate,
+    recording: &Recording,
+    many: bool,
+) -> (String, String) {
     let requests = count(gate.requests);
     let excuse = recording.excuse_for_unanswered(&gate.variant, &gate.phases, gate.unanswered);
     let busy = excuse
         .as_ref()
         .map_or(String::new(), |one| format!("; {}", one.text));
-    Check {
-        kind: Kind::Objective,
-        name: in_variant(&gate.variant, "unanswered == 0", many),
-        outcome: match excuse {
-            Some(one) if one.suffices => Passage::CannotTell,
-            _ => held(gate.unanswered == 0),
-        },
-        detail: match gate.unanswered {
-            0 => format!("all {requests} requests were answered"),
-            unanswered => format!(
-                "{} of {requests} requests were not answered (in {}){busy}; if that is expected, set a limit, as in --objective \
+    let detail = match gate.unanswered {
+        0 => format!("all {requests} requests were answered"),
+        unanswered => format!(
+            "{} of {requests} requests were not answered (in {}){busy}; if that is expected, set a limit, as in --objective \
                  \"{}.error_rate < 1%\"",
-                count(unanswered),
-                gate.phases.join(", "),
-                gate.phases.first().map_or("PHASE", String::as_str),
-            ),
-        },
-    }
+            count(unanswered),
+            gate.phases.join(", "),
+            gate.phases.first().map_or("PHASE", String::as_str),
+        ),
+    };
+    (in_variant(&gate.variant, "unanswered == 0", many), detail)
 }

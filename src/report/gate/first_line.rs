@@ -43,19 +43,12 @@ impl Rank {
 /// The two figures behind a check.
 #[derive(Debug, Clone)]
 pub(super) struct Change {
-    /// The name of the check.
-    name: String,
     sentence: String,
     pub(super) weight: (Rank, f64),
 }
 
 impl Change {
-    pub(super) fn of(
-        name: String,
-        values: [f64; 2],
-        [before, now]: [String; 2],
-        rank: Rank,
-    ) -> Self {
+    pub(super) fn of(name: &str, values: [f64; 2], [before, now]: [String; 2], rank: Rank) -> Self {
         let verb = if values[1] < values[0] {
             "fell"
         } else {
@@ -63,31 +56,30 @@ impl Change {
         };
         Self {
             sentence: format!("{name} {verb} from {before} to {now}"),
-            name,
             weight: (rank, apart(values)),
         }
     }
 
-    /// For a change whose check has another name than its sentence begins with.
-    pub(super) fn named(self, name: String) -> Self {
-        Self { name, ..self }
-    }
-
     /// For a check that has found no change. It comes last.
-    pub(super) fn open(name: String, sentence: String) -> Self {
+    pub(super) fn open(sentence: String) -> Self {
         Self {
-            name,
             sentence,
             weight: (Rank::SideEffect, -1.0),
         }
     }
 
-    pub(super) fn of_check(check: &Check, sides: [f64; 2], rank: Rank) -> Self {
+    pub(super) fn of_check(name: &str, detail: &str, sides: [f64; 2], rank: Rank) -> Self {
         Self {
-            name: check.name.clone(),
-            sentence: found(check),
+            sentence: found(name, detail),
             weight: (rank, apart(sides)),
         }
+    }
+
+    /// Adds a `reservation` to the sentence.
+    pub(super) fn but(mut self, reservation: Option<&str>) -> Self {
+        self.sentence
+            .extend(reservation.map(|text| format!(", but {text}")));
+        self
     }
 }
 
@@ -97,8 +89,8 @@ fn apart([one, other]: [f64; 2]) -> f64 {
 }
 
 /// The detail of a check without its advice.
-fn observed(check: &Check) -> &str {
-    let sentence = check.detail.split(". ").next().unwrap_or_default();
+fn observed(detail: &str) -> &str {
+    let sentence = detail.split(". ").next().unwrap_or_default();
     sentence
         .split("; ")
         .next()
@@ -106,32 +98,35 @@ fn observed(check: &Check) -> &str {
         .trim_end_matches('.')
 }
 
-fn found(check: &Check) -> String {
-    format!("{}: {}", check.name, observed(check))
+fn found(name: &str, detail: &str) -> String {
+    format!("{name}: {}", observed(detail))
 }
 
 /// Says why the gate did not pass. A check without a change counts failures or voids the run, which is worse than any change.
 pub(super) fn reason(figures: &GateFigures, context: &Context) -> Option<String> {
-    let deciding = figures
-        .checks
-        .iter()
-        .filter(|one| one.outcome == figures.verdict && one.outcome != Passage::Passed);
-    let weighed =
-        deciding.map(
-            |check| match context.changes.iter().find(|one| one.name == check.name) {
-                Some(change) => (change.weight, change.sentence.clone()),
-                // The checks of two traces are whole sentences, with the worst one first.
-                None if context.traces.is_some() => {
-                    let sentence = if check.kind == Kind::Objective {
-                        found(check)
-                    } else {
-                        observed(check).to_owned()
-                    };
-                    ((Rank::Cause, 0.0), sentence)
-                }
-                None => ((Rank::Failure, f64::INFINITY), found(check)),
+    let checks = figures.checks.iter().enumerate();
+    let deciding =
+        checks.filter(|(_, one)| one.outcome == figures.verdict && one.outcome != Passage::Passed);
+    let weighed = deciding.map(
+        |(
+            index,
+            Check {
+                name, detail, kind, ..
             },
-        );
+        )| match context.changes.get(index) {
+            Some(Some(change)) => (change.weight, change.sentence.clone()),
+            // The checks of two traces are whole sentences, with the worst one first.
+            _ if context.traces.is_some() => {
+                let sentence = if *kind == Kind::Objective {
+                    found(name, detail)
+                } else {
+                    observed(detail).to_owned()
+                };
+                ((Rank::Cause, 0.0), sentence)
+            }
+            _ => ((Rank::Failure, f64::INFINITY), found(name, detail)),
+        },
+    );
     let (_, sentence) = weighed.reduce(|worst, one| if one.0 > worst.0 { one } else { worst })?;
-    Some(sentence + ".")
+    Some(sentence + "." + context.default_tolerances.as_deref().unwrap_or_default())
 }

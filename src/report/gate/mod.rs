@@ -6,6 +6,7 @@ mod ab_notes;
 mod ab_summary;
 mod ab_tests;
 mod baseline;
+mod checks;
 mod explained;
 mod failures;
 mod first_line;
@@ -18,7 +19,6 @@ pub(crate) mod sections;
 mod tests;
 pub mod text;
 mod traces;
-mod unchecked;
 mod whole_runs;
 
 use std::io::Write as _;
@@ -28,18 +28,19 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::ReportError;
-use super::figures::ExpectationFigures;
 use super::plot_files::{self, Pngs};
 use crate::GateFiguresExt as _;
 use cachebench_files::own_files::finish_report;
 use cachebench_files::write::write_file;
 use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_plot as plot;
+use cachebench_verdicts::PassageExt as _;
 use cachebench_verdicts::gate::Contested;
-use cachebench_verdicts::gate::exact::{ExactGate, nondeterminism_reason_of_pair};
+use cachebench_verdicts::gate::checks::Results;
+use cachebench_verdicts::gate::exact::ExactGate;
 
+pub use cachebench_verdicts::verdict::Passage;
 pub use explained::{Basis, Context, Explained};
-pub use unchecked::STOP_IF_CHECK;
 
 /// The name and version of the gate's JSON format.
 pub const SCHEMA: &str = "cachebench.gate/1";
@@ -76,18 +77,6 @@ pub struct GateFigures {
     pub notes: Vec<String>,
     /// The paths of the files that the gate has written.
     pub files: Vec<String>,
-}
-
-/// The verdict of a gate or of one check.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum Passage {
-    /// Every check passed.
-    Passed,
-    /// At least one check failed.
-    Failed,
-    /// No check failed, but at least one is inconclusive.
-    CannotTell,
 }
 
 /// One check of a gate, such as an objective.
@@ -130,42 +119,7 @@ impl Kind {
     }
 }
 
-/// The results of all steps of a gate, from which [`GateFigures`] are computed.
-#[derive(Debug, Clone, Copy, Default)]
-pub struct Parts<'a> {
-    /// The recording of the checked run, if there is one.
-    pub recording: Option<&'a Recording>,
-    /// The recording of the baseline, if there is one.
-    pub baseline: Option<&'a Recording>,
-    /// The comparison of deterministic metrics, such as the hit ratio, with the baseline.
-    pub exact: &'a [ExactGate],
-    /// Whether the user gave a tolerance for this comparison.
-    pub has_tolerance: bool,
-    /// The result of the A/B test, if there was one.
-    pub contest: Option<&'a Contested>,
-    /// Why the A/B test ended early or did not run.
-    pub stopped: Option<&'a Outcome>,
-}
-
-impl Parts<'_> {
-    /// Returns how the gate ended: like the first part that is incomplete, or complete if there is none. The parts are
-    /// the checked run and the A/B test.
-    fn outcome(&self) -> Outcome {
-        let run = self.recording.map(|one| &one.outcome);
-        let contest = self.contest.map(|one| &one.outcome);
-        let mut all = [run, contest, self.stopped].into_iter().flatten();
-        all.find(|outcome| **outcome != Outcome::Complete)
-            .map_or(Outcome::Complete, Outcome::clone)
-    }
-}
-
 impl GateFigures {
-    /// Computes the checks and the verdict from the results of all steps.
-    #[must_use]
-    pub(crate) fn new(parts: &Parts<'_>) -> Self {
-        Explained::of(parts, &Basis::default()).figures
-    }
-
     /// Summarizes the results of all checks in a sentence, such as `All 5 checks passed.`
     #[must_use]
     pub fn sentence(&self) -> String {
@@ -181,7 +135,7 @@ impl GateFigures {
             count(Passage::CannotTell),
         );
         let checks = if all == 1 { "check" } else { "checks" };
-        let found = match passage(self.checks.iter().map(|check| check.outcome)) {
+        let found = match Passage::worst(self.checks.iter().map(|check| check.outcome)) {
             Passage::Passed if all == 0 => "Nothing was checked.".to_owned(),
             Passage::Passed if all == 1 => "The check passed.".to_owned(),
             Passage::Passed => format!("All {all} checks passed."),
@@ -269,16 +223,16 @@ fn of_recording(recording: &Recording) -> String {
     recording.of_all_servers(|one| server(&one.target, &one.name, &one.version))
 }
 
-fn candidate(parts: &Parts<'_>) -> String {
-    let contested = parts.contest.map(|one| &one.candidate);
+fn candidate(parts: &Results<'_>) -> String {
+    let contested = parts.contest().map(|one| &one.candidate);
     let contested = contested.map(|one| server(&one.target, &one.name, &one.version));
     contested
         .or_else(|| parts.recording.map(of_recording))
         .unwrap_or_default()
 }
 
-fn baseline_of(parts: &Parts<'_>) -> Option<String> {
-    let contested = parts.contest.map(|one| &one.baseline);
+fn baseline_of(parts: &Results<'_>) -> Option<String> {
+    let contested = parts.contest().map(|one| &one.baseline);
     let contested = contested.map(|one| server(&one.target, &one.name, &one.version));
     contested.or_else(|| {
         let stored = parts.baseline?;
@@ -290,68 +244,10 @@ fn baseline_of(parts: &Parts<'_>) -> Option<String> {
     })
 }
 
-fn passage(outcomes: impl Iterator<Item = Passage>) -> Passage {
-    outcomes.fold(Passage::Passed, |worst, one| match (worst, one) {
-        (Passage::Failed, _) | (_, Passage::Failed) => Passage::Failed,
-        (Passage::CannotTell, _) | (_, Passage::CannotTell) => Passage::CannotTell,
-        _ => Passage::Passed,
-    })
-}
-
-/// Where there is no room for all checks, those with the lowest number are shown.
-fn urgency(outcome: Passage) -> u8 {
-    match outcome {
-        Passage::Failed => 0,
-        Passage::CannotTell => 1,
-        Passage::Passed => 2,
-    }
-}
-
-fn held(held: bool) -> Passage {
-    if held {
-        Passage::Passed
-    } else {
-        Passage::Failed
-    }
-}
-
 fn in_variant(variant: &str, name: &str, many: bool) -> String {
     if many {
         format!("{variant}: {name}")
     } else {
         name.to_owned()
     }
-}
-
-fn objective(one: &ExpectationFigures, many: bool) -> Check {
-    Check {
-        kind: Kind::Objective,
-        name: in_variant(&one.variant, &one.text, many),
-        outcome: match one.is_inconclusive() {
-            true => Passage::CannotTell,
-            false => held(one.held),
-        },
-        detail: one.observed.clone(),
-    }
-}
-
-/// Returns an inconclusive check if no metric could be compared with the baseline.
-fn incomparable(parts: &Parts<'_>, baseline: &Recording, recording: &Recording) -> Option<Check> {
-    let chance = nondeterminism_reason_of_pair(baseline, recording)?;
-    let why = if parts.has_tolerance {
-        "because the baseline does not contain the metric of --tolerance. Choose another one: `hit_ratio` needs a phase that \
-         reads, `survivors` needs `survival` in the workload, and `evicted_keys` and `bytes_per_key` need neither"
-            .to_owned()
-    } else {
-        format!(
-            "because the results vary by chance: {chance}. To compare with a tolerance, add an option such as --tolerance \
-             hit_ratio=1%"
-        )
-    };
-    parts.exact.is_empty().then(|| Check {
-        kind: Kind::Exact,
-        name: "baseline".to_owned(),
-        outcome: Passage::CannotTell,
-        detail: format!("no metric was compared with the baseline, {why}"),
-    })
 }

@@ -1,26 +1,14 @@
 //! Tells which metrics of a stored baseline were not compared, and why.
 
+use crate::difference::omission as reason;
 use crate::document::{self, Column, Section, TableOf};
 use cachebench_model::stats::format;
 use cachebench_support::words::counted;
-use cachebench_verdicts::gate::coverage::{NotCompared, Omission};
+use cachebench_verdicts::difference::Omission;
+use cachebench_verdicts::gate::coverage::NotCompared;
 
 /// A note names so many metrics.
 const NAMES_MAX: usize = 4;
-
-fn reason(omission: Omission) -> &'static str {
-    match omission {
-        Omission::Varies => "varies between runs, so it needs a --tolerance",
-        Omission::NotMeasured => "has no value in this run",
-        Omission::NeverReached => "was never reached in the baseline",
-        Omission::OtherMemory => "a simulation counts memory in another way than a server",
-        Omission::FollowsChange => "follows from a changed setting or trace",
-        Omission::JudgedOtherwise => "a related tolerance or an objective judges it",
-        Omission::OnRequest => "needs a --tolerance, or a place in `answer`",
-        Omission::WarmUp => "belongs to a warm-up",
-        Omission::Speed => "depends on speed, so it needs an A/B test",
-    }
-}
 
 /// Names the main metrics that nothing has judged. Speed and warm-ups have notes of their own.
 pub(super) fn notes(groups: &[NotCompared]) -> impl Iterator<Item = String> {

@@ -1,11 +1,14 @@
 //! Tests the result of gates in every output format, with recordings and pairs that are made up.
 
-use super::{GateFigures, Kind, Parts, Passage, junit, markdown, text};
+use super::{Basis, Explained, GateFigures, Kind, Passage, junit, markdown, text};
+use crate::released::Parts;
 use cachebench_model::recording::fixture::{hostile, lru_flood, zipf_read};
-use cachebench_model::recording::records::Outcome;
+use cachebench_model::recording::records::{Outcome, Recording};
+use cachebench_verdicts::gate::ab::{AbMetric, Amount, judge, suite::AbSuite};
 use cachebench_verdicts::gate::ab_decision::{Figures, Pair};
+use cachebench_verdicts::gate::checks::Results;
 use cachebench_verdicts::gate::released::decide;
-use cachebench_verdicts::gate::{Contested, exact};
+use cachebench_verdicts::gate::{AbResult, Contested, exact};
 
 fn contested(cost: f64) -> Contested {
     let figures = |cost: f64| Figures {
@@ -49,9 +52,9 @@ fn whole_gate(cost: f64) -> GateFigures {
         .unwrap()
         .evicted_keys += 900;
     let exact = exact::decide(&baseline, &recording, &[]);
-    GateFigures::new(&Parts {
-        recording: Some(&recording),
-        baseline: Some(&baseline),
+    GateFigures::of(&Parts {
+        recording: Some(&(&recording).into()),
+        baseline: Some(&(&baseline).into()),
         exact: &exact,
         contest: Some(&contested(cost)),
         ..Parts::default()
@@ -74,8 +77,8 @@ fn the_page_lists_failed_checks_and_plots_the_pairs() {
     ] {
         assert!(page.contains(words), "no {words}");
     }
-    let hostile = GateFigures::new(&Parts {
-        recording: Some(&hostile()),
+    let hostile = GateFigures::of(&Parts {
+        recording: Some(&(&hostile()).into()),
         ..Parts::default()
     });
     let files = super::write(&hostile, folder.path()).unwrap();
@@ -129,7 +132,7 @@ fn every_format_names_the_errors_of_an_ab_test() {
         .pairs
         .iter_mut()
         .for_each(|pair| pair.candidate.errors = 50_000);
-    let figures = GateFigures::new(&Parts {
+    let figures = GateFigures::of(&Parts {
         contest: Some(&contest),
         ..Parts::default()
     });
@@ -148,7 +151,7 @@ fn every_format_names_the_errors_of_an_ab_test() {
 
 #[test]
 fn inconclusive_checks_fail_only_with_strict() {
-    let figures = GateFigures::new(&Parts {
+    let figures = GateFigures::of(&Parts {
         contest: Some(&contested(1.03)),
         ..Parts::default()
     });
@@ -173,8 +176,8 @@ fn an_incomplete_gate_does_not_pass() {
     recording.expectations.clear();
     let mut contest = contested(1.0);
     let verdict = |contest: &Contested, stopped| {
-        let figures = GateFigures::new(&Parts {
-            recording: Some(&recording),
+        let figures = GateFigures::of(&Parts {
+            recording: Some(&(&recording).into()),
             contest: Some(contest),
             stopped,
             ..Parts::default()
@@ -203,9 +206,9 @@ fn a_tolerance_is_recommended_only_if_none_was_given() {
     let clock = cachebench_model::plan::ClockKind::Real;
     recording.plan.target = cachebench_model::plan::Target::Embedded { clock };
     let advice = |has_tolerance| {
-        let figures = GateFigures::new(&Parts {
-            recording: Some(&recording),
-            baseline: Some(&recording),
+        let figures = GateFigures::of(&Parts {
+            recording: Some(&(&recording).into()),
+            baseline: Some(&(&recording).into()),
             has_tolerance,
             ..Parts::default()
         });
@@ -229,7 +232,7 @@ fn a_noisy_machine_makes_the_verdict_inconclusive() {
         pair.again.as_mut().unwrap().throughput *= 0.8;
     }
     contest.decision = decide(&contest.pairs);
-    let figures = GateFigures::new(&Parts {
+    let figures = GateFigures::of(&Parts {
         contest: Some(&contest),
         ..Parts::default()
     });
@@ -256,7 +259,7 @@ fn a_machine_is_quiet_only_if_it_can_show_small_changes() {
                 1.0 + spread * (f64::from(index) * 2.4).sin();
         }
         contest.decision = decide(&contest.pairs);
-        let figures = GateFigures::new(&Parts {
+        let figures = GateFigures::of(&Parts {
             contest: Some(&contest),
             ..Parts::default()
         });
@@ -274,8 +277,8 @@ fn a_machine_is_quiet_only_if_it_can_show_small_changes() {
 #[test]
 fn names_are_escaped_in_every_format() {
     let recording = hostile();
-    let figures = GateFigures::new(&Parts {
-        recording: Some(&recording),
+    let figures = GateFigures::of(&Parts {
+        recording: Some(&(&recording).into()),
         ..Parts::default()
     });
     assert!(!markdown::summary(&figures).contains("<script"));
@@ -300,14 +303,44 @@ fn a_gate_names_differences_in_the_configuration() {
     let (baseline, mut recording) = (lru_flood(), lru_flood());
     let configuration = &mut recording.server.configuration;
     configuration.insert("maxmemory-samples".to_owned(), "64".to_owned());
-    let figures = |recording| {
-        GateFigures::new(&Parts {
-            recording: Some(recording),
-            baseline: Some(&baseline),
+    let figures = |recording: &Recording| {
+        GateFigures::of(&Parts {
+            recording: Some(&recording.into()),
+            baseline: Some(&(&baseline).into()),
             ..Parts::default()
         })
     };
     let is_named = |note: &String| note.contains("maxmemory-samples 64 instead of ");
     assert!(figures(&recording).notes.iter().any(is_named));
     assert!(!figures(&baseline).notes.iter().any(is_named));
+}
+
+#[test]
+fn a_gate_that_fails_on_a_default_beside_a_given_tolerance_says_how_to_set_it() {
+    let first_line = |tolerances: &[(AbMetric, f64)]| {
+        let mut result = AbResult::from(&contested(1.08));
+        let given = tolerances
+            .iter()
+            .map(|(metric, share)| (*metric, Amount::Relative(*share)));
+        result.rules.tolerances.extend(given);
+        result.judgement = judge(&result.samples, &result.rules);
+        let results = Results {
+            ab_test: Some(&AbSuite::of(result)),
+            ..Results::default()
+        };
+        let Explained {
+            figures, context, ..
+        } = Explained::of(&results, &Basis::default());
+        (figures.verdict, figures.first_line(&context).unwrap())
+    };
+    let (verdict, line) = first_line(&[(AbMetric::Throughput, 0.1)]);
+    let advice = " The tolerances of 3% for mean latency and 3% for p50 latency are defaults; to accept this change, add \
+                  `--tolerance mean=10% --tolerance p50=10%`.";
+    assert!(
+        verdict == Passage::Failed && line.ends_with(advice),
+        "{line}"
+    );
+    let advised = [AbMetric::Throughput, AbMetric::Mean, AbMetric::P50].map(|metric| (metric, 0.1));
+    assert_eq!(first_line(&advised).0, Passage::Passed);
+    assert!(!first_line(&[]).1.contains("default"));
 }

@@ -4,16 +4,16 @@ use schemars::JsonSchema;
 use serde::Serialize;
 
 use super::sections::{mark, with_checks};
-use super::{Check, Context, Explained, GateFigures, Kind, Passage, SCHEMA, passage};
+use super::{Check, Context, Explained, GateFigures, Kind, Passage, SCHEMA};
 use crate::document::{
     self, Block, Cell, Column, MISSING, Section, TableOf, Text, Tone, literal, prose,
 };
 use crate::key_patterns::ttls;
-use cachebench_model::recording::records::Outcome;
 use cachebench_model::stats::format;
 use cachebench_model::usage::{NO_KEY, PatternUsage, Usage};
 use cachebench_support::words::counted;
 use cachebench_traces::usage::table::PatternRow;
+use cachebench_verdicts::PassageExt as _;
 use cachebench_verdicts::gate::traces::limits::Objective;
 use cachebench_verdicts::gate::traces::{Comparison, Finding, Pair, Unjudged, Verdict};
 
@@ -71,11 +71,7 @@ impl Explained {
                 .iter()
                 .map(|objective| of_objective(objective, candidate)),
         );
-        let outcome = match &candidate.gaps {
-            Some(gaps) => Outcome::Failed(gaps.trim_end_matches('.').to_owned()),
-            None => Outcome::Complete,
-        };
-        let incomplete = candidate.gaps.as_ref().map(|_| Passage::CannotTell);
+        let verdict = comparison.verdict(objectives);
         let row = |one: &PatternUsage| one.is_used().then(|| PatternRow::of(one).without_names());
         let patterns = pairs().map(|pair| BeforeAndAfter {
             baseline: row(pair.before),
@@ -97,8 +93,8 @@ impl Explained {
             workload: name.to_owned(),
             candidate: trace(candidate),
             baseline: Some(format::list(&Vec::from_iter(baselines().map(trace)), 3)),
-            outcome,
-            verdict: passage(checks.iter().map(|check| check.outcome).chain(incomplete)),
+            outcome: verdict.outcome.clone(),
+            verdict: verdict.passage,
             checks,
             exact: Vec::new(),
             contest: None,
@@ -109,7 +105,11 @@ impl Explained {
             traces: Some(by_pattern),
             ..Context::default()
         };
-        Self { figures, context }
+        Self {
+            figures,
+            context,
+            verdict,
+        }
     }
 
     /// The verdict on the `objectives` of a trace without a baseline.
@@ -165,25 +165,13 @@ fn of_objective(objective: &Objective, trace: &Usage) -> Check {
     Check {
         kind: Kind::Objective,
         name: objective.text.clone(),
-        outcome: if is_met {
-            Passage::Passed
-        } else {
-            Passage::Failed
-        },
+        outcome: Passage::passed_if(is_met),
         detail,
     }
 }
 
 fn trace(usage: &Usage) -> String {
     format!("{} ({})", usage.file, counted(usage.commands, "command"))
-}
-
-fn outcome(finding: &Finding) -> Passage {
-    match finding.verdict {
-        Verdict::Failed => Passage::Failed,
-        Verdict::Inconclusive => Passage::CannotTell,
-        Verdict::Accepted | Verdict::Harmless => Passage::Passed,
-    }
 }
 
 fn name(finding: &Finding) -> String {
@@ -202,7 +190,7 @@ fn check(finding: &Finding) -> Check {
     Check {
         kind: Kind::Exact,
         name: name(finding),
-        outcome: outcome(finding),
+        outcome: finding.passage(),
         detail: format!("{}{observed}", finding.sentence),
     }
 }
@@ -286,7 +274,7 @@ impl ByPattern {
 
     pub(super) fn sections(&self, figures: &GateFigures) -> [Section; 3] {
         let checks = self.findings.iter().map(|finding| document::Check {
-            mark: mark(outcome(finding)),
+            mark: mark(finding.passage()),
             name: prose(&finding.sentence),
             observed: observed(finding),
         });

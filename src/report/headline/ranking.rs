@@ -8,6 +8,7 @@ use super::words::{LISTED_MAX, capitalized, join, list as list_of};
 use super::{loads, sizes};
 use cachebench_model::plan::{Better, Unit};
 use cachebench_model::recording::starved::suffers;
+use cachebench_verdicts::difference::chance;
 
 /// The policy of a simulation that knows the future. It is a bound, and nothing that one could choose.
 const OPTIMAL: &str = "belady";
@@ -124,7 +125,7 @@ pub(super) fn note(
     let pause = |one: &Entry<'_>| {
         Some((
             one.variant.label.to_owned(),
-            subject.deciding_pause_s(one.variant.record, best?)?,
+            chance::deciding_pause_s(subject.selector, one.variant.record, best?)?,
         ))
     };
     draft.pause = draft

@@ -10,13 +10,8 @@ use cachebench_model::recording::metric::{Scope, Selector};
 use cachebench_model::recording::pauses::single_pause_s;
 use cachebench_model::recording::records::{Outcome, Recording, VariantRecord};
 use cachebench_model::recording::warning;
+use cachebench_verdicts::difference::chance;
 use cachebench_verdicts::gate::exact::SIMULATED;
-
-/// The errors by which a server says that it accepts no writes.
-const REFUSALS: [&str; 3] = ["OOM", "MISCONF", "NOREPLICAS"];
-
-/// Failed requests are fast and are no misses, so with more than this share of them a variant looks better than it is.
-const FAILED_MAX: f64 = 0.01;
 
 pub(super) struct Run<'a> {
     pub(super) recording: &'a Recording,
@@ -158,24 +153,6 @@ impl<'a> Variant<'a> {
     }
 
     pub(super) fn refused(self) -> f64 {
-        refused(self.record)
+        chance::refused_writes(self.record)
     }
-}
-
-/// Returns the number of refused writes per repetition. Those of a warm-up count, because they decide what the cache holds.
-fn refused(variant: &VariantRecord) -> f64 {
-    let errors = Scope::ALL
-        .phases(&variant.repetitions)
-        .flat_map(|phase| &phase.errors);
-    let refused = errors.filter(|(kind, _)| REFUSALS.contains(&kind.as_str()));
-    refused.map(|(_, count)| *count as f64).sum::<f64>() / variant.repetitions.len().max(1) as f64
-}
-
-/// Whether errors make the figures of a phase, or of the whole run, look better than they are. With events, failed requests are
-/// the result, and are told with it.
-pub(super) fn is_flattered(variant: &VariantRecord, phase: Option<&str>) -> bool {
-    let scope = phase.map_or(Scope::ALL, Scope::phase);
-    let failed = scope.metric(PhaseMeasure::ErrorRate).value(variant);
-    let has_events = variant.repetitions.iter().any(|one| !one.events.is_empty());
-    refused(variant) > 0.0 || !has_events && failed.is_some_and(|share| share > FAILED_MAX)
 }

@@ -1,29 +1,14 @@
-//! A metric as the subject of a sentence, and when two of its values differ by more than chance.
+//! A metric as the subject of a sentence.
 
 use super::model::{Series, Topic};
-use super::run::{in_phase, is_flattered};
+use super::run::in_phase;
 use super::words::quoted;
 use cachebench_model::SurvivalExt as _;
 use cachebench_model::plan::metric::{self, AnyMetric, Part, PhaseMeasure, RunMeasure};
 use cachebench_model::plan::{Better, Plan, Unit};
 use cachebench_model::recording::metric::{Scope, Selector};
-use cachebench_model::recording::pauses::{single_pause_s, usual_p99_s};
 use cachebench_model::recording::records::VariantRecord;
-use cachebench_model::recording::steady_state::Relation;
-use cachebench_model::stats::{Summary, welch};
-
-/// An answer picks the best of several variants, so the usual 95% would crown one of a few equal variants too often.
-const LEVEL: f64 = 0.99;
-
-/// Without repetitions, values differ by more than chance from these factors on. Equal servers that are measured one after the
-/// other differ by about 15% in speed.
-const TIME_FACTOR: f64 = 2.0;
-const RATE_FACTOR: f64 = 1.5;
-const AMOUNT_FACTOR: f64 = 1.05;
-/// The time to a goal does not depend on speed, but is known only to an interval of the timeline.
-const GOAL_FACTOR: f64 = 1.2;
-/// A computed steady state is about as exact as a measurement of so many reads, however long its phase is.
-const COMPUTED_READS: f64 = 50_000.0;
+use cachebench_verdicts::difference::{self, chance};
 
 #[derive(Debug, Clone)]
 pub(crate) struct Subject<'a> {
@@ -159,12 +144,12 @@ impl<'a> Subject<'a> {
 
     /// Whether the errors of a variant make this metric look better than it is.
     pub(crate) fn is_flattered(&self, variant: &VariantRecord) -> bool {
-        !self.is_of_faults() && is_flattered(variant, self.phase)
+        chance::is_flattered(self.selector, variant)
     }
 
     /// Whether the metric counts failures, or says how clients got over them.
     pub(crate) fn is_of_faults(&self) -> bool {
-        matches!(self.topic(), Topic::Errors | Topic::Outage)
+        chance::is_of_faults(self.selector)
     }
 
     pub(super) fn topic(&self) -> Topic {
@@ -204,97 +189,12 @@ impl<'a> Subject<'a> {
             })
     }
 
-    /// Whether the metric differs between two variants by more than chance.
+    /// Whether the metric differs between two variants by more than chance, and by enough to be seen in a sentence.
     pub(crate) fn differs(&self, one: &VariantRecord, other: &VariantRecord) -> bool {
-        let (Some(a), Some(b)) = (self.selector.summary(one), self.selector.summary(other)) else {
-            return false;
-        };
-        if self.format(a.mean) == self.format(b.mean) {
-            return false;
-        }
-        if a.mean.is_infinite() || b.mean.is_infinite() {
-            return true;
-        }
-        let is_apart = a.max < b.min || b.max < a.min;
-        let has_spread = a.standard_deviation + b.standard_deviation > 0.0;
-        let interval = welch::difference_interval(&a, &b, LEVEL).filter(|_| has_spread);
-        interval.is_some_and(|(low, high)| low > 0.0 || high < 0.0)
-            || is_apart
-                && self.is_large(&a, &b, self.trials(one).min(self.trials(other)))
-                && self
-                    .deciding_pause_s(one, other)
-                    .or_else(|| self.deciding_pause_s(other, one))
-                    .is_none()
-    }
-
-    /// The length of a single pause in `paused`, if it is all that makes its speed clearly worse than that of `other`. A pause of the
-    /// machine could have hit either.
-    pub(super) fn deciding_pause_s(
-        &self,
-        paused: &VariantRecord,
-        other: &VariantRecord,
-    ) -> Option<f64> {
-        let (phase, Selector::Requests(scope, measure)) = (self.phase?, self.selector) else {
-            return None;
-        };
-        let (own, others) = (self.selector.value(paused)?, self.selector.value(other)?);
-        let pause_s = single_pause_s(paused, phase)?;
-        let is_explained = match measure {
-            PhaseMeasure::Throughput | PhaseMeasure::Operations => {
-                let elapsed_s = scope.phases(&paused.repetitions).next()?.elapsed_s;
-                others > RATE_FACTOR * own
-                    && others * (elapsed_s - pause_s) <= RATE_FACTOR * own * elapsed_s
-            }
-            _ if measure.topic() == metric::Topic::Latency => {
-                own > TIME_FACTOR * others
-                    && usual_p99_s(paused, phase)? <= TIME_FACTOR * usual_p99_s(other, phase)?
-            }
-            _ => false,
-        };
-        is_explained.then_some(pause_s)
-    }
-
-    fn is_large(&self, a: &Summary, b: &Summary, trials: f64) -> bool {
-        let (low, high) = (a.mean.min(b.mean), a.mean.max(b.mean));
-        match self.unit() {
-            // The standard error is that of independent binomial shares. All variants get the same requests, which makes the true one
-            // smaller, so that this is at least two of those.
-            Unit::Share => {
-                let variance = (low * (1.0 - low) + high * (1.0 - high)) / trials.max(1.0);
-                high - low > 1.5 * variance.sqrt()
-            }
-            Unit::Seconds if matches!(self.selector, Selector::Requests(_, measure) if measure.goal().is_some()) => {
-                high > GOAL_FACTOR * low
-            }
-            Unit::Seconds => high > TIME_FACTOR * low,
-            Unit::Rate => high > RATE_FACTOR * low,
-            Unit::Count if self.is_speed() => high > RATE_FACTOR * low,
-            Unit::Bytes | Unit::Count => high > AMOUNT_FACTOR * low,
-        }
-    }
-
-    /// Returns the number of reads, requests or keys in a repetition, of which the metric is a share.
-    fn trials(&self, variant: &VariantRecord) -> f64 {
-        let value = |selector: Selector<'_>| selector.value(variant).unwrap_or(0.0);
-        match self.selector {
-            Selector::Requests(_, PhaseMeasure::HitRatio)
-                if variant
-                    .steady_state()
-                    .is_some_and(|(_, state)| state.relation == Relation::Computed) =>
-            {
-                COMPUTED_READS
-            }
-            Selector::Requests(scope, PhaseMeasure::HitRatio) => {
-                value(scope.metric(PhaseMeasure::Hits)) + value(scope.metric(PhaseMeasure::Misses))
-            }
-            Selector::Requests(scope, _) => value(scope.metric(PhaseMeasure::Operations)),
-            Selector::Run(RunMeasure::GroupSurvival(group)) => {
-                let mut records = variant.repetitions.iter();
-                let keys = records.find_map(|one| one.survival.as_ref()?.groups.get(group));
-                keys.map_or(0.0, |keys| keys.written as f64 + keys.refused as f64)
-            }
-            _ => value(Selector::Run(RunMeasure::Survivors)),
-        }
+        chance::of_variants(self.selector, [one, other]).is_some_and(|(values, evidence)| {
+            self.format(values[0]) != self.format(values[1])
+                && difference::of(self.better(), values, 0.0, evidence).is_clear()
+        })
     }
 }
 

@@ -184,7 +184,7 @@ fn load(recording: &Recording, phase: usize) -> Option<&Load> {
 }
 
 /// Whether misses of `load` are followed by requests that are not in its trace.
-pub(super) fn fills_misses(load: &Load) -> bool {
+pub(crate) fn fills_misses(load: &Load) -> bool {
     load.operations.iter().any(|one| one.follow.is_some())
 }
 

@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
 
-use super::{in_words, same_templates};
+use super::{changes, in_words, same_templates};
 use cachebench_model::plan::compared::SEPARATOR;
 use cachebench_model::plan::{Action, Capacity, Client, Phase, Plan, Target};
 use cachebench_model::recording::records::{Machine, Recording};
@@ -83,6 +83,25 @@ fn clock(recording: &Recording) -> String {
 pub fn differences(first: &Recording, other: &Recording) -> Vec<Difference> {
     let mut found = of_each_variant(first, other, of_setups);
     found.sort_by_key(|one| !one.aspect.makes_incomparable());
+    found
+}
+
+/// Returns the differences that forbid comparing the results of two workloads. Those that a gate [judges](changes) are none.
+pub fn plan_obstacles(first: &Plan, other: &Plan) -> Vec<Difference> {
+    let mut found = changes::others(first, other);
+    found.retain(|one| one.aspect.makes_incomparable());
+    found
+}
+
+/// Like [`plan_obstacles`], for two runs. Only a comparison of speed also needs the same machine and number of load generators, because
+/// the runners of a CI system differ from job to job.
+pub fn obstacles(first: &Recording, other: &Recording, compares_speed: bool) -> Vec<Difference> {
+    let mut found = plan_obstacles(&first.plan, &other.plan);
+    if compares_speed {
+        found.extend(runs_difference(first, other));
+        let all = differences(first, other).into_iter();
+        found.extend(all.filter(|one| one.aspect == Aspect::Machine));
+    }
     found
 }
 

@@ -5,40 +5,18 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::comparable::matching_variants;
-use super::exact::{ExactGate, is_simulated, nondeterminism_reason_of_pair};
+use super::comparable::{self, matching_variants};
+use super::exact::{FigureGate, is_simulated, nondeterminism_reason_of_pair};
 use super::figures::{self, Figure};
 use super::limits::{Stance, stance};
 use super::{changes, warm_up};
+use crate::difference::Omission;
+use crate::difference::runs::{self, Side};
 use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure, Topic};
 use cachebench_model::plan::{Better, Unit};
 use cachebench_model::recording::metric::Selector;
 use cachebench_model::recording::records::{Recording, VariantRecord};
 use cachebench_workload::tolerance::{Allowance, Amount};
-
-/// Why a metric of the baseline was not compared.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, JsonSchema)]
-#[serde(rename_all = "snake_case")]
-pub enum Omission {
-    /// It differs between runs with the same seed, and has no tolerance.
-    Varies,
-    /// The candidate has no value for it, and the workload does not demand one.
-    NotMeasured,
-    /// It is a time that never ended in the baseline, so the candidate cannot be worse.
-    NeverReached,
-    /// It is a size in bytes, and only one of the two runs is a simulation.
-    OtherMemory,
-    /// It follows from a setting or a trace that has changed.
-    FollowsChange,
-    /// A tolerance for a related metric, or an objective, judges it instead.
-    JudgedOtherwise,
-    /// It is compared only if a tolerance or the workload's `answer` names it.
-    OnRequest,
-    /// It belongs to a warm-up.
-    WarmUp,
-    /// It depends on the speed of the machine.
-    Speed,
-}
 
 /// The metrics of the baseline that were not compared for one reason.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
@@ -75,7 +53,9 @@ impl<'a> Coverage<'a> {
             baseline,
             candidate,
             allowances,
-            figures: figures::of(&baseline.plan),
+            figures: [figures::of, figures::of_speed]
+                .map(|list| list(&baseline.plan))
+                .concat(),
             tolerated: Vec::new(),
             is_exact: nondeterminism_reason_of_pair(baseline, candidate).is_none(),
             is_changed: !changes::described(baseline, candidate).is_empty(),
@@ -93,14 +73,27 @@ impl<'a> Coverage<'a> {
         coverage
     }
 
-    /// How much worse `figure` may be in the candidate's variant with the index `variant`, or why it is not compared.
-    pub(super) fn allowed(&self, figure: &Figure, variant: usize) -> Result<Amount, Omission> {
-        if let Some(obstacle) = self.obstacle(figure) {
+    /// How much worse `figure` may be in two matching variants with these indices, or why it is not compared.
+    pub(super) fn allowed(
+        &self,
+        figure: &Figure,
+        (first, variant): (usize, usize),
+    ) -> Result<Amount, Omission> {
+        let tolerance = figure.tolerance(self.allowances);
+        if figure.is_speed && tolerance.is_none() {
+            return Err(Omission::Speed);
+        }
+        if let Some(obstacle) = self
+            .obstacle(figure)
+            .or_else(|| self.untimed(figure, [first, variant]))
+        {
             return Err(obstacle);
         }
-        if let Some(tolerance) = figure.tolerance(self.allowances) {
+        if let Some(tolerance) = tolerance {
             return Ok(tolerance);
         }
+        let is_sampled =
+            Selector::of(&self.baseline.plan, figure.metric).is_some_and(runs::is_sampled);
         let is_limited = figure.is_failure()
             && stance(&self.candidate.plan, variant, figure.metric) == Stance::Limited;
         if self.is_secondary(figure) && !self.is_answer(figure) {
@@ -114,7 +107,7 @@ impl<'a> Coverage<'a> {
                 .any(|other| figure.is_covered_by(other))
         {
             Err(Omission::JudgedOtherwise)
-        } else if (!self.is_exact || is_sampled(figure.metric)) && !figure.is_requests() {
+        } else if (!self.is_exact || is_sampled) && !figure.is_requests() {
             Err(Omission::Varies)
         } else if self.is_optional(figure)
             && self
@@ -139,6 +132,25 @@ impl<'a> Coverage<'a> {
         }
         let is_skipped = warm_up::skips_figure(&self.candidate.plan, figure, self.allowances);
         (is_skipped && !self.is_answer(figure)).then_some(Omission::WarmUp)
+    }
+
+    /// Why `figure` is a speed that the variants with these indices cannot be compared in.
+    fn untimed(&self, figure: &Figure, [first, other]: [usize; 2]) -> Option<Omission> {
+        let metric =
+            Selector::of(&self.baseline.plan, figure.metric).filter(|_| figure.is_speed)?;
+        if !comparable::obstacles(self.baseline, self.candidate, true).is_empty() {
+            return Some(Omission::OtherMachine);
+        }
+        let side = |run: &'a Recording, index: usize| {
+            Some(Side {
+                run,
+                variant: run.variants.get(index)?,
+            })
+        };
+        runs::untimed(
+            metric,
+            [side(self.baseline, first)?, side(self.candidate, other)?],
+        )
     }
 
     fn is_answer(&self, figure: &Figure) -> bool {
@@ -177,27 +189,27 @@ impl<'a> Coverage<'a> {
             _ if figure.metric == AnyMetric::Run(RunMeasure::EvictedKeys) => {
                 warm_up::has_other_length(&self.baseline.plan, &self.candidate.plan)
             }
-            _ => self.is_changed && figure.better() == Better::Neither,
+            _ => self.is_changed && !figure.is_requests() && figure.better() == Better::Neither,
         }
     }
 }
 
-/// Whether the value depends on the real times at which samples were taken, even on a virtual clock.
-fn is_sampled(metric: AnyMetric) -> bool {
-    use PhaseMeasure::{PeakErrors, PeakLength, PeakQueries, TimeToLength};
-    matches!(
-        metric,
-        AnyMetric::Run(RunMeasure::UsedMemory)
-            | AnyMetric::Phase(
-                _,
-                _,
-                PeakErrors | PeakLength | PeakQueries | TimeToLength(_)
-            )
-    )
-}
-
 fn value(recording: &Recording, variant: &VariantRecord, figure: &Figure) -> Option<f64> {
     Selector::of(&recording.plan, figure.metric)?.value(variant)
+}
+
+/// Why the speed for which the user has given a `tolerance` was not compared, if it is one.
+pub(super) fn untimed(
+    [baseline, candidate]: [&Recording; 2],
+    tolerance: &Allowance,
+) -> Option<Omission> {
+    let coverage = Coverage::of(baseline, candidate, &[]);
+    let mut own = coverage
+        .figures
+        .iter()
+        .filter(|figure| figure.answers_to(tolerance));
+    let (first, other) = *matching_variants(baseline, candidate).first()?;
+    own.find_map(|figure| coverage.untimed(figure, [first, other]))
 }
 
 /// Lists each metric that the baseline has and that none of the `gates` compares. The reasons that hide most come first.
@@ -205,10 +217,9 @@ pub fn not_compared(
     baseline: &Recording,
     candidate: &Recording,
     allowances: &[Allowance],
-    gates: &[ExactGate],
+    gates: &[FigureGate],
 ) -> Vec<NotCompared> {
     let coverage = Coverage::of(baseline, candidate, allowances);
-    let of_speed = figures::of_speed(&baseline.plan);
     let mut by_reason = BTreeMap::new();
     for (first, other) in matching_variants(baseline, candidate) {
         let before = &baseline.variants[first];
@@ -221,17 +232,15 @@ pub fn not_compared(
             (
                 figure,
                 coverage
-                    .allowed(figure, other)
+                    .allowed(figure, (first, other))
                     .err()
                     .unwrap_or(without_gate),
             )
         });
-        for (figure, reason) in
-            reasons.chain(of_speed.iter().map(|figure| (figure, Omission::Speed)))
-        {
+        for (figure, reason) in reasons {
             let is_compared = gates
                 .iter()
-                .any(|gate| gate.variant == before.label && gate.figure == figure.name);
+                .any(|gate| gate.variant == other && gate.figure.metric == figure.metric);
             if is_compared || value(baseline, before, figure).is_none() {
                 continue;
             }
@@ -242,7 +251,10 @@ pub fn not_compared(
             });
             if !group.figures.contains(&figure.name) {
                 group.figures.push(figure.name.clone());
-                if figure.is_main() || coverage.is_answer(figure) {
+                if figure.is_main()
+                    || coverage.is_answer(figure)
+                    || figure.is_speed && reason != Omission::Speed
+                {
                     group.main.push(figure.name.clone());
                 }
             }
@@ -273,7 +285,7 @@ mod tests {
     }
 
     fn reason(baseline: &Recording, candidate: &Recording, name: &str) -> Option<Omission> {
-        let gates = compare(baseline, candidate, &[], None);
+        let gates = compare(baseline, candidate, &[]);
         let groups = not_compared(baseline, candidate, &[], &gates);
         let mut own = groups
             .iter()
@@ -281,7 +293,7 @@ mod tests {
         let reason = own.next().map(|group| group.reason);
         assert_eq!(
             reason.is_none(),
-            gates.iter().any(|gate| gate.figure == name),
+            gates.iter().any(|gate| gate.figure.name == name),
             "{name}"
         );
         reason
@@ -296,11 +308,11 @@ mod tests {
             .unwrap();
         survival.groups[0].present -= 1;
         survival.present -= 1;
-        let gates = compare(&baseline, &candidate, &[], None);
+        let gates = compare(&baseline, &candidate, &[]);
         assert!(
             gates
                 .iter()
-                .any(|gate| gate.figure == "survival.read" && !gate.held)
+                .any(|gate| gate.figure.name == "survival.read" && !gate.gate.held)
         );
         candidate.variants[0].repetitions[0].survival = None;
         assert_eq!(

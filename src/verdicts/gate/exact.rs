@@ -8,25 +8,22 @@
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::changes;
 use super::comparable::matching_variants;
 use super::coverage::Coverage;
-use super::figures::Figure;
+use super::figures::{self, Figure};
+use super::{behaviour, changes, settings};
+use crate::difference::runs::{Compared, Measured, Side};
+use crate::difference::{Difference, Doubt, Margin, ROUNDING};
+use crate::verdict::{Passage, PassageExt as _};
 use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
-use cachebench_model::plan::{Action, Better, Capacity, ClockKind, Load, Plan, Target};
-use cachebench_model::recording::metric::{Scope, Selector};
-use cachebench_model::recording::records::{Recording, Repetition, VariantRecord};
-use cachebench_model::stats::Summary;
+use cachebench_model::plan::{Action, ClockKind, Load, Plan, Target};
+use cachebench_model::recording::metric::Selector;
+use cachebench_model::recording::provenance::Provenance;
+use cachebench_model::recording::records::{Recording, Repetition};
+use cachebench_model::recording::search::Found;
 use cachebench_workload::AmountExt as _;
 use cachebench_workload::objectives::Tolerance;
 use cachebench_workload::tolerance::{Allowance, Amount};
-
-/// Differences between two metrics up to this value are ignored, because sums have rounding errors.
-const ROUNDING: f64 = 1e-9;
-/// Two seeds give the same difference too often by chance.
-pub(super) const SEEDS_MIN: usize = 3;
-/// The confidence level at which seeds agree that a figure is worse.
-pub(super) const LEVEL: f64 = 0.99;
 
 /// The comparison of one metric in one variant between baseline and candidate.
 #[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
@@ -50,6 +47,22 @@ pub struct ExactGate {
     pub held: bool,
 }
 
+/// An [`ExactGate`] with what it was decided from.
+#[derive(Debug, Clone)]
+pub struct FigureGate {
+    pub gate: ExactGate,
+    pub figure: Figure,
+    /// The index of the candidate's variant.
+    pub variant: usize,
+    pub difference: Difference,
+    /// The tolerance without the variation between seeds.
+    pub allowed: Amount,
+    /// The confidence interval of the candidate's value minus the baseline's, from the differences with each seed.
+    pub(super) interval: Option<(f64, f64)>,
+    /// Whether the candidate has no value because its time is infinite, as for a goal that it did not reach.
+    pub is_never: bool,
+}
+
 /// Compares the metrics of all variants that both recordings have. Metrics that are not deterministic are compared only
 /// if the user gave a tolerance for them.
 #[must_use]
@@ -59,45 +72,94 @@ pub fn decide(
     tolerances: &[Tolerance],
 ) -> Vec<ExactGate> {
     let allowances: Vec<Allowance> = tolerances.iter().map(Allowance::from).collect();
-    compare(baseline, candidate, &allowances, None)
+    released(&compare(baseline, candidate, &allowances))
 }
 
-/// Like [`decide`], with tolerances for any figure. The main figures of all variants come first.
-///
-/// `seeds` is a run of the candidate whose repetitions show the scatter between seeds, for a baseline that cannot.
+/// Like [`decide`], with tolerances for any figure. The gates are in the order of the variants and their figures.
 pub fn compare(
     baseline: &Recording,
     candidate: &Recording,
     allowances: &[Allowance],
-    seeds: Option<&Recording>,
-) -> Vec<ExactGate> {
+) -> Vec<FigureGate> {
     let coverage = Coverage::of(baseline, candidate, allowances);
-    let (mut main, mut others) = (Vec::new(), Vec::new());
-    for (first, other) in matching_variants(baseline, candidate) {
-        let variants = baseline
-            .variants
-            .get(first)
-            .zip(candidate.variants.get(other));
-        let Some((before, now)) = variants else {
-            continue;
-        };
-        let seeds = seeds
-            .and_then(|one| one.variants.get(other))
-            .unwrap_or(before);
+    let mut gates = Vec::new();
+    for variants in matching_variants(baseline, candidate) {
         for figure in &coverage.figures {
-            let allowed = coverage.allowed(figure, other).ok();
-            let sides = [(&baseline.plan, before), (&candidate.plan, now)];
-            let gates = if figure.is_main() {
-                &mut main
-            } else {
-                &mut others
+            let Ok(allowed) = coverage.allowed(figure, variants) else {
+                continue;
             };
-            let compared = |allowed| gate(figure, sides, (allowed, allowances), seeds);
-            gates.extend(allowed.and_then(compared));
+            let compare = |measured: &Measured<'_>| measured.compare(Some(allowed));
+            gates.extend(gate(
+                figure,
+                [baseline, candidate],
+                variants,
+                (allowed, allowances),
+                &compare,
+            ));
         }
     }
-    main.append(&mut others);
-    main
+    follow_hit_ratios(
+        &mut gates,
+        &changes::phases_with_other_trace(baseline, candidate),
+    );
+    gates
+}
+
+/// With the same reads, hits and misses say what the hit ratio says, although their variation between seeds is a different one.
+fn follow_hit_ratios(gates: &mut [FigureGate], retraced: &[usize]) {
+    let usual = Difference::Within(Margin::Variation);
+    let leaders = gates
+        .iter()
+        .filter(|one| one.difference == usual && one.figure.measure_in(retraced).is_none());
+    let leaders: Vec<_> = leaders
+        .map(|one| (one.variant, one.figure.metric))
+        .collect();
+    for one in gates
+        .iter_mut()
+        .filter(|one| !one.gate.held && one.allowed == Amount::Absolute(0.0))
+    {
+        let leader = one.figure.leader();
+        if matches!(leader, AnyMetric::Phase(_, _, PhaseMeasure::HitRatio))
+            && leaders.contains(&(one.variant, leader))
+        {
+            (one.difference, one.gate.held, one.gate.tolerance) = (usual, true, one.gate.worse_by);
+        }
+    }
+}
+
+/// The gates as files and programs have them. The main figures of all variants come first.
+pub fn released(gates: &[FigureGate]) -> Vec<ExactGate> {
+    let (main, others): (Vec<_>, Vec<_>) = gates.iter().partition(|one| one.figure.is_main());
+    main.into_iter()
+        .chain(others)
+        .map(|one| one.gate.clone())
+        .collect()
+}
+
+/// Finds the figures of `gates` that a program has passed back.
+pub fn of_released(baseline: &Recording, gates: &[ExactGate]) -> Vec<FigureGate> {
+    let figures = figures::of(&baseline.plan);
+    let mut found = Vec::new();
+    for (variant, record) in baseline.variants.iter().enumerate() {
+        for figure in &figures {
+            let mut own = gates.iter();
+            let own = own.find(|gate| gate.variant == record.label && gate.figure == figure.name);
+            found.extend(own.map(|gate| FigureGate {
+                gate: gate.clone(),
+                figure: figure.clone(),
+                variant,
+                difference: match (gate.held, gate.difference > 0.0) {
+                    (false, _) => Difference::Worse,
+                    (true, true) => Difference::Within(Margin::Tolerance),
+                    (true, false) => Difference::Same,
+                },
+                allowed: Amount::Absolute(gate.tolerance),
+                interval: None,
+                is_never: false,
+            }));
+        }
+    }
+    found
 }
 
 /// Returns why the metrics of two recordings can differ by chance, or `None` if they cannot.
@@ -195,93 +257,144 @@ fn chance(load: &Load) -> Option<String> {
     }
 }
 
-/// Compares one metric in a variant of the baseline and of the candidate. Returns `None` if the baseline does not have
-/// the metric. A change within the standard deviation of the repetitions in `seeds` is no regression.
+/// Compares one figure in a variant of the baseline and in one of the candidate, which have these indices. Returns `None` if the
+/// baseline does not have the figure.
 pub(super) fn gate(
     figure: &Figure,
-    [(plan, baseline), (other_plan, candidate)]: [(&Plan, &VariantRecord); 2],
+    [baseline, candidate]: [&Recording; 2],
+    (first, other): (usize, usize),
     (allowed, allowances): (Amount, &[Allowance]),
-    seeds: &VariantRecord,
-) -> Option<ExactGate> {
-    let before = Selector::of(plan, figure.metric)?;
-    let now = Selector::of(other_plan, figure.metric).unwrap_or(before);
-    let finite = |value: Option<f64>| value.filter(|value| value.is_finite());
-    // Only repetitions with the same number have the same seed.
-    let common = baseline
-        .repetitions
-        .len()
-        .min(candidate.repetitions.len())
-        .max(1);
-    let old_value = finite(before.over(baseline.repetitions.iter().take(common)))?;
-    let new_value = finite(now.over(candidate.repetitions.iter().take(common)));
-    let repetitions = || baseline.repetitions.iter().zip(&candidate.repetitions);
-    if repetitions().any(|(a, b)| is_of_other_size(figure.metric, a, b)) {
+    compare: &dyn Fn(&Measured<'_>) -> Compared,
+) -> Option<FigureGate> {
+    let (before, now) = (
+        baseline.variants.get(first)?,
+        candidate.variants.get(other)?,
+    );
+    let mut repetitions = before.repetitions.iter().zip(&now.repetitions);
+    if repetitions.any(|(a, b)| is_of_other_size(figure.metric, a, b)) {
         return None;
     }
-    let values = |(a, b)| finite(before.of_repetition(a)).zip(finite(now.of_repetition(b)));
-    let difference = repetitions()
-        .filter_map(values)
-        .map(|(a, b)| (a - b).abs())
-        .fold(0.0, f64::max);
-    let better = figure.better();
-    let may_be_price = !is_chosen_group(figure, plan, allowances);
-    let (prices, others): (Vec<_>, Vec<_>) = repetitions().partition(|(a, b)| {
-        may_be_price && is_price_of_a_gain(figure.metric, [plan, other_plan], a, b)
-    });
-    let prices = prices.into_iter().filter_map(values);
-    let price = prices.map(|(a, b)| better.worse_by(a, b)).sum::<f64>() / common as f64;
-    let worse_by = new_value.map(|now| better.worse_by(old_value, now) - price);
-    let worse_by = worse_by
-        .filter(|by| *by > ROUNDING && !others.is_empty())
-        .unwrap_or(0.0);
-    let each: Vec<f64> = seeds
-        .repetitions
-        .iter()
-        .filter_map(|one| before.of_repetition(one))
-        .collect();
-    let scatter = Summary::of(&each).map_or(0.0, |all| all.standard_deviation);
-    let tolerance = match allowed.beside(old_value) {
-        // The seeds may differ widely, and still agree that the tolerance is exceeded.
-        given
-            if given > 0.0
-                && interval(before, baseline, candidate)
-                    .is_some_and(|ends| least_worse_by(better, ends) > given) =>
-        {
-            given
-        }
-        given if worse_by > given + ROUNDING && worse_by < scatter => scatter,
-        given => given,
+    let metric = figure.compared(&baseline.plan, allowances)?;
+    let sides = [(baseline, before), (candidate, now)].map(|(run, variant)| Side { run, variant });
+    let measured = Measured::of(metric, sides);
+    let compared = match &measured {
+        Some(measured) => compare(measured),
+        None => Compared {
+            values: [metric.selector.value(before)?, f64::NAN],
+            difference: Difference::Missing,
+            worse_by: 0.0,
+        },
     };
-    Some(ExactGate {
-        variant: baseline.label.clone(),
+    let [old_value, new_value] = compared
+        .values
+        .map(|value| value.is_finite().then_some(value));
+    let worse_by = Some(compared.worse_by).filter(|by| by.is_finite() && *by > ROUNDING);
+    let differences = measured.iter().flat_map(Measured::differences);
+    let gate = ExactGate {
+        variant: before.label.clone(),
         figure: figure.name.clone(),
-        baseline: old_value,
+        baseline: old_value?,
         candidate: new_value,
-        difference,
-        worse_by,
-        tolerance,
-        held: new_value.is_some() && worse_by <= tolerance + ROUNDING,
+        difference: differences.map(f64::abs).fold(0.0, f64::max),
+        worse_by: worse_by.unwrap_or(0.0),
+        tolerance: match (compared.difference, worse_by, &measured) {
+            (Difference::Within(Margin::Variation), Some(_), Some(measured)) => {
+                measured.variation().unwrap_or(0.0)
+            }
+            _ => allowed.beside(old_value?),
+        },
+        held: Passage::of(compared.difference) == Passage::Passed,
+    };
+    let is_limited = !gate.held && is_limited_search(figure, &gate, sides[1]);
+    Some(FigureGate {
+        gate,
+        figure: figure.clone(),
+        variant: other,
+        difference: if is_limited {
+            Difference::Unclear(Doubt::LimitedSearch)
+        } else {
+            compared.difference
+        },
+        allowed,
+        interval: measured.and_then(|measured| measured.by_seed()),
+        is_never: compared.values[1] == f64::INFINITY,
     })
 }
 
-/// The confidence interval of the value `now` minus that `before`, from the differences with each seed.
-pub(super) fn interval(
-    metric: Selector<'_>,
-    before: &VariantRecord,
-    now: &VariantRecord,
-) -> Option<(f64, f64)> {
-    let pairs = before.repetitions.iter().zip(&now.repetitions);
-    let differences = pairs.filter_map(|(before, now)| {
-        Some(metric.of_repetition(now)? - metric.of_repetition(before)?)
-    });
-    let differences =
-        Summary::of(&differences.collect::<Vec<_>>()).filter(|all| all.count >= SEEDS_MIN)?;
-    differences.mean_interval(LEVEL)
+/// Whether `figure` is the highest rate of a search that the machine of the load generator has limited.
+fn is_limited_search(figure: &Figure, gate: &ExactGate, candidate: Side<'_>) -> bool {
+    let AnyMetric::Phase(phase, _, PhaseMeasure::HighestRate) = figure.metric else {
+        return false;
+    };
+    let phase = candidate.run.plan.phases.get(phase);
+    let wanted = gate.baseline - gate.tolerance;
+    phase
+        .and_then(|phase| Found::excuse(candidate.variant, &phase.name, wanted))
+        .is_some_and(|excuse| excuse.suffices)
 }
 
-/// The smallest regression among the differences from `low` to `high`.
-pub(super) fn least_worse_by(better: Better, (low, high): (f64, f64)) -> f64 {
-    better.worse_by(0.0, low.max(0.0).min(high))
+/// Doubts the losses that the releases alone can have caused, unless the user has changed a setting too.
+pub fn excuse_releases(
+    gates: &mut [FigureGate],
+    baseline: (&Recording, &Provenance),
+    candidate: (&Recording, &Provenance),
+) {
+    if settings::are_changed(baseline.0, candidate.0) {
+        return;
+    }
+    let variants = behaviour::pairs(baseline, candidate);
+    for one in gates.iter_mut().filter(|one| !one.gate.held) {
+        let gate = &one.gate;
+        let own = variants
+            .iter()
+            .find(|[before, _]| before.variant.label == gate.variant);
+        let most = own.map_or(0.0, |[before, now]| {
+            behaviour::explained(*before, *now, &one.figure, gate.baseline)
+        });
+        if most > 0.0 && gate.worse_by <= gate.tolerance + most {
+            one.difference = Difference::Unclear(Doubt::OtherRelease);
+        }
+    }
+}
+
+/// Chooses the gates that say something. One that only repeats another, as the misses repeat the hit ratio, is left out. In a phase with
+/// another trace, the hit ratio does not tell the numbers of requests and misses.
+pub(super) fn telling<'a>(gates: &'a [FigureGate], runs: [&Recording; 2]) -> Vec<&'a FigureGate> {
+    let retraced = changes::phases_with_other_trace(runs[0], runs[1]);
+    let is_telling = |one: &&FigureGate| {
+        let FigureGate { figure, gate, .. } = one;
+        let mut others = gates.iter().filter(|other| other.variant == one.variant);
+        let leader = others.find(|other| other.figure.metric == figure.leader());
+        let is_always_told = figure.is_main()
+            || figure.is_requests()
+            || figure.is_speed
+            || figure.measure_in(&retraced) == Some(PhaseMeasure::Misses)
+            || one.allowed.beside(gate.baseline) > 0.0;
+        is_always_told
+            || match leader {
+                Some(leader) if leader.figure.metric != figure.metric => {
+                    leader.gate.held && !gate.held
+                }
+                _ => !gate.held || gate.difference > 0.0,
+            }
+    };
+    gates.iter().filter(is_telling).collect()
+}
+
+/// Whether `gate` is a hit ratio whose baseline is a single run with random evictions, so that identical runs can differ widely.
+pub fn lacks_repetitions(gate: &FigureGate, baseline: &Recording) -> bool {
+    let mut variants = baseline.variants.iter();
+    let has_evicted_once = variants.any(|variant| {
+        variant.label == gate.gate.variant
+            && variant.repetitions.len() == 1
+            && Selector::Run(RunMeasure::EvictedKeys).value(variant) > Some(0.0)
+    });
+    matches!(
+        gate.figure.metric,
+        AnyMetric::Phase(_, _, PhaseMeasure::HitRatio)
+    ) && has_evicted_once
+        && !is_simulated(baseline)
+        && nondeterminism_reason(baseline).is_some()
 }
 
 /// Whether `metric` is the optimal hit ratio, and was computed for caches of different sizes.
@@ -291,83 +404,6 @@ fn is_of_other_size(metric: AnyMetric, before: &Repetition, now: &Repetition) ->
     };
     let room = |one: &Repetition| Some(one.phases.get(phase)?.drawn.as_ref()?.ideal?.room_keys);
     room(before) != room(now)
-}
-
-/// Whether `figure` counts the survivors of a group that the workload's `answer` or a tolerance names. Other keys are no substitute for these.
-fn is_chosen_group(figure: &Figure, plan: &Plan, allowances: &[Allowance]) -> bool {
-    let has_own_tolerance = |one: &Allowance| figure.is_singled_out_by(one);
-    matches!(
-        figure.leader(),
-        AnyMetric::Run(RunMeasure::GroupSurvivors(_))
-    ) && (plan.answer_metrics().any(|metric| metric == figure.metric)
-        || allowances.iter().any(has_own_tolerance))
-}
-
-/// Whether `metric` can be worse in `now` although the cache is no worse. Without these exceptions, a policy that keeps more popular
-/// keys would fail the gate, and so would a server that fits more keys into the same memory.
-fn is_price_of_a_gain(
-    metric: AnyMetric,
-    [plan, other_plan]: [&Plan; 2],
-    before: &Repetition,
-    now: &Repetition,
-) -> bool {
-    let present = |one: &Repetition| Some(one.survival.as_ref()?.present);
-    let gained_accesses = || {
-        let accesses = |one: &Repetition| {
-            one.survival
-                .as_ref()?
-                .accesses_of_survivors(plan.keys.count)
-        };
-        Some(accesses(now)? - accesses(before)?)
-    };
-    match metric {
-        // Groups compete for memory, so the keys that one has lost may have been replaced by keys that were accessed as often.
-        AnyMetric::Run(RunMeasure::GroupSurvivors(_) | RunMeasure::GroupSurvival(_)) => {
-            present(now) >= present(before)
-                && gained_accesses().is_some_and(|gain| gain >= -ROUNDING)
-        }
-        // Exact LRU is not the best policy.
-        AnyMetric::Run(RunMeasure::Fidelity) => {
-            let hit_ratio = |one| Scope::ALL.metric(PhaseMeasure::HitRatio).of_repetition(one);
-            present(now) > present(before)
-                || hit_ratio(now) > hit_ratio(before)
-                || gained_accesses().is_some_and(|gain| gain > ROUNDING)
-        }
-        // A full cache uses its limit, give or take a key. For a capacity in keys, the bytes per key tell the same more exactly.
-        AnyMetric::Run(RunMeasure::FinalMemory) => {
-            let was_full = before
-                .samples
-                .last()
-                .is_some_and(|last| last.evicted_keys > 0)
-                || before
-                    .phases
-                    .iter()
-                    .any(|one| one.errors.contains_key("OOM"));
-            let has_limit = (1..=before.maxmemory_bytes).contains(&now.maxmemory_bytes);
-            let has_no_more_keys = matches!(
-                (plan.capacity, other_plan.capacity),
-                (Capacity::Keys(before), Capacity::Keys(now)) if now <= before
-            );
-            was_full && has_limit || has_no_more_keys
-        }
-        AnyMetric::Phase(phase, _, measure) => {
-            let load = plan.phases.get(phase).and_then(|one| one.load());
-            let phases = before.phases.get(phase).zip(now.phases.get(phase));
-            let Some((load, (a, b))) = load.filter(|one| one.recorded.is_some()).zip(phases) else {
-                return false;
-            };
-            match measure {
-                // The application has stopped repeating reads.
-                PhaseMeasure::HitRatio => b.misses == a.misses && b.hits < a.hits,
-                // The writes of `on_miss` are judged as misses.
-                PhaseMeasure::Operations if changes::fills_misses(load) => {
-                    b.operations.saturating_sub(b.misses) <= a.operations.saturating_sub(a.misses)
-                }
-                _ => false,
-            }
-        }
-        _ => false,
-    }
 }
 
 #[cfg(test)]
@@ -432,18 +468,21 @@ mod tests {
         survival.groups[0].present -= 500;
         survival.groups[1].present += 500;
         let lost = [("allkeys-lru", "survival.read")];
-        assert_eq!(failed(&compare(&baseline, &candidate, &[], None)), []);
+        assert_eq!(failed(&released(&compare(&baseline, &candidate, &[]))), []);
         let tolerance =
             crate::gate::figures::allowance("", "survival.read=1%", &baseline.plan).unwrap();
         assert_eq!(
-            failed(&compare(&baseline, &candidate, &[tolerance], None)),
+            failed(&released(&compare(&baseline, &candidate, &[tolerance]))),
             lost
         );
         baseline.plan.answer = vec![(
             "survival.read".to_owned(),
             AnyMetric::Run(RunMeasure::GroupSurvival(0)),
         )];
-        assert_eq!(failed(&compare(&baseline, &candidate, &[], None)), lost);
+        assert_eq!(
+            failed(&released(&compare(&baseline, &candidate, &[]))),
+            lost
+        );
     }
 
     /// Tests each metric once with a better and once with a worse value.

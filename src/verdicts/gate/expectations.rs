@@ -4,7 +4,7 @@ use cachebench_model::plan::Side;
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure};
 use cachebench_model::plan::{Comparison, Expectation, Plan};
 use cachebench_model::recording::metric::Selector;
-use cachebench_model::recording::records::{VariantRecord, Verdict};
+use cachebench_model::recording::records::{Recording, VariantRecord, Verdict};
 use cachebench_model::recording::warm_start::HitRange;
 
 /// Relative difference up to which two numbers count as equal, because sums have rounding errors.
@@ -61,6 +61,24 @@ pub fn verdict(plan: &Plan, expectation: &Expectation, variant: &VariantRecord) 
         right,
         held,
     }
+}
+
+/// Whether the expectation of `verdict` was missed only by whole batches, which says nothing about single commands.
+pub fn is_of_batches(recording: &Recording, verdict: &Verdict) -> bool {
+    let expectation = recording
+        .plan
+        .expect
+        .iter()
+        .find(|one| one.text == verdict.text);
+    let variant = recording
+        .variants
+        .iter()
+        .find(|one| one.label == verdict.variant);
+    expectation
+        .zip(variant)
+        .is_some_and(|(expectation, variant)| {
+            super::batched_latency::is_inconclusive(&recording.plan, expectation, variant, verdict)
+        })
 }
 
 /// Whether `expectation` is about the time until a goal that `variant` never reached. A verdict cannot store an infinite time.

@@ -98,7 +98,7 @@ pub struct Unexpected {
     pub most: u64,
     pub baseline: Option<Failed>,
     /// The same in the public enum, with the name of the phase.
-    public: Option<(Failure, String)>,
+    pub(super) public: Option<(Failure, String)>,
 }
 
 impl Unexpected {

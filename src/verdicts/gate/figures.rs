@@ -1,11 +1,13 @@
 //! The metrics that are compared with a stored baseline: all of the catalogue that do not depend on speed, with the names under which
 //! a user can give them a tolerance.
 
+use crate::difference::runs::Metric;
 use cachebench_model::SurvivalExt as _;
 use cachebench_model::plan::metric::{
     AnyMetric, FigureKind, Part, PhaseMeasure, RunMeasure, Topic,
 };
 use cachebench_model::plan::{Better, Phase, Plan, Unit};
+use cachebench_model::recording::metric::Selector;
 use cachebench_workload::Problems;
 use cachebench_workload::tolerance::{self, Allowance, Amount};
 
@@ -14,18 +16,20 @@ pub struct Figure {
     /// The name in the result of a gate, such as `mix.sessions.hit_ratio`.
     pub name: String,
     pub metric: AnyMetric,
+    /// Whether the value depends on the speed of the machine.
+    pub is_speed: bool,
     /// The names of the tolerances that apply, the most specific one first.
     names: Vec<String>,
 }
 
 /// The figures of `plan` that a gate can compare. Those of a phase come before those of its key spaces.
 pub fn of(plan: &Plan) -> Vec<Figure> {
-    listed(plan, |metric| !depends_on_speed(plan, metric))
+    listed(plan, false)
 }
 
 /// The other metrics that a run of `plan` reports.
-pub(super) fn of_speed(plan: &Plan) -> Vec<Figure> {
-    listed(plan, |metric| depends_on_speed(plan, metric))
+pub fn of_speed(plan: &Plan) -> Vec<Figure> {
+    listed(plan, true)
 }
 
 fn depends_on_speed(plan: &Plan, metric: AnyMetric) -> bool {
@@ -41,7 +45,8 @@ fn depends_on_speed(plan: &Plan, metric: AnyMetric) -> bool {
     }
 }
 
-fn listed(plan: &Plan, is_wanted: impl Fn(AnyMetric) -> bool) -> Vec<Figure> {
+fn listed(plan: &Plan, is_speed: bool) -> Vec<Figure> {
+    let is_wanted = |metric| depends_on_speed(plan, metric) == is_speed;
     let mut figures = Vec::new();
     for (index, phase) in plan.phases.iter().enumerate() {
         let spaces = plan.keys.spaces.iter().enumerate();
@@ -58,12 +63,15 @@ fn listed(plan: &Plan, is_wanted: impl Fn(AnyMetric) -> bool) -> Vec<Figure> {
             figures.extend(measures.map(|measure| {
                 let name = measure.name();
                 let of_space = space.map(|space| format!("{space}.{name}"));
-                let names = of_space.into_iter().chain([name]);
+                // An A/B test calls `latency.p99` just `p99`.
+                let short = name.strip_prefix("latency.").map(str::to_owned);
+                let names = of_space.into_iter().chain([name]).chain(short);
                 let names = names.flat_map(|name| [format!("{}.{name}", phase.name), name]);
                 let names: Vec<String> = names.collect();
                 Figure {
                     name: names.first().cloned().unwrap_or_default(),
                     metric: AnyMetric::Phase(index, part, measure),
+                    is_speed,
                     names,
                 }
             }));
@@ -79,7 +87,7 @@ fn listed(plan: &Plan, is_wanted: impl Fn(AnyMetric) -> bool) -> Vec<Figure> {
     figures.extend(
         of_run
             .into_iter()
-            .map(|measure| of_whole_run(measure, groups)),
+            .map(|measure| of_whole_run(measure, groups, is_speed)),
     );
     // An answer can name any percentile, and a single operation.
     for (name, metric) in &plan.answer {
@@ -87,6 +95,7 @@ fn listed(plan: &Plan, is_wanted: impl Fn(AnyMetric) -> bool) -> Vec<Figure> {
             figures.push(Figure {
                 name: name.clone(),
                 metric: *metric,
+                is_speed,
                 names: vec![name.clone()],
             });
         }
@@ -95,13 +104,13 @@ fn listed(plan: &Plan, is_wanted: impl Fn(AnyMetric) -> bool) -> Vec<Figure> {
 }
 
 /// Whether a trace decides how many requests the phase sends, and not the speed of the server.
-fn has_fixed_requests(phase: &Phase) -> bool {
+pub fn has_fixed_requests(phase: &Phase) -> bool {
     phase.load().is_some_and(|load| {
         load.recorded.is_some() && (load.until.elapsed().is_none() || load.is_open_loop())
     })
 }
 
-fn of_whole_run(measure: RunMeasure, groups: &[&str]) -> Figure {
+fn of_whole_run(measure: RunMeasure, groups: &[&str], is_speed: bool) -> Figure {
     let name = measure.name(groups);
     let general = match measure {
         RunMeasure::GroupSurvivors(_) => Some("survivors"),
@@ -117,13 +126,17 @@ fn of_whole_run(measure: RunMeasure, groups: &[&str]) -> Figure {
             _ => name.clone(),
         },
         metric: AnyMetric::Run(measure),
+        is_speed,
         names: std::iter::once(name).chain(general).collect(),
     }
 }
 
 /// Parses `text`, a tolerance for some figures of `plan` in the command line option `option`.
 pub fn allowance(option: &str, text: &str, plan: &Plan) -> Result<Allowance, Problems> {
-    tolerance::parse(option, text, &names(&of(plan)).collect::<Vec<_>>())
+    let parse =
+        |figures: &[Figure]| tolerance::parse(option, text, &names(figures).collect::<Vec<_>>());
+    // The error lists only the usual figures, because speed needs more than a tolerance.
+    parse(&of(plan)).or_else(|problems| parse(&of_speed(plan)).map_err(|_| problems))
 }
 
 /// The names of the tolerances for `figures`, with their units.
@@ -141,12 +154,8 @@ impl Figure {
         self.metric.definition().unit
     }
 
-    /// The requests of a trace are work that the application asks for, so fewer are better.
     pub fn better(&self) -> Better {
-        match self.is_requests() {
-            true => Better::Lower,
-            false => self.metric.definition().better,
-        }
+        self.metric.definition().better
     }
 
     /// Whether the figure is the number of requests of a replay.
@@ -169,9 +178,23 @@ impl Figure {
         self.names.contains(&allowance.name)
     }
 
-    /// Whether `allowance` has the figure's most specific name.
-    pub(super) fn is_singled_out_by(&self, allowance: &Allowance) -> bool {
-        self.names.first() == Some(&allowance.name)
+    /// The figure as the subject of a comparison. Other keys are no substitute for those of a group that has its own tolerance.
+    pub(super) fn compared<'a>(
+        &self,
+        plan: &'a Plan,
+        allowances: &[Allowance],
+    ) -> Option<Metric<'a>> {
+        let usual = Metric::of(plan, Selector::of(plan, self.metric)?);
+        let is_chosen_group =
+            matches!(self.leader(), AnyMetric::Run(RunMeasure::GroupSurvivors(_)))
+                && allowances
+                    .iter()
+                    .any(|one| self.names.first() == Some(&one.name));
+        Some(Metric {
+            is_speed: self.is_speed,
+            may_be_traded: usual.may_be_traded && !is_chosen_group,
+            ..usual
+        })
     }
 
     /// The most specific tolerance that the user has given, and of several equal ones the last.

@@ -1,10 +1,10 @@
 //! Decides gates from recordings and A/B measurements. The code here does no I/O.
 //!
 //! [`expectations`] evaluates conditions of the workload and the command line, [`comparable`] decides which recordings
-//! can be compared, [`exact`] compares deterministic metrics, [`failures`] and [`unanswered`] check for errors and
-//! missing replies, and [`ab`] decides A/B tests.
+//! can be compared, [`exact`] compares metrics with a baseline, [`failures`] and [`unanswered`] check for errors and
+//! missing replies, and [`ab`] decides A/B tests. [`checks`] collects all of them for the verdict.
 //!
-//! Latency and throughput are never compared with a stored run: two identical servers measured one after the other on
+//! Latency and throughput are compared with a stored run only on request: two identical servers measured one after the other on
 //! the same machine differ by 15 % (standard deviation of the log ratio), so a third of such gates would fail without
 //! any change.
 
@@ -14,6 +14,7 @@ pub(crate) mod ab_result;
 pub mod batched_latency;
 pub mod behaviour;
 pub mod changes;
+pub mod checks;
 pub mod comparable;
 pub mod coverage;
 pub mod exact;
@@ -29,6 +30,7 @@ pub mod settings;
 pub mod side_by_side;
 pub mod traces;
 pub mod unanswered;
+pub mod unverified;
 pub mod warm_up;
 
 pub use ab_result::{AbResult, CacheFigures, Contested, Replayed};

@@ -58,9 +58,20 @@ pub fn of_recordings(baseline: &Recording, candidate: &Recording) -> Vec<Differe
     found
 }
 
-/// Whether the user has changed a setting between two recordings. Releases differ in what they calibrate, assume and note down, so that
-/// does not count.
+/// Whether the user has changed a setting between two recordings.
 pub fn are_changed(baseline: &Recording, candidate: &Recording) -> bool {
+    let (before, now) = (&baseline.plan, &candidate.plan);
+    !changed(baseline, candidate).is_empty()
+        || baseline.server.clock != candidate.server.clock
+        || (before.has_given_rate() || now.has_given_rate())
+            && before
+                .nominal_rate
+                .is_some_and(|rate| Some(rate) != now.nominal_rate)
+}
+
+/// The settings that the user has changed between two recordings. Releases differ in what they calibrate, assume and note down, so that
+/// does not count.
+pub fn changed(baseline: &Recording, candidate: &Recording) -> Vec<Difference> {
     let (before, now) = (&baseline.plan, &candidate.plan);
     let is_given = |name: &str| {
         let of = |plan: &Plan| {
@@ -80,12 +91,10 @@ pub fn are_changed(baseline: &Recording, candidate: &Recording) -> bool {
         Aspect::Workload | Aspect::Seed | Aspect::Client => true,
         Aspect::Server | Aspect::Machine | Aspect::Tool => false,
     };
-    of_recordings(baseline, candidate).iter().any(is_chosen)
-        || baseline.server.clock != candidate.server.clock
-        || (before.has_given_rate() || now.has_given_rate())
-            && before
-                .nominal_rate
-                .is_some_and(|rate| Some(rate) != now.nominal_rate)
+    of_recordings(baseline, candidate)
+        .into_iter()
+        .filter(is_chosen)
+        .collect()
 }
 
 /// The differences between the servers of an A/B test, which have these plans.

@@ -1,7 +1,7 @@
 //! The figures of a warm-up tell how an empty cache fills, so a gate judges only its failures, unless the user names the phase.
 
-use super::exact::ExactGate;
-use super::figures::{self, Figure};
+use super::exact::FigureGate;
+use super::figures::Figure;
 use cachebench_model::plan::metric::{AnyMetric, Topic};
 use cachebench_model::plan::{Expectation, Load, Phase, Plan};
 use cachebench_workload::tolerance::Allowance;
@@ -68,12 +68,10 @@ fn implied_phase<'a>(plan: &'a Plan, objective: &Expectation) -> Option<&'a Phas
 }
 
 /// The warm-ups whose hits were not judged, although a comparison or an objective has judged those of all other phases.
-pub fn unjudged<'a>(plan: &'a Plan, gates: &[ExactGate]) -> Vec<&'a str> {
-    let compared = figures::of(plan)
-        .into_iter()
-        .filter(|figure| gates.iter().any(|gate| gate.figure == figure.name));
-    let mut judged: Vec<&Phase> = compared
-        .filter_map(|figure| reading_phase(plan, figure.metric))
+pub fn unjudged<'a>(plan: &'a Plan, gates: &[FigureGate]) -> Vec<&'a str> {
+    let mut judged: Vec<&Phase> = gates
+        .iter()
+        .filter_map(|gate| reading_phase(plan, gate.figure.metric))
         .collect();
     if judged.is_empty()
         && plan

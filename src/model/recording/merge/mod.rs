@@ -311,7 +311,10 @@ pub fn add_recording(whole: &mut Recording, other: &Recording) -> Result<(), Dam
         // The caller has compared these, or adds them with the names of the files.
         schema: _, cachebench: _, plan: _, server: _, servers: _, machine: _, started_at: _, command: _, merged: _, warnings: _,
         expectations: _,
+        // The variation of one run is not that of a sum.
+        seed_variation: _,
     } = other;
+    whole.seed_variation.clear();
     if whole.outcome == Outcome::Complete {
         whole.outcome = outcome.clone();
     }

@@ -21,13 +21,11 @@ const COMMENTED_MAX: usize = 60;
 const WARNINGS_MAX: usize = 5;
 const REASON_CHARACTERS: usize = 400;
 
-impl Ending {
-    fn mark(self) -> Mark {
-        match self {
-            Self::Passed => Mark::Passed,
-            Self::Failed | Self::Error => Mark::Failed,
-            Self::NotRun | Self::CannotTell | Self::Skipped => Mark::Inconclusive,
-        }
+fn mark(ending: Ending) -> Mark {
+    match ending {
+        Ending::Passed => Mark::Passed,
+        Ending::Failed | Ending::Error => Mark::Failed,
+        Ending::NotRun | Ending::CannotTell | Ending::Skipped => Mark::Inconclusive,
     }
 }
 
@@ -93,7 +91,7 @@ fn table<'a>(tests: &[&'a TestResult]) -> TableOf<&'a TestResult> {
                 .first_ending
                 .map(|first| format!("at first {}", first.word()));
             Cell::from(strong(test.ending.word()))
-                .mark(Some(test.ending.mark()))
+                .mark(Some(mark(test.ending)))
                 .note(first)
         })
         .stays_on_screen(|test| test.ending as u8)
@@ -223,7 +221,7 @@ impl TestResults {
         Document {
             name: format!("{}: tests – cachebench", self.name),
             title: title.into(),
-            verdict: Some((ending.mark(), self.name.clone())),
+            verdict: Some((mark(ending), self.name.clone())),
             subject: subject.trim_end().to_owned().into(),
             answer: document::prose(&answer),
             sections: vec![

@@ -10,10 +10,11 @@ use std::path::Path;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{Explained, Kind, Passage, STOP_IF_CHECK, ab_summary};
+use super::{Explained, ab_summary};
 use cachebench_model::recording::records::{Outcome, Recording};
 use cachebench_verdicts::gate::ab::AbMetric;
 use cachebench_verdicts::gate::ab_decision::Verdict;
+pub use cachebench_verdicts::verdict::Ending;
 
 /// The name and version of the JSON format.
 const SCHEMA: &str = "cachebench.tests/1";
@@ -67,39 +68,6 @@ pub struct Shard {
     pub number: usize,
     /// The number of all jobs.
     pub count: usize,
-}
-
-/// How a test has ended, the most urgent first.
-#[derive(
-    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
-)]
-#[serde(rename_all = "snake_case")]
-pub enum Ending {
-    /// A check or an expectation has failed.
-    Failed,
-    /// The file is invalid, or the test could not finish.
-    Error,
-    /// The user has stopped the command before the test had its result.
-    NotRun,
-    /// No check has failed, but at least one is inconclusive.
-    CannotTell,
-    /// All checks have passed.
-    Passed,
-    /// The test needs what cachebench does not have.
-    Skipped,
-}
-
-impl Ending {
-    pub fn word(self) -> &'static str {
-        match self {
-            Self::Failed => "failed",
-            Self::Error => "error",
-            Self::NotRun => "unfinished",
-            Self::CannotTell => "inconclusive",
-            Self::Passed => "passed",
-            Self::Skipped => "skipped",
-        }
-    }
 }
 
 /// The result of one workload.
@@ -224,28 +192,11 @@ impl TestResult {
 
     pub fn of_gate(verdict: &Explained) -> Self {
         let figures = &verdict.figures;
-        let has_crossed_limit = figures
-            .checks
-            .iter()
-            .any(|check| check.name == STOP_IF_CHECK);
-        let ending = match (&figures.outcome, figures.verdict) {
-            (Outcome::Interrupted, _) => Ending::NotRun,
-            (Outcome::Failed(_), _) if !has_crossed_limit => Ending::Error,
-            (_, Passage::Failed) => Ending::Failed,
-            (_, Passage::CannotTell) => Ending::CannotTell,
-            (_, Passage::Passed) => Ending::Passed,
-        };
+        let (ending, is_of_ab_test) = (verdict.verdict.ending, verdict.verdict.rests_on_ab_test);
         let first_line = match figures.outcome {
             Outcome::Complete => figures.first_line(&verdict.context),
             _ => None,
         };
-        let deciding = || {
-            figures
-                .checks
-                .iter()
-                .filter(|check| check.outcome == figures.verdict)
-        };
-        let is_of_ab_test = deciding().all(|check| check.kind == Kind::Comparison);
         Self {
             change: Change::of_ab_test(verdict).or_else(|| Change::of_baseline(verdict)),
             has_unjudged_speed: verdict
@@ -403,14 +354,10 @@ impl TestResults {
         Ok(all)
     }
 
-    /// How all tests together have ended. A shard without any has nothing to object to.
+    /// How all tests together have ended.
     pub fn ending(&self) -> Ending {
-        let endings = || self.tests.iter().map(|test| test.ending);
-        match endings().min() {
-            _ if endings().any(|ending| ending == Ending::NotRun) => Ending::NotRun,
-            Some(Ending::Skipped) | None if self.shard.is_some() => Ending::Passed,
-            worst => worst.unwrap_or(Ending::Skipped),
-        }
+        let endings: Vec<Ending> = self.tests.iter().map(|test| test.ending).collect();
+        Ending::of_all(&endings, self.shard.is_some())
     }
 
     /// The tests with the worst one first.

@@ -11,7 +11,9 @@ use super::sample::{Sample, Samples};
 use super::stalls;
 use crate::AbMetricExt as _;
 use crate::RulesExt as _;
+use crate::difference::{self, Difference, Evidence, Probabilities};
 use crate::gate::ab_decision::{ALPHA, Compared, Decision, Fitness, Verdict};
+use crate::verdict::{Passage, PassageExt as _};
 use cachebench_model::plan::Better;
 use cachebench_workload::AmountExt as _;
 
@@ -211,28 +213,19 @@ pub(super) fn decide(
 fn finding_at(level: f64, metric: AbMetric, found: Estimate, tolerance: Amount) -> Finding {
     let floor = tolerance.share_of(found.baseline);
     let ratio = found.other / found.baseline;
-    // The ends of the interval as changes for the worse, and the smallest such change whose interval would exceed the tolerance.
-    let (least, most, smallest_shown) = match metric.definition().better {
-        Better::Higher => (
-            1.0 - found.high,
-            1.0 - found.low,
-            1.0 - (1.0 - floor) * ratio / found.high,
-        ),
-        Better::Lower | Better::Neither => (
-            found.low - 1.0,
-            found.high - 1.0,
-            (1.0 + floor) * ratio / found.low - 1.0,
-        ),
+    let better = metric.definition().better;
+    // The smallest change for the worse whose interval would exceed the tolerance.
+    let smallest_shown = match better {
+        Better::Higher => 1.0 - (1.0 - floor) * ratio / found.high,
+        Better::Lower | Better::Neither => (1.0 + floor) * ratio / found.low - 1.0,
     };
-    let verdict = if least > floor {
-        Verdict::Worse
-    } else if most < -floor {
-        Verdict::Better
-    } else if most <= floor {
-        Verdict::Same
-    } else {
-        Verdict::CannotTell
-    };
+    let interval = (found.low - 1.0, found.high - 1.0);
+    let verdict = Verdict::of(difference::of(
+        better,
+        [1.0, ratio],
+        floor,
+        Evidence::Pairs { interval },
+    ));
     Finding {
         metric,
         values: Some([found.baseline, found.other]),
@@ -261,17 +254,19 @@ fn judge_stalls(pairs: &[Samples], rules: &Rules) -> Option<Finding> {
     let candidate_s = longest_s(&of_candidate);
     let tolerance = rules.tolerance(AbMetric::Stall, baseline_s);
     let bar_s = |longest_s: f64| longest_s * (1.0 + tolerance.share_of(longest_s));
-    let chance = stalls::chance(&of_candidate, bar_s(baseline_s));
     let sure = stalls::SURE / rules.tests.max(1) as f64;
-    let verdict = if chance <= sure {
-        Verdict::Worse
-    } else if chance <= stalls::DOUBTFUL {
-        Verdict::CannotTell
-    } else if stalls::chance(&of_baseline, bar_s(candidate_s)) <= sure {
-        Verdict::Better
-    } else {
-        Verdict::Same
-    };
+    let evidence = Evidence::Test(Probabilities {
+        of_loss: stalls::chance(&of_candidate, bar_s(baseline_s)),
+        of_gain: stalls::chance(&of_baseline, bar_s(candidate_s)),
+        certain: sure,
+        possible: stalls::DOUBTFUL,
+    });
+    let verdict = Verdict::of(difference::of(
+        Better::Lower,
+        [baseline_s, candidate_s],
+        0.0,
+        evidence,
+    ));
     Some(Finding {
         metric: AbMetric::Stall,
         values: Some([baseline_s, candidate_s]),
@@ -383,6 +378,18 @@ pub impl Judgement {
         let affects =
             |one: &AbMetric| *one == metric || one.is_wall_time() && metric.is_wall_time();
         self.unfit.iter().any(affects)
+    }
+}
+
+impl Verdict {
+    /// Results and programs know only these four verdicts on a metric of an A/B test.
+    pub(super) fn of(difference: Difference) -> Self {
+        match Passage::of(difference) {
+            Passage::Failed => Self::Worse,
+            Passage::CannotTell => Self::CannotTell,
+            Passage::Passed if difference == Difference::Better => Self::Better,
+            Passage::Passed => Self::Same,
+        }
     }
 }
 

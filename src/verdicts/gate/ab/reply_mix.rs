@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use super::whole::ERRORS;
+use crate::difference::chance::ERRORS_BETWEEN_RUNS;
 use cachebench_model::recording::records::PhaseRecord;
 use cachebench_model::recording::replies::Replies;
 
@@ -112,7 +112,7 @@ fn shares_differ(one: [u64; 2], other: [u64; 2]) -> bool {
     }
     let pooled = (some + other_some) / (all + other_all);
     let standard_error = (pooled * (1.0 - pooled) * (1.0 / all + 1.0 / other_all)).sqrt();
-    (some / all - other_some / other_all).abs() > ALIKE.max(ERRORS * standard_error)
+    (some / all - other_some / other_all).abs() > ALIKE.max(ERRORS_BETWEEN_RUNS * standard_error)
 }
 
 #[cfg(test)]

@@ -5,20 +5,20 @@ use super::metric::{AbMetric, Amount, Rules};
 use super::wrong_nils::{self, WrongNils};
 use crate::AbMetricExt as _;
 use crate::RulesExt as _;
+use crate::difference::Evidence;
+use crate::difference::chance::{ERRORS_BETWEEN_RUNS, LEVEL};
+use crate::difference::runs::{Measured, SEEDS_MIN};
 use crate::gate::ab_decision::Verdict;
-use crate::gate::exact::{self, ExactGate, LEVEL, SEEDS_MIN};
+use crate::gate::exact::{self, FigureGate};
 use crate::gate::figures::{self, Figure};
 use crate::gate::limits::{Stance, stance};
 use crate::gate::warm_up;
-use cachebench_model::plan::Unit;
+use crate::verdict::{Passage, PassageExt as _};
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure, RunMeasure};
-use cachebench_model::recording::metric::Selector;
-use cachebench_model::recording::records::{PhaseRecord, Recording, VariantRecord};
+use cachebench_model::recording::records::{PhaseRecord, Recording};
 use cachebench_workload::AmountExt as _;
 
 const SEEDS_MAX: usize = 8;
-/// Standard errors beyond which chance does not explain a difference between two counts.
-pub(super) const ERRORS: f64 = 4.0;
 
 #[derive(Debug, Clone, Default)]
 pub struct WholeRuns {
@@ -26,23 +26,10 @@ pub struct WholeRuns {
     pub candidate: Option<Recording>,
     /// The baseline and the candidate with a repetition for each seed, once both have completed a run.
     pub both: Option<[Recording; 2]>,
-    pub figures: Vec<WholeFigure>,
+    pub figures: Vec<FigureGate>,
     pub wrong_nils: Vec<WrongNils>,
     /// The phases whose speed is measured. Their hit ratios are judged even if they are warm-ups.
     pub timed_phases: Vec<usize>,
-}
-
-#[derive(Debug, Clone)]
-pub struct WholeFigure {
-    variant: usize,
-    metric: AnyMetric,
-    pub gate: ExactGate,
-    /// The tolerance without the scatter between seeds.
-    pub allowed: Amount,
-    /// The confidence interval of the candidate's value minus the baseline's.
-    interval: Option<(f64, f64)>,
-    /// Whether chance does not explain that the figure is worse.
-    pub is_sure: bool,
 }
 
 impl WholeRuns {
@@ -82,10 +69,13 @@ impl WholeRuns {
                 .any(|one| one.gate.difference > one.allowed.beside(one.gate.baseline));
         }
         let is_beyond =
-            |one: &WholeFigure| one.gate.worse_by > one.allowed.beside(one.gate.baseline);
+            |one: &FigureGate| one.gate.worse_by > one.allowed.beside(one.gate.baseline);
         self.seeds() < SEEDS_MAX
             && self.figures.iter().any(is_beyond)
-            && self.figures.iter().all(|one| one.gate.held || !one.is_sure)
+            && self
+                .figures
+                .iter()
+                .all(|one| Passage::of(one.difference) != Passage::Failed)
     }
 
     /// The resident memory of the baseline and the candidate before the gate, if both are known.
@@ -122,7 +112,7 @@ impl WholeRuns {
         let one = self
             .figures
             .iter()
-            .find(|one| (one.variant, one.metric) == (variant, metric))?;
+            .find(|one| (one.variant, one.figure.metric) == (variant, metric))?;
         let (before, now) = (one.gate.baseline, one.gate.candidate?);
         let relative = |difference: f64| difference / before.max(super::sample::HIT_RATIO_MIN);
         let (low, high) = one.interval.unwrap_or((now - before, now - before));
@@ -140,12 +130,7 @@ impl WholeRuns {
             } else {
                 one.allowed
             },
-            verdict: match (one.gate.held, one.is_sure) {
-                (true, _) if low > one.gate.tolerance => Verdict::Better,
-                (true, _) => Verdict::Same,
-                (false, true) => Verdict::Worse,
-                (false, false) => Verdict::CannotTell,
-            },
+            verdict: Verdict::of(one.difference),
             smallest_shown: relative(one.gate.tolerance.max((high - low) / 2.0)),
         })
     }
@@ -155,45 +140,44 @@ fn compare(
     [baseline, candidate]: &[Recording; 2],
     rules: &Rules,
     timed_phases: &[usize],
-) -> Vec<WholeFigure> {
+) -> Vec<FigureGate> {
     let mut figures = figures::of(&baseline.plan);
     figures.retain(|figure| {
         figure.measure_in(timed_phases).is_some()
             || !warm_up::skips_figure(&candidate.plan, figure, &rules.allowances)
     });
-    let variants = baseline
-        .variants
-        .iter()
-        .zip(&candidate.variants)
-        .enumerate();
+    let variants = 0..baseline.variants.len().min(candidate.variants.len());
     let all = variants.flat_map(|variant| figures.iter().map(move |figure| (variant, figure)));
-    let compared = all.filter_map(|((variant, (before, now)), figure)| {
+    let compared = all.filter_map(|(variant, figure)| {
         let is_expected = figure.is_failure()
             && stance(&candidate.plan, variant, figure.metric) == Stance::Expected;
         let allowed = tolerance(figure, rules, is_expected)?;
-        let gate = exact::gate(
-            figure,
-            [(&baseline.plan, before), (&candidate.plan, now)],
-            (allowed, &rules.allowances),
-            before,
-        )?;
-        let interval = exact::interval(Selector::of(&baseline.plan, figure.metric)?, before, now);
-        let is_sure = match interval {
-            _ if gate.candidate.is_none() => true,
-            Some(ends) => exact::least_worse_by(figure.better(), ends) > 0.0,
-            None => counting_error(figure, &gate, baseline, before)
-                .is_some_and(|error| gate.worse_by > gate.tolerance + ERRORS * error),
+        let compare = |measured: &Measured<'_>| {
+            let tolerance = allowed.beside(measured.values[0]);
+            measured.compare_with(tolerance, evidence(measured, tolerance))
         };
-        Some(WholeFigure {
-            variant,
-            metric: figure.metric,
-            gate,
-            allowed,
-            interval,
-            is_sure,
-        })
+        exact::gate(
+            figure,
+            [baseline, candidate],
+            (variant, variant),
+            (allowed, &rules.allowances),
+            &compare,
+        )
     });
     compared.collect()
+}
+
+/// Further seeds can be run, so only their agreement counts. The counting error stands in for those that the time limit leaves no room for.
+fn evidence(measured: &Measured<'_>, tolerance: f64) -> Evidence {
+    let interval = measured.by_seed();
+    let error = measured.counting_error().filter(|_| interval.is_none());
+    Evidence::Runs {
+        variation: measured.variation().unwrap_or(0.0),
+        interval,
+        chance: error.map_or(f64::INFINITY, |error| {
+            tolerance + ERRORS_BETWEEN_RUNS * error
+        }),
+    }
 }
 
 /// `None` if the figure is not compared. Survivors are the hits of later reads, so they go with the hit ratio.
@@ -210,25 +194,4 @@ fn tolerance(figure: &Figure, rules: &Rules, is_expected_failure: bool) -> Optio
         AnyMetric::Phase(_, _, PhaseMeasure::Errors | PhaseMeasure::Unanswered) => None,
         _ => is_expected_failure.then(|| AbMetric::HitRatio.default_tolerance()),
     })
-}
-
-/// The standard error of a difference if requests and keys were independent. It stands in for seeds that the time limit leaves no room for.
-fn counting_error(
-    figure: &Figure,
-    gate: &ExactGate,
-    run: &Recording,
-    variant: &VariantRecord,
-) -> Option<f64> {
-    let mean = f64::midpoint(gate.baseline, gate.candidate?);
-    let variance = match figure.metric {
-        AnyMetric::Phase(phase, part, PhaseMeasure::HitRatio) => {
-            let count = |measure| {
-                Selector::of(&run.plan, AnyMetric::Phase(phase, part, measure))?.value(variant)
-            };
-            mean * (1.0 - mean) / (count(PhaseMeasure::Hits)? + count(PhaseMeasure::Misses)?)
-        }
-        _ if figure.unit() == Unit::Count => mean,
-        _ => return None,
-    };
-    Some((2.0 * variance).sqrt())
 }

@@ -3,6 +3,7 @@
 use schemars::JsonSchema;
 use serde::Serialize;
 
+use crate::verdict::Passage;
 use cachebench_model::plan::Unit;
 use cachebench_model::stats::format;
 use cachebench_support::words::counted;
@@ -100,6 +101,14 @@ pub struct Finding {
 }
 
 impl Finding {
+    pub fn passage(&self) -> Passage {
+        match self.verdict {
+            Verdict::Failed => Passage::Failed,
+            Verdict::Inconclusive => Passage::CannotTell,
+            Verdict::Accepted | Verdict::Harmless => Passage::Passed,
+        }
+    }
+
     /// Causes come before what they lead to: a flush or a missing cache changes other patterns, errors and shorter TTLs cause misses, and other commands other replies.
     pub(super) fn stage(&self) -> u8 {
         match self.metric {

@@ -1,6 +1,9 @@
 //! The changes that the user accepts with `--tolerance` and `--accept`.
 
 use super::finding::{Change, Finding, Metric, Verdict};
+use crate::difference::{self, Evidence};
+use crate::verdict::{Passage, PassageExt as _};
+use cachebench_model::plan::Better;
 use cachebench_model::usage::personal::means;
 use cachebench_workload::AmountExt as _;
 use cachebench_workload::Problems;
@@ -73,28 +76,48 @@ impl Leeway {
     /// Returns `None` for a change that is too small to mention.
     pub(super) fn judge(&self, change: &Change) -> Option<Finding> {
         let mut finding = change.finding.clone();
-        let is_notable = change.worse_by > change.accepted_by_default;
-        let measures = [(finding.metric, finding.baseline, change.worse_by)];
-        let within = measures.into_iter().chain(change.also);
-        let within = within.filter_map(|(metric, baseline, worse_by)| {
-            Some(worse_by <= self.tolerance(change, metric, baseline)? + 1e-9)
-        });
-        let is_within = within.reduce(|one, other| one || other);
-        finding.verdict = match (finding.verdict, is_within) {
-            (Verdict::Harmless, _) => Verdict::Harmless,
-            (_, Some(true)) => Verdict::Accepted,
-            _ if self.accepts(&finding) => Verdict::Accepted,
-            _ if change.may_be_chance => Verdict::Inconclusive,
-            // The user has said how much is too much, whatever the cause.
-            (_, Some(false)) => {
-                return Some(Finding {
-                    verdict: Verdict::Failed,
-                    ..finding
-                });
-            }
-            (verdict, None) => verdict,
+        let judge = |worse_by: f64, tolerance: f64, may_be_chance: bool| {
+            let evidence = Evidence::Traces { may_be_chance };
+            Passage::of(difference::of(
+                Better::Lower,
+                [0.0, worse_by.max(0.0)],
+                tolerance,
+                evidence,
+            ))
         };
-        is_notable.then_some(finding)
+        let has_other_causes = change.may_be_chance || finding.verdict == Verdict::Inconclusive;
+        let by_default = judge(
+            change.worse_by,
+            change.accepted_by_default,
+            has_other_causes,
+        );
+        // With a tolerance, the user has said how much is too much, also if other tests are the cause.
+        let measures = [(finding.metric, finding.baseline, change.worse_by)];
+        let by_user =
+            measures
+                .into_iter()
+                .chain(change.also)
+                .filter_map(|(metric, baseline, worse_by)| {
+                    let tolerance = self.tolerance(change, metric, baseline)?;
+                    Some(judge(worse_by, tolerance, change.may_be_chance))
+                });
+        let passage = by_user
+            .max_by_key(|passage| passage.urgency())
+            .unwrap_or(by_default);
+        if finding.verdict != Verdict::Harmless {
+            finding.verdict = self.verdict(&finding, passage);
+        }
+        (by_default != Passage::Passed || finding.verdict == Verdict::Failed).then_some(finding)
+    }
+
+    /// The verdict on a `finding` with this `passage`, unless the user accepts it.
+    pub(super) fn verdict(&self, finding: &Finding, passage: Passage) -> Verdict {
+        match passage {
+            _ if self.accepts(finding) => Verdict::Accepted,
+            Passage::Passed => Verdict::Accepted,
+            Passage::CannotTell => Verdict::Inconclusive,
+            Passage::Failed => Verdict::Failed,
+        }
     }
 
     /// The names in options that are none of `subjects`.

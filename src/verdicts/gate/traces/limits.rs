@@ -1,10 +1,12 @@
 //! The limits that the user gives with `--tolerance` and `--objective`. They apply to the plain figures, whatever has caused them.
 
-use super::finding::{Change, Finding, Metric, Verdict};
+use super::finding::{Change, Finding, Metric};
 use super::leeway::Leeway;
 use super::pairs::Pair;
+use crate::difference::{self, Evidence};
 use crate::gate::expectations::holds;
-use cachebench_model::plan::{Comparison, Unit};
+use crate::verdict::{Passage, PassageExt as _};
+use cachebench_model::plan::{Better, Comparison, Unit};
 use cachebench_model::stats::format;
 use cachebench_model::usage::histogram::Histogram;
 use cachebench_model::usage::personal;
@@ -95,11 +97,21 @@ fn exceeded(baseline: &Usage, pair: &Pair<'_>, metric: Metric, leeway: &Leeway) 
         Amount::Relative(share) if !pair.before.is_used() => share * metric.of_trace(baseline)?,
         _ => amount.beside(before),
     };
-    let (limit, comparison, verb) = match metric {
-        Metric::HitRatio | Metric::Ttl => (before - allowed, Comparison::AtLeast, "fell"),
-        _ => (before + allowed, Comparison::AtMost, "rose"),
+    let (limit, better, verb) = match metric {
+        Metric::HitRatio | Metric::Ttl => (before - allowed, Better::Higher, "fell"),
+        _ => (before + allowed, Better::Lower, "rose"),
     };
-    if holds(now, comparison, limit) {
+    let may_be_polls = pair.is_polled()
+        && !is_named
+        && matches!(
+            metric,
+            Metric::RoundTrips | Metric::Commands | Metric::Misses | Metric::HitRatio
+        );
+    let evidence = Evidence::Traces {
+        may_be_chance: may_be_polls,
+    };
+    let passage = Passage::of(difference::of(better, [before, now], allowed, evidence));
+    if passage == Passage::Passed {
         return None;
     }
     let [old, new, limit] = [before, now, limit].map(|value| metric.shown(value));
@@ -108,12 +120,6 @@ fn exceeded(baseline: &Usage, pair: &Pair<'_>, metric: Metric, leeway: &Leeway) 
         pair.name(),
         metric.name()
     );
-    let may_be_polls = pair.is_polled()
-        && !is_named
-        && matches!(
-            metric,
-            Metric::RoundTrips | Metric::Commands | Metric::Misses | Metric::HitRatio
-        );
     let doubt = if may_be_polls {
         ", but polling may be the cause"
     } else {
@@ -122,11 +128,7 @@ fn exceeded(baseline: &Usage, pair: &Pair<'_>, metric: Metric, leeway: &Leeway) 
     let mut finding = Change::new(pair.name(), metric, [before, now], sentence)
         .figures(format!("the tolerance allows {limit}{doubt}"))
         .finding;
-    if leeway.accepts(&finding) {
-        finding.verdict = Verdict::Accepted;
-    } else if may_be_polls {
-        finding.verdict = Verdict::Inconclusive;
-    }
+    finding.verdict = leeway.verdict(&finding, passage);
     Some(finding)
 }
 

@@ -26,6 +26,8 @@ pub use pairs::Pair;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::verdict::{GateVerdict, Passage, PassageExt as _};
+use cachebench_model::recording::records::Outcome;
 use cachebench_model::usage::{NO_KEY, Usage};
 use finding::Change;
 use leeway::Leeway;
@@ -45,6 +47,24 @@ pub struct Comparison<'a> {
     pub unjudged: BTreeMap<Unjudged, BTreeSet<String>>,
     /// The tolerances and acceptances that name nothing in the traces.
     pub unused: Vec<String>,
+}
+
+impl Comparison<'_> {
+    /// The verdict on the findings and the `objectives` together. A trace with gaps is an incomplete run.
+    pub fn verdict(&self, objectives: &[limits::Objective]) -> GateVerdict {
+        let outcome = match &self.candidate.gaps {
+            Some(gaps) => Outcome::Failed(gaps.trim_end_matches('.').to_owned()),
+            None => Outcome::Complete,
+        };
+        let objectives = objectives
+            .iter()
+            .map(|one| Passage::passed_if(one.check(self.candidate).0));
+        GateVerdict::of(
+            self.findings.iter().map(Finding::passage).chain(objectives),
+            outcome,
+            false,
+        )
+    }
 }
 
 /// Compares two traces that were read together.

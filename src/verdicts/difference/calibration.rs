@@ -3,27 +3,24 @@
 use cachebench_model::plan::Capacity;
 use cachebench_model::plan::metric::{PhaseMeasure, RunMeasure};
 use cachebench_model::recording::metric::Selector;
-use cachebench_model::recording::records::{Recording, VariantRecord};
 
-/// Whether a cache that is off by the calibration's tolerance would show the difference between the sides.
-pub(super) fn explains(selector: Selector<'_>, sides: [(&Recording, &VariantRecord); 2]) -> bool {
-    let [(_, a), (_, b)] = sides;
-    let values = selector.value(a).zip(selector.value(b));
-    values
-        .zip(margin(selector, sides))
-        .is_some_and(|((a, b), margin)| (a - b).abs() <= margin)
-}
+use super::runs::Side;
 
-fn margin(selector: Selector<'_>, sides: [(&Recording, &VariantRecord); 2]) -> Option<f64> {
-    let [a, b] = sides.map(|(run, variant)| run.plan.of_label(&variant.label));
+/// The difference that a cache would show if it were off by the calibration's tolerance.
+pub(super) fn margin(selector: Selector<'_>, sides: [Side<'_>; 2]) -> Option<f64> {
+    let [a, b] = sides.map(|side| side.run.plan.of_label(&side.variant.label));
     let (Capacity::Keys(keys), true) = (a.capacity, a.capacity == b.capacity) else {
         return None;
     };
     // With the same limit, both sides have the same error.
-    let [one, other] =
-        sides.map(|(_, variant)| variant.repetitions.first().map(|one| one.maxmemory_bytes));
+    let [one, other] = sides.map(|side| {
+        side.variant
+            .repetitions
+            .first()
+            .map(|one| one.maxmemory_bytes)
+    });
     (one != other).then_some(())?;
-    let [(_, first), _] = sides;
+    let first = sides[0].variant;
     let whole = match selector {
         Selector::Requests(_, PhaseMeasure::HitRatio | PhaseMeasure::IdealHitRatio) => {
             selector.value(first)?
@@ -34,9 +31,9 @@ fn margin(selector: Selector<'_>, sides: [(&Recording, &VariantRecord); 2]) -> O
         Selector::Requests(_, PhaseMeasure::ByteMissRatio) => 1.0 - selector.value(first)?,
         Selector::Requests(scope, PhaseMeasure::Errors) => {
             // A cache that evicts nothing refuses one more write for each key that does not fit.
-            let is_full = |(_, variant): &(&Recording, &VariantRecord)| {
+            let is_full = |side: &Side<'_>| {
                 scope
-                    .phases(&variant.repetitions)
+                    .phases(&side.variant.repetitions)
                     .all(|one| one.in_flight == 0 && one.errors.keys().eq(["OOM"]))
             };
             sides.iter().all(is_full).then_some(keys as f64)?

@@ -1,55 +1,34 @@
-//! Inconclusive checks for what a run did not do as written, or could not verify. A count of 0 must not pass for a check that never ran.
+//! What a run did not do as written, or could not verify. A count of 0 must not pass for a check that never ran.
 
-use super::{Check, Kind, Passage};
 use cachebench_model::OperationExt as _;
 use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, Topic};
 use cachebench_model::plan::{Effect, Operation, Plan};
-use cachebench_model::recording::records::{Outcome, Recording, Repetition};
+use cachebench_model::recording::records::{Recording, Repetition};
 use cachebench_model::recording::warning::{self, Warning};
 use cachebench_support::words::counted;
-use cachebench_verdicts::AbResultExt as _;
-use cachebench_verdicts::gate::AbResult;
 
-/// The name of the check that fails if a condition of the workload has ended the run.
-pub const STOP_IF_CHECK: &str = "stop_if";
+/// A part of a workload that has no valid result.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Gap {
+    pub name: String,
+    pub reason: String,
+}
 
-fn inconclusive(name: &str, detail: String) -> Check {
-    Check {
-        kind: Kind::Objective,
+pub(super) fn gap(name: &str, reason: String) -> Gap {
+    Gap {
         name: name.to_owned(),
-        outcome: Passage::CannotTell,
-        detail,
+        reason,
     }
 }
 
-pub(super) fn of_run(recording: &Recording) -> Vec<Check> {
+pub(super) fn of_run(recording: &Recording) -> Vec<Gap> {
     let warnings = recording.warnings.iter();
-    let voided =
-        warnings.filter_map(|one| Some(inconclusive(&voided(one, recording)?, one.told())));
+    let voided = warnings.filter_map(|one| Some(gap(&voided(one, recording)?, one.told())));
     voided
-        .chain(stopped_by_limit(recording))
         .chain(failed_events(recording))
         .chain(lost_writes(recording))
         .chain(values(recording))
         .collect()
-}
-
-/// Unlike other incomplete runs, this one has a verdict.
-fn stopped_by_limit(recording: &Recording) -> Option<Check> {
-    let Outcome::Failed(why) = &recording.outcome else {
-        return None;
-    };
-    recording
-        .has_warning(warning::Kind::LimitCrossed)
-        .then(|| Check {
-            outcome: Passage::Failed,
-            ..inconclusive(STOP_IF_CHECK, why.clone())
-        })
-}
-
-/// Requests that wait for an allowance measure the free memory of a server, and not its speed.
-pub(super) fn held_back(result: &AbResult) -> impl Iterator<Item = Check> {
-    (result.held_back().iter()).map(|why| inconclusive("speed", why.clone()))
 }
 
 /// The name of the check for a warning after which the results are not those of the workload as it was written.
@@ -150,17 +129,17 @@ fn repetitions(recording: &Recording) -> impl Iterator<Item = &Repetition> + Clo
     recording.variants.iter().flat_map(|one| &one.repetitions)
 }
 
-fn failed_events(recording: &Recording) -> impl Iterator<Item = Check> {
+fn failed_events(recording: &Recording) -> impl Iterator<Item = Gap> {
     let events = repetitions(recording).flat_map(|one| &one.events);
     events.filter_map(|one| {
-        Some(inconclusive(
+        Some(gap(
             &event(&one.what),
             format!("it failed: {}", one.failure.as_ref()?),
         ))
     })
 }
 
-fn lost_writes(recording: &Recording) -> Option<Check> {
+fn lost_writes(recording: &Recording) -> Option<Gap> {
     recording.plan.read_back.then_some(())?;
     let all = || repetitions(recording);
     let found = || all().filter_map(|one| one.read_back.as_ref());
@@ -210,10 +189,10 @@ fn lost_writes(recording: &Recording) -> Option<Check> {
         .into_iter()
         .filter_map(|(is_there, text)| is_there.then_some(text))
         .collect();
-    (!gaps.is_empty()).then(|| inconclusive("read_back.lost", gaps.join("; ")))
+    (!gaps.is_empty()).then(|| gap("read_back.lost", gaps.join("; ")))
 }
 
-fn values(recording: &Recording) -> Option<Check> {
+fn values(recording: &Recording) -> Option<Gap> {
     let mut phases = repetitions(recording).flat_map(|one| &one.phases);
     let has_hits = phases.clone().any(|one| one.hits > 0);
     let has_verified =
@@ -225,5 +204,5 @@ fn values(recording: &Recording) -> Option<Check> {
     };
     let is_asked = !recording.plan.read_back || recording.plan.operations().any(returns_values);
     (recording.plan.values.are_verified() && is_asked && has_hits && !has_verified)
-        .then(|| inconclusive("corrupt", detail.to_owned()))
+        .then(|| gap("corrupt", detail.to_owned()))
 }

@@ -1,0 +1,352 @@
+//! Collects the checks of a gate from the results of its steps, and decides each of them.
+
+use super::ab::suite::{AbSuite, TimedTest, Untimed};
+use super::ab::whole::WholeRuns;
+use super::ab::wrong_nils::WrongNils;
+use super::ab::{AbMetric, CommandFinding, Finding};
+use super::ab_decision::Verdict;
+use super::exact::{self, FigureGate};
+use super::failures::{self, FailureGate, Unexpected};
+use super::unanswered::{self, UnansweredGate};
+use super::unverified::{self, Gap};
+use super::{Contested, coverage, expectations};
+use crate::difference::Omission;
+use crate::verdict::{GateVerdict, Passage, PassageExt as _};
+use crate::{AbResultExt as _, JudgementExt as _};
+use cachebench_model::recording::records::{Outcome, Recording};
+use cachebench_model::recording::warning;
+use cachebench_workload::tolerance::Allowance;
+
+/// The results of all steps of a gate.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Results<'a> {
+    /// The checked run, and the stored baseline.
+    pub recording: Option<&'a Recording>,
+    pub baseline: Option<&'a Recording>,
+    /// Whether the baseline is from one of the first two releases, which did not write down their behaviour.
+    pub is_baseline_early: bool,
+    /// The comparison with the stored baseline, or that of the whole runs of an A/B test.
+    pub figures: &'a [FigureGate],
+    pub allowances: &'a [Allowance],
+    pub ab_test: Option<&'a AbSuite>,
+    pub whole_runs: Option<&'a WholeRuns>,
+    /// Why the A/B test or a further run ended early.
+    pub stopped: Option<&'a Outcome>,
+}
+
+#[derive(Debug, Clone)]
+pub struct Check<'a> {
+    pub subject: Subject<'a>,
+    pub passage: Passage,
+}
+
+/// What a check is about.
+#[derive(Debug, Clone)]
+pub enum Subject<'a> {
+    Figure(&'a FigureGate),
+    /// No figure could be compared with the baseline, because results vary for this reason.
+    NoFigure(String),
+    /// A tolerance asks for a comparison, so it does not pass without one.
+    UnusedTolerance(&'a Allowance, Option<Omission>),
+    /// The index of one of the run's expectations.
+    Objective(usize),
+    Failures(Unexpected),
+    Unanswered(UnansweredGate),
+    WrongNils(&'a WrongNils),
+    /// A `stop_if` condition has ended the run with this message.
+    CrossedLimit(&'a str),
+    Unverified(Gap),
+    /// Whatever is wrong with the baseline's run is no fault of the candidate.
+    UnverifiedBaseline(Gap),
+    /// The workload did not run to its end on both servers of an A/B test.
+    WholeRuns,
+    /// The remaining subjects come from the measurements of an A/B test.
+    Timed(&'a TimedTest, Timed<'a>),
+    Untimed(&'a Untimed),
+    FailuresWhileTimed(FailureGate),
+}
+
+/// What is checked in one test of an A/B suite.
+#[derive(Debug, Clone, Copy)]
+pub enum Timed<'a> {
+    Metric(&'a Finding),
+    /// A command of a mix that is worse.
+    Command(&'a CommandFinding, &'a Finding),
+    /// The user has asked for a metric that was not measured.
+    Unmeasured(AbMetric),
+    TooFewPairs,
+}
+
+impl<'a> Subject<'a> {
+    fn is(self, passage: Passage) -> Check<'a> {
+        Check {
+            subject: self,
+            passage,
+        }
+    }
+
+    pub fn is_of_ab_test(&self) -> bool {
+        matches!(
+            self,
+            Self::Timed(..) | Self::Untimed(_) | Self::FailuresWhileTimed(_)
+        )
+    }
+
+    /// Whether a busy machine is the reason for an inconclusive result, which then does not keep the gate from passing.
+    fn is_excused(&self) -> bool {
+        matches!(self, Self::Timed(test, Timed::Metric(finding))
+            if test.result.judgement.not_judged().contains(&finding.metric))
+    }
+}
+
+impl Check<'_> {
+    /// Whether this check says nothing that the `earlier` one has not said.
+    fn repeats(&self, earlier: &Self) -> bool {
+        let is_same = match (&self.subject, &earlier.subject) {
+            (Subject::Unverified(gap), Subject::Unverified(other)) => gap.name == other.name,
+            (Subject::WrongNils(nils), Subject::WrongNils(other)) => {
+                (&nils.variant, &nils.phase) == (&other.variant, &other.phase)
+            }
+            (Subject::FailuresWhileTimed(gate), Subject::FailuresWhileTimed(other)) => {
+                (gate.failure, &gate.phase) == (other.failure, &other.phase)
+            }
+            (Subject::FailuresWhileTimed(gate), Subject::Failures(other)) => {
+                gate.variant == other.variant
+                    && other.public == Some((gate.failure, gate.phase.clone()))
+            }
+            _ => false,
+        };
+        is_same && earlier.passage.urgency() <= self.passage.urgency()
+    }
+}
+
+impl<'a> Results<'a> {
+    /// The A/B test that scripts find in the fields of a gate with a single one.
+    pub fn contest(&self) -> Option<&'a Contested> {
+        Some(&self.ab_test?.primary()?.result.contested)
+    }
+
+    /// The whole runs of the baseline and the candidate in an A/B test.
+    pub fn both_runs(&self) -> Option<&'a [Recording; 2]> {
+        self.whole_runs?.both.as_ref()
+    }
+
+    pub fn verdict(&self, checks: &[Check<'_>]) -> GateVerdict {
+        let run = self.recording.map(|one| &one.outcome);
+        let outcomes = [run, self.contest().map(|one| &one.outcome), self.stopped];
+        let incomplete = outcomes
+            .into_iter()
+            .flatten()
+            .find(|one| **one != Outcome::Complete);
+        let judged = checks.iter().filter(|check| !check.subject.is_excused());
+        let mut verdict = GateVerdict::of(
+            judged.map(|check| check.passage),
+            incomplete.cloned().unwrap_or(Outcome::Complete),
+            self.recording.and_then(crossed_limit).is_some(),
+        );
+        let mut deciding = checks
+            .iter()
+            .filter(|check| check.passage == verdict.passage);
+        verdict.rests_on_ab_test = deciding.all(|check| check.subject.is_of_ab_test());
+        verdict
+    }
+
+    /// All checks, in the order in which they are shown.
+    pub fn checks(&self) -> Vec<Check<'a>> {
+        let (_, unexpected) = self.failures();
+        let mut checks = self.of_figures(&unexpected);
+        if let Some(run) = self.recording {
+            checks.extend(of_run(run, unexpected));
+        }
+        let nils = self
+            .whole_runs
+            .into_iter()
+            .flat_map(|runs| &runs.wrong_nils);
+        checks.extend(nils.map(|nils| Subject::WrongNils(nils).is(Passage::Failed)));
+        if let Some(suite) = self.ab_test {
+            checks.extend(suite.tests.iter().flat_map(|test| of_test(test, suite)));
+            let missing = suite.untimed.iter().filter(|untimed| untimed.is_missing);
+            checks.extend(missing.map(|one| Subject::Untimed(one).is(Passage::CannotTell)));
+            for check in suite.tests.iter().flat_map(|test| self.beside_test(test)) {
+                if !checks.iter().any(|earlier| check.repeats(earlier)) {
+                    checks.push(check);
+                }
+            }
+            checks.extend(self.of_whole_runs());
+        }
+        let is_unused =
+            |one: &&Allowance| !self.figures.iter().any(|gate| gate.figure.answers_to(one));
+        let unused = self.allowances.iter().filter(is_unused);
+        checks.extend(
+            unused.map(|one| {
+                Subject::UnusedTolerance(one, self.untimed(one)).is(Passage::CannotTell)
+            }),
+        );
+        checks
+    }
+
+    fn untimed(&self, tolerance: &Allowance) -> Option<Omission> {
+        coverage::untimed([self.baseline?, self.recording?], tolerance)
+    }
+
+    fn of_figures(&self, unexpected: &[Unexpected]) -> Vec<Check<'a>> {
+        let stored = self.baseline.zip(self.recording).map(<[_; 2]>::from);
+        let Some(runs) = stored.or(self.both_runs().map(<[_; 2]>::each_ref)) else {
+            return Vec::new();
+        };
+        let has_own_reason = self
+            .allowances
+            .iter()
+            .any(|one| self.untimed(one).is_some());
+        if self.figures.is_empty() && stored.is_some() && !has_own_reason {
+            let reason = exact::nondeterminism_reason_of_pair(runs[0], runs[1]);
+            return reason
+                .map(|why| Subject::NoFigure(why).is(Passage::CannotTell))
+                .into_iter()
+                .collect();
+        }
+        // The check of a failure has the baseline's number too.
+        let has_own_check = |gate: &FigureGate| {
+            let label = runs[1].variants.get(gate.variant).map(|one| &one.label);
+            unexpected
+                .iter()
+                .any(|one| one.metric == gate.figure.metric && Some(&one.variant) == label)
+        };
+        let gates = exact::telling(self.figures, runs)
+            .into_iter()
+            .filter(|gate| !has_own_check(gate));
+        gates
+            .map(|gate| Subject::Figure(gate).is(Passage::of(gate.difference)))
+            .collect()
+    }
+
+    /// The failures that pass, and those that fail the gate.
+    ///
+    /// Early releases accepted as many failures as the baseline had. Their baselines are committed, and gates that pass with them today
+    /// must not fail without a change, so they keep that rule. A tolerance for a kind of failure is a limit for it.
+    pub fn failures(&self) -> (Vec<Unexpected>, Vec<Unexpected>) {
+        let is_tolerated = |one: &Unexpected| {
+            let mut kin = self
+                .figures
+                .iter()
+                .filter(|gate| gate.figure.leader() == one.metric);
+            one.baseline.is_some()
+                && kin.any(|gate| gate.figure.tolerance(self.allowances).is_some())
+        };
+        let found = self
+            .recording
+            .into_iter()
+            .flat_map(|run| failures::unexpected(run, self.baseline));
+        found
+            .filter(|one| !is_tolerated(one))
+            .partition(|one| self.is_baseline_early && one.is_as_in_baseline())
+    }
+
+    /// What went wrong while the speed of `test` was measured.
+    fn beside_test(&self, test: &'a TimedTest) -> Vec<Check<'a>> {
+        // Requests that wait for an allowance measure the free memory of a server, and not its speed.
+        let held_back = test.result.held_back().iter();
+        let mut checks: Vec<_> = held_back
+            .map(|why| {
+                Subject::Unverified(unverified::gap("speed", why.clone())).is(Passage::CannotTell)
+            })
+            .collect();
+        let plan = self.recording.map(|one| &one.plan);
+        for gate in failures::unexpected_in_contest(&test.result.contested, plan) {
+            // The endless load can fill a server that the workload does not. If it does so to both, it has only spoilt their speed.
+            let passage = Passage::failed_unless(self.both_runs().is_some() && gate.held());
+            checks.push(Subject::FailuresWhileTimed(gate).is(passage));
+        }
+        checks.extend(
+            test.wrong_nils
+                .iter()
+                .map(|nils| Subject::WrongNils(nils).is(Passage::Failed)),
+        );
+        checks
+    }
+
+    fn of_whole_runs(&self) -> Vec<Check<'a>> {
+        let Some(runs) = self.whole_runs else {
+            return Vec::new();
+        };
+        if let Some([baseline, _]) = &runs.both {
+            let gaps = unverified::of_run(baseline).into_iter();
+            return gaps
+                .map(|gap| Subject::UnverifiedBaseline(gap).is(Passage::CannotTell))
+                .collect();
+        }
+        let cut_short = runs.candidate.iter().filter(|_| self.recording.is_none());
+        let failed = cut_short.flat_map(|run| failures::unexpected(run, None));
+        let mut checks = vec![Subject::WholeRuns.is(Passage::CannotTell)];
+        checks.extend(failed.map(|one| Subject::Failures(one).is(Passage::Failed)));
+        checks
+    }
+}
+
+fn crossed_limit(run: &Recording) -> Option<&str> {
+    match &run.outcome {
+        Outcome::Failed(why) if run.has_warning(warning::Kind::LimitCrossed) => Some(why),
+        _ => None,
+    }
+}
+
+/// The checks that need no baseline.
+fn of_run(run: &Recording, unexpected: Vec<Unexpected>) -> Vec<Check<'_>> {
+    let mut checks = Vec::new();
+    for (index, verdict) in run.expectations.iter().enumerate() {
+        let passage = if run.is_inconclusive(verdict) || expectations::is_of_batches(run, verdict) {
+            Passage::CannotTell
+        } else {
+            Passage::passed_if(verdict.held)
+        };
+        checks.push(Subject::Objective(index).is(passage));
+    }
+    checks.extend(
+        unexpected
+            .into_iter()
+            .map(|one| Subject::Failures(one).is(Passage::Failed)),
+    );
+    checks.extend(crossed_limit(run).map(|why| Subject::CrossedLimit(why).is(Passage::Failed)));
+    let gaps = unverified::of_run(run).into_iter();
+    checks.extend(gaps.map(|gap| Subject::Unverified(gap).is(Passage::CannotTell)));
+    for gate in unanswered::decide(run) {
+        let passage = match run.excuse_for_unanswered(&gate.variant, &gate.phases, gate.unanswered)
+        {
+            Some(excuse) if excuse.suffices => Passage::CannotTell,
+            _ => Passage::passed_if(gate.unanswered == 0),
+        };
+        checks.push(Subject::Unanswered(gate).is(passage));
+    }
+    checks
+}
+
+fn of_test<'a>(test: &'a TimedTest, suite: &AbSuite) -> Vec<Check<'a>> {
+    let judgement = &test.result.judgement;
+    let metrics = judgement.candidate.iter();
+    let metrics = metrics.map(|one| (Timed::Metric(one), Passage::of_ab_test(judgement.of(one))));
+    let commands =
+        worse_commands(test).map(|(command, one)| (Timed::Command(command, one), Passage::Failed));
+    let missing = judgement
+        .missing
+        .iter()
+        .map(|metric| (Timed::Unmeasured(*metric), Passage::CannotTell));
+    let mut all: Vec<_> = metrics.chain(commands).chain(missing).collect();
+    let is_timed = suite
+        .untimed
+        .iter()
+        .all(|untimed| untimed.name != test.name);
+    if all.is_empty() && is_timed && judgement.wants_more() {
+        all.push((Timed::TooFewPairs, Passage::CannotTell));
+    }
+    all.into_iter()
+        .map(|(timed, passage)| Subject::Timed(test, timed).is(passage))
+        .collect()
+}
+
+/// Returns the findings about single commands that fail `test`.
+pub fn worse_commands(test: &TimedTest) -> impl Iterator<Item = (&CommandFinding, &Finding)> {
+    let commands = test.result.judgement.commands().iter();
+    let findings =
+        commands.flat_map(|command| command.findings().map(move |finding| (command, finding)));
+    findings.filter(|(_, finding)| finding.verdict == Verdict::Worse)
+}
