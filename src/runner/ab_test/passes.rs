@@ -47,6 +47,8 @@ pub(super) struct Passes {
     timed: ReplyMix,
     /// Its replies to the requests that are within the length of the phase.
     first: ReplyMix,
+    /// Its latest replies beyond that length, while they are too few to show their size.
+    beyond: ReplyMix,
     pub(super) restores: bool,
 }
 
@@ -67,6 +69,7 @@ impl Passes {
             whole: whole.map(ReplyMix::from),
             timed: ReplyMix::default(),
             first: ReplyMix::default(),
+            beyond: ReplyMix::default(),
             restores: false,
         }
     }
@@ -87,9 +90,12 @@ impl Passes {
             self.first.add(replies);
             return None;
         }
-        // A few replies can be much larger than the mean by chance.
-        let has_enough = replies.requests() >= self.requests.min(SIZED_REPLIES_MIN);
-        let of_sizes = replies.size_drift_from(&self.first).filter(|_| has_enough);
+        // A few replies can be much larger than the mean by chance, and on a slow machine each pair has only a few.
+        self.beyond.add(replies);
+        let has_enough = self.beyond.requests() >= self.requests.min(SIZED_REPLIES_MIN);
+        let of_sizes = has_enough
+            .then(|| std::mem::take(&mut self.beyond).size_drift_from(&self.first))
+            .flatten();
         self.drift(replies).or(of_sizes)
     }
 
@@ -425,6 +431,27 @@ impl<'a> AbRun<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn shorter_replies_are_noticed_although_each_pair_has_few() {
+        let replies = |bytes| ReplyMix {
+            answered: [("read".to_owned(), 10)].into(),
+            bytes,
+            ..ReplyMix::default()
+        };
+        let [timed, first, beyond] = <[ReplyMix; 3]>::default();
+        let mut passes = Passes {
+            requests: 20,
+            whole: Some(replies(0)),
+            timed,
+            first,
+            beyond,
+            restores: false,
+        };
+        let seen = [(2000, 10), (2000, 20), (100, 30), (100, 40)]
+            .map(|(bytes, sent)| passes.look(&replies(bytes), sent));
+        assert_eq!(seen, [None, None, None, Some(Drift::Sizes)]);
+    }
 
     #[test]
     fn trimming_without_pushing_uses_up_the_data() {
