@@ -13,6 +13,8 @@
 #   cachebench run add_a_node.yaml --set keys.count=200k
 name: add_a_node
 question: What does a fourth node cost in moved keys, hit ratio and balance?
+labels:
+  phases: { adding: when the node was added, after: afterwards }
 seed: 42
 target: { embedded: { servers: 3 } }
 

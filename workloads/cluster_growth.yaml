@@ -10,6 +10,9 @@
 #   cachebench run cluster_growth.yaml
 name: cluster_growth
 question: How does the throughput of a cluster grow with the number of masters?
+labels:
+  phases: { even: with uniform keys, skewed: with Zipf keys }
+  variants: { masters 3: 3 masters, masters 4: 4 masters, masters 6: 6 masters }
 seed: 42
 target: embedded-cluster
 

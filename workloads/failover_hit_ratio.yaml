@@ -16,6 +16,9 @@
 name: failover_hit_ratio
 question: What does a planned failover do to the hit ratio?
 answer: [after.popular.hit_ratio, after.warmed.hit_ratio, before.hit_ratio]
+labels:
+  phases: { before: before the failover, after: after the failover }
+  keys: { popular: popular keys, warmed: keys that were read on the replica too }
 seed: 42
 target:
   embedded-cluster:

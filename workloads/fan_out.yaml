@@ -10,6 +10,8 @@
 #   cachebench run fan_out.yaml --target spawn:redis-server
 name: fan_out
 question: How long does a message take to reach all of its subscribers?
+labels:
+  phases: { channels: with SUBSCRIBE, patterns: with PSUBSCRIBE }
 seed: 42
 target: embedded
 

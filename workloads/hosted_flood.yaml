@@ -12,6 +12,8 @@
 #   cachebench run hosted_flood.yaml
 name: hosted_flood
 question: Which keys survive a flood on a hosted cache?
+labels:
+  keys: { read: keys that had been read, unread: keys that were never read, flooded: new keys }
 target:
   embedded: { maxmemory-policy: allkeys-lru }   # only without --target
 

@@ -10,6 +10,8 @@
 name: hot_slot
 question: How evenly is a skewed load distributed over the nodes of a cluster?
 answer: [even.busiest_node_share, skewed.busiest_node_share, steep.busiest_node_share]
+labels:
+  phases: { even: with uniform keys, skewed: with Zipf 0.99, steep: with Zipf 1.5 }
 seed: 42
 target: { embedded-cluster: { masters: 3 } }
 

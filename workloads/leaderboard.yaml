@@ -10,6 +10,8 @@
 name: leaderboard
 question: How much memory does a leaderboard with a million players need, and how fast does it find a rank?
 answer: [server.used_memory, play.rank.latency.p99, play.throughput]
+labels:
+  metrics: { play.rank.latency.p99: p99 time to find a rank }
 seed: 42
 
 target: { embedded: { memory-like: redis-8.8 } }

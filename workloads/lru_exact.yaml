@@ -10,6 +10,8 @@
 name: lru_exact
 question: How close is Redis's LRU to exact LRU?
 answer: [survival.fidelity, survival.read]
+labels:
+  keys: { read: keys that had been read, unread: keys that were never read, flooded: new keys }
 seed: 42
 target: embedded
 

@@ -11,6 +11,8 @@
 #   cachebench run lru_flood.yaml --target spawn:valkey-server
 name: lru_flood
 question: Which keys survive a flood of new keys?
+labels:
+  keys: { read: keys that had been read, unread: keys that were never read, flooded: new keys }
 seed: 42
 target: embedded
 

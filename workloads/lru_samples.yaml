@@ -11,6 +11,8 @@
 name: lru_samples
 question: How much do more samples improve Redis's LRU?
 answer: [survival.fidelity, survival.read]
+labels:
+  keys: { read: keys that had been read, unread: keys that were never read, flooded: new keys }
 seed: 42
 target: { embedded: { maxmemory-policy: allkeys-lru } }
 

@@ -15,6 +15,8 @@
 name: policies
 question: A crawler reads every page once. Which eviction policy keeps the pages that visitors read?
 answer: after.hit_ratio
+labels:
+  phases: { before: before the crawl, crawler: during the crawl, after: after the crawl }
 seed: 42
 target: { embedded: { nominal_rate: 1000/s } }    # the shop's request rate, which decides how fast LFU counters decay
 

@@ -9,6 +9,8 @@
 name: queue
 question: How long does a job queue get in a burst, and do the workers catch up?
 answer: [burst.peak_length, calm.final_length]
+labels:
+  metrics: { burst.peak_length: peak number of jobs in the burst, calm.final_length: number of jobs left at the end }
 seed: 42
 
 keys: { name: "jobs:{i}", count: 1 }

@@ -10,6 +10,8 @@
 name: rate_limiter
 question: How many requests does a rate limiter refuse, and how long does it take to decide?
 answer: [api.checks, api.latency.p99]
+labels:
+  metrics: { api.failed_checks: number of refused requests, api.checks: share of allowed requests, api.latency.p99: p99 time of a decision }
 seed: 42
 
 keys: { name: "limit:{i}", count: 1000 }

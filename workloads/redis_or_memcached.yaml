@@ -14,6 +14,9 @@
 #   cachebench run redis_or_memcached.yaml        (needs redis-server and memcached)
 name: redis_or_memcached
 question: Which keys do Redis and memcached keep in a flood?
+labels:
+  keys: { once: keys that were read once, twice: keys that were read twice, unread: keys that were never read, flooded: new keys }
+  variants: { redis: Redis }
 seed: 42
 target: { spawn: { program: redis-server, maxmemory-policy: allkeys-lru } }
 

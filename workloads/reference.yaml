@@ -12,6 +12,11 @@
 name: reference                 # (default: the file name) any text, used for folders and titles
 question: ""                    # (default) the question that the workload answers, used as the title
 answer: [mix.hit_ratio]         # up to four metrics that answer the question; without it, the answer follows from the run
+labels:                         # words that the answer uses instead of the names in this file
+  phases: { mix: under mixed traffic }
+  keys: { first: first keys }   # key spaces and survival groups
+  variants: {}                  # (default) compared values, as in { masters 3: 3 masters }
+  metrics: {}                   # (default) as in { mix.hit_ratio: share of served reads }
 seed: 42                        # (default) the same seed gives the same requests
 
 # The server under test. --target on the command line replaces it; the directives below still apply. Short forms:

@@ -10,6 +10,8 @@
 #   cachebench run shared_cache.yaml --target spawn:redis-server
 name: shared_cache
 question: "Sessions and a catalogue share a cache: which of them loses, and under which policy?"
+labels:
+  keys: { sessions: sessions, catalogue: catalogue }
 seed: 42
 target: { embedded: { nominal_rate: 1000/s } }    # the shop's request rate, which decides how fast LFU counters decay
 

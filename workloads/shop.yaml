@@ -12,6 +12,8 @@
 #   cachebench run shop.yaml --set origin=spawn:postgres      on a PostgreSQL server, which cachebench starts
 name: shop
 question: Where should a shop's cache stand?
+labels:
+  variants: { none: no cache, local: local caches, global: a global cache, distributed: a distributed cache, near: a near cache }
 seed: 42
 
 keys: { name: "product:{i}", count: 1000 }

@@ -9,6 +9,8 @@
 #   cachebench run shop_outage.yaml
 name: shop_outage
 question: What do users notice when the cache dies at the peak of a sale?
+labels:
+  variants: { local: local caches, global: a global cache, distributed: a distributed cache, near: a near cache }
 seed: 42
 
 keys: { name: "product:{i}", count: 200 }

@@ -8,6 +8,8 @@
 #   cachebench run stampede.yaml
 name: stampede
 question: What happens when a popular page expires?
+labels:
+  variants: { single_flight false: a query for each miss, single_flight true: one shared query }
 seed: 42
 
 keys: { name: "product:{i}", count: 20 }

@@ -11,6 +11,8 @@
 name: visitors
 question: "Which data does a full cache lose: pages, sessions or carts?"
 answer: [day.pages.hit_ratio, day.sessions.hit_ratio, day.carts.hit_ratio]
+labels:
+  keys: { pages: pages, sessions: sessions, carts: carts }
 seed: 42
 
 target: { embedded: { maxmemory-policy: allkeys-lru } }

@@ -10,6 +10,8 @@
 name: zipf_definitions
 question: How does YCSB's zipfian distribution change the hit ratio of a cache, compared with a real Zipf distribution?
 answer: [zipf.hit_ratio, ycsb.hit_ratio]
+labels:
+  phases: { zipf: with real Zipf, ycsb: with YCSB's zipfian }
 seed: 42
 target: { embedded: { maxmemory-policy: allkeys-lfu, nominal_rate: 1000/s } }
 

@@ -119,7 +119,7 @@ fn check_used(used_bytes: Option<u64>, maxmemory_bytes: Option<u64>) -> Result<(
     match used_bytes.zip(maxmemory_bytes) {
         Some((used, limit)) if limit > 0 && used / 2 > limit => Err(BadInput(format!(
             "--used-memory is more than twice the `maxmemory` of {}; give both for all masters together",
-            cachebench_model::stats::format::redis_memory(limit as f64)
+            cachebench_model::stats::format::bytes(limit as f64)
         ))),
         _ => Ok(()),
     }

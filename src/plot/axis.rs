@@ -92,12 +92,6 @@ impl Axis {
     }
 
     /// Creates a logarithmic axis for memory in bytes, with as many round labels as fit into `room` pixels.
-    pub(super) fn log_memory(from: f64, to: f64, room: f64) -> Self {
-        let units = [0, 1, 2, 3, 4].map(|power| 1024_f64.powi(power));
-        Self::logarithmic((from, to), room, &units, format::redis_memory)
-    }
-
-    /// Like [`Self::log_memory`], in the units of a run's tables and not those of price lists.
     pub(super) fn log_bytes(from: f64, to: f64, room: f64) -> Self {
         let units = [0, 1, 2, 3, 4].map(|power| 1024_f64.powi(power));
         Self::logarithmic((from, to), room, &units, format::bytes)

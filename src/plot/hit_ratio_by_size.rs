@@ -186,7 +186,7 @@ fn draw_line(canvas: &mut Canvas, panel: &Panel, line: &Line<'_>, ink: Ink, is_i
         let size = 10_f64.powf(size).round();
         let size = match is_in_keys {
             true => format!("{} keys", format::count(size as u64)),
-            false => format::redis_memory(size),
+            false => format::bytes(size),
         };
         (size, format::percent(hit_ratio))
     });

@@ -15,6 +15,7 @@ pub struct Row<'a> {
     pub mean: f64,
     /// One for each trace.
     pub reductions: &'a [f64],
+    pub traces: &'a [String],
 }
 
 /// The rows of one size follow each other.
@@ -26,6 +27,10 @@ pub fn draw(rows: &[Row<'_>]) -> Plot {
             lay_out(canvas, rows)
         }),
     }
+}
+
+fn percent(share: f64) -> String {
+    format!("{}%", (share * 1000.0).round() / 10.0 + 0.0)
 }
 
 fn lay_out(canvas: &mut Canvas, rows: &[Row<'_>]) -> f64 {
@@ -42,9 +47,7 @@ fn lay_out(canvas: &mut Canvas, rows: &[Row<'_>]) -> f64 {
     let to = all.fold(0.04, f64::max) + 0.01;
     let panel = Panel {
         area,
-        x: Axis::with_fitting_labels(from, to, area.width(), |share| {
-            format!("{}%", (share * 1000.0).round() / 10.0 + 0.0)
-        }),
+        x: Axis::with_fitting_labels(from, to, area.width(), percent),
         y: Axis {
             from: 0.0,
             to: 1.0,
@@ -77,12 +80,10 @@ fn lay_out(canvas: &mut Canvas, rows: &[Row<'_>]) -> f64 {
             canvas.text(Text::new(canvas.left(), y, name, theme::BODY, Ink::Text));
             // Where many marks overlap, the colour shows their density.
             let opacity = (2.0 / (row.reductions.len() as f64).sqrt()).clamp(0.15, 0.8);
-            for reduction in row.reductions {
-                canvas.rect(
-                    mark(*reduction, 6.0, 10.0),
-                    Ink::Series(row.series),
-                    opacity,
-                );
+            for (reduction, trace) in row.reductions.iter().zip(row.traces) {
+                let (place, ink) = (mark(*reduction, 6.0, 10.0), Ink::Series(row.series));
+                canvas.rect(place, ink, opacity);
+                canvas.read_spot(ink, place, trace, &[(row.policy, percent(*reduction))]);
             }
             canvas.rect(mark(row.mean, 2.0, 18.0), Ink::Text, 1.0);
         }

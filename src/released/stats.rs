@@ -12,8 +12,22 @@ pub mod change_points {
 
 pub mod format {
     pub use cachebench_model::stats::format::{
-        bytes, change, count, estimated_count, percent, redis_memory, seconds, short,
+        bytes, change, count, estimated_count, percent, seconds, short,
     };
+
+    /// Formats memory with the units of `redis.conf`, in which 1 GB is 1024³ bytes: `26 GB`, `1.5 MB`.
+    #[must_use]
+    pub fn redis_memory(value: f64) -> String {
+        bytes(value).replace("iB", "B")
+    }
+
+    #[test]
+    fn the_units_of_redis_have_the_base_1024() {
+        assert_eq!(
+            [512.0, 1536.0 * 1024.0].map(redis_memory),
+            ["512 B", "1.5 MB"]
+        );
+    }
 }
 
 pub mod histograms {

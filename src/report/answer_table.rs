@@ -2,9 +2,8 @@
 
 use super::document::{Cell, Column, Section, TableOf, literal};
 use super::headline::subject::Subject;
-use super::headline::{Headline, Series, Topic, phases};
+use super::headline::{Headline, Series, Topic, labels_of};
 use super::survival_strip;
-use cachebench_model::plan::metric::PhaseMeasure;
 use cachebench_model::recording::records::Recording;
 use cachebench_model::recording::steady_state::Relation;
 use cachebench_model::stats::format;
@@ -41,8 +40,8 @@ pub(super) fn section(recording: &Recording, headline: &Headline) -> Section {
         let is_extra = figures
             .iter()
             .all(|figure| figure.column != column || figure.is_extra);
-        let head = Column::figures(column);
-        table = table.column(if is_extra { head.extra() } else { head }, |row| {
+        let own = Column::figures(column);
+        table = table.column(if is_extra { own.extra() } else { own }, |row| {
             let found = figures
                 .iter()
                 .find(|one| one.row == *row && one.column == column);
@@ -76,7 +75,7 @@ fn noise_note(names: &[String]) -> Option<String> {
     })
 }
 
-/// Adds which keys survived in each variant, and the latency of the last measured phase.
+/// Adds which keys survived in each variant.
 fn with_survival<'a>(
     table: TableOf<&'a str>,
     recording: &Recording,
@@ -89,53 +88,25 @@ fn with_survival<'a>(
     {
         return table;
     }
+    let labels = labels_of(recording);
     let variant = |row: &str| {
-        variants.iter().find(|variant| {
-            variant.label == row || row == WHOLE_RUN || has_one_row && variants.len() == 1
-        })
+        let is_only = row == WHOLE_RUN || has_one_row && variants.len() == 1;
+        variants.get(labels.iter().position(|label| label == row || is_only)?)
     };
-    let mut table = table.column(Column::figures("survival by key").extra(), |row| {
+    let table = table.column(Column::figures("survival by key").extra(), |row| {
         // Code has a fixed-width font, in which the bars of all rows line up.
         let strip = variant(row).and_then(survival_strip::of);
         literal(strip.unwrap_or_default())
     });
-    let mut legend = survival_strip::LEGEND.to_owned();
-    if !recording.is_batched()
-        && let Some(phase) = phases::measured(&recording.plan).pop()
-    {
-        let mut noisy = Vec::new();
-        for percentile in [50.0, 99.0] {
-            let subject = Subject::of_phase(
-                &recording.plan,
-                &phase.name,
-                PhaseMeasure::LatencyPercentile(percentile),
-            );
-            noisy.extend(subject.is_noise(variants).then(|| format!("p{percentile}")));
-            let latency = subject.selector;
-            table = table.column_if(
-                variants
-                    .iter()
-                    .any(|variant| latency.value(variant).is_some()),
-                Column::figures(format!("{} p{percentile}", phase.name)).extra(),
-                |row| {
-                    Cell::or_missing(
-                        variant(row)
-                            .and_then(|variant| latency.value(variant))
-                            .map(format::seconds),
-                    )
-                },
-            );
-        }
-        if variants
-            .iter()
-            .any(|variant| recording.starved(variant, Some(&phase.name)).is_some())
-        {
-            legend += " The machine was busy, so the latencies are unreliable.";
-        } else if let Some(note) = noise_note(&noisy) {
-            legend += &format!(" {note}");
-        }
+    table.legend(survival_strip::LEGEND)
+}
+
+/// The head of a row or of a column. A phase's name comes first, whereas its label is written to follow a figure.
+fn head(recording: &Recording, [phase, part, name]: [&str; 3]) -> String {
+    match recording.plan.labels.phases.get(phase) {
+        Some(label) => words([part, name, label]),
+        None => words([phase, part, name]),
     }
-    table.legend(legend)
 }
 
 /// Figures of the whole run come last.
@@ -188,7 +159,7 @@ fn by_phase<'a>(recording: &Recording, series: &'a [Series]) -> Vec<Figure<'a>> 
             row: if one.phase.is_empty() {
                 whole_run.to_owned()
             } else {
-                words([&one.phase, &one.part])
+                head(recording, [&one.phase, &one.part, ""])
             },
             column: one.name.clone(),
             text: &one.values.first()?.1,
@@ -219,11 +190,14 @@ fn by_variant<'a>(recording: &Recording, series: &'a [Series]) -> (String, Vec<F
     .len()
         > 1;
     let title = |one: &Series| {
-        let own = words([
-            if has_phases { &one.phase } else { "" },
-            &one.part,
-            if name.is_empty() { &one.name } else { "" },
-        ]);
+        let own = head(
+            recording,
+            [
+                if has_phases { &one.phase } else { "" },
+                &one.part,
+                if name.is_empty() { &one.name } else { "" },
+            ],
+        );
         if own.is_empty() {
             "all keys".to_owned()
         } else {
@@ -235,10 +209,10 @@ fn by_variant<'a>(recording: &Recording, series: &'a [Series]) -> (String, Vec<F
         false => series.iter().collect(),
     };
     let mut figures = Vec::new();
-    for (index, variant) in recording.variants.iter().enumerate() {
+    for (index, label) in labels_of(recording).into_iter().enumerate() {
         figures.extend(series.iter().map(|&one| {
             Figure {
-                row: variant.label.clone(),
+                row: label.clone(),
                 column: title(one),
                 is_extra: one.is_extra,
                 text: one
@@ -252,6 +226,7 @@ fn by_variant<'a>(recording: &Recording, series: &'a [Series]) -> (String, Vec<F
     let corner = match (name, phase) {
         ("", "") => "variant".to_owned(),
         (name, "") => name.to_owned(),
+        _ if recording.plan.labels.phases.contains_key(phase) => head(recording, [phase, "", name]),
         ("", phase) => format!("phase {phase}"),
         (name, phase) => format!("{name} in {phase}"),
     };

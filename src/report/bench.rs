@@ -15,6 +15,13 @@ const LEVELS: [char; 9] = [' ', '▁', '▂', '▃', '▄', '▅', '▆', '▇',
 
 type Percentile = fn(LatencyFigures) -> f64;
 
+/// A load from a command line has no question, and its name says nothing.
+pub(super) fn title(recording: &Recording, figures: &Figures) -> Option<String> {
+    recording
+        .is_bench()
+        .then(|| format!("Throughput and latency of {}", figures.server))
+}
+
 /// Gives the report of a plain `bench` its title and its sections. They take the place of the answer's table in the terminal.
 pub(super) fn added_to(mut report: Document, recording: &Recording, figures: &Figures) -> Document {
     let plan = &recording.plan;

@@ -13,7 +13,7 @@ use cachebench_plot::{self as plot, Plot, PlotError};
 /// The name of the plot with the metrics of the answer for every variant.
 const SIDE_BY_SIDE: &str = "variants";
 
-/// The name of the plot with these metrics over the numbers in `compare`. If there is one, it comes first.
+/// The name of the plot with these metrics over the numbers in `compare`. Only latency over throughput comes before it.
 const CURVES: &str = "curves";
 
 /// The name of the plot with the curve behind an answer about a moment. It comes first if the answer is of that topic.
@@ -172,7 +172,8 @@ impl Plots {
             Topic::Survival | Topic::Speed | Topic::Outage
         ))
         .then_some(MOMENT);
-        let is_stalled = headline.shows_stalls && headline.topic == Topic::Speed;
+        let is_stalled =
+            crate::headline::has_stalls(&headline.findings) && headline.topic == Topic::Speed;
         let stalls: &[&str] = if is_stalled {
             &["search", "latency_over_time"]
         } else {
@@ -184,7 +185,7 @@ impl Plots {
         let names = [
             ages.as_slice(),
             moment.as_slice(),
-            &[CURVES, BY_THROUGHPUT],
+            &[BY_THROUGHPUT, CURVES],
             bars.as_slice(),
             stalls,
             telling(headline.topic),

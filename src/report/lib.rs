@@ -93,14 +93,26 @@ pub use figures::Figures;
 
 /// Describes the report of a run. Pages fold the sections that are not about its answer.
 pub fn describe(recording: &Recording, figures: &Figures, plots: Option<&[Plot]>) -> Document {
+    let headline = headline::with_figures(recording, &figures.variants);
+    // A program may have replaced the answer in the figures.
+    let risk = headline
+        .risk
+        .as_ref()
+        .filter(|_| figures.answer == headline.text());
     let report = Document {
         name: format!("{} – cachebench", figures.workload),
-        title: title(&figures.question, &figures.workload),
+        title: title(
+            &figures.question,
+            &bench::title(recording, figures).unwrap_or_else(|| figures.workload.clone()),
+        ),
         verdict: None,
         subject: detail(format!("{} on {}", figures.workload, figures.server)),
-        answer: document::prose(&figures.answer),
+        answer: document::prose(
+            &risk.map_or_else(|| figures.answer.clone(), |_| headline.sentences.join(" ")),
+        ),
+        risk: risk.map(|risk| Notice::caution("risk", risk)),
         caveat: caveat(&figures.outcome),
-        sections: sections(recording, figures, plots),
+        sections: sections(recording, figures, &headline, plots),
         version: Some(recording.cachebench.clone()),
     };
     if recording.is_plain_bench() {
@@ -109,28 +121,32 @@ pub fn describe(recording: &Recording, figures: &Figures, plots: Option<&[Plot]>
     report
 }
 
-fn sections(recording: &Recording, figures: &Figures, plots: Option<&[Plot]>) -> Vec<Section> {
+fn sections(
+    recording: &Recording,
+    figures: &Figures,
+    headline: &headline::Headline,
+    plots: Option<&[Plot]>,
+) -> Vec<Section> {
     let variants = &figures.variants;
-    let headline = headline::with_figures(recording, variants);
     let is_about = |topics: &[Topic]| topics.contains(&headline.topic);
     let is_page = plots.is_some();
-    let plots = layout::Plots::of(plots.unwrap_or_default(), &headline);
+    let plots = layout::Plots::of(plots.unwrap_or_default(), headline);
     let is_summed_up = clients::compares_libraries(recording);
     let is_outage = is_about(&[Topic::Outage]) && !is_summed_up;
     let is_load = is_about(&[Topic::Speed, Topic::HitRatio, Topic::Errors, Topic::Memory]);
-    let [deciding_bytes, other_bytes] = whose_bytes::sections(recording, &headline);
+    let [deciding_bytes, other_bytes] = whose_bytes::sections(recording, headline);
     vec![
-        layout::tiles(&headline),
+        layout::tiles(headline),
         plots.deciding,
-        answer_table::section(recording, &headline),
-        stalls::section(recording, headline.shows_stalls),
+        answer_table::section(recording, headline),
+        stalls::section(recording, headline::has_stalls(&headline.findings)),
         deciding_bytes,
         policy_names::section(recording),
         warnings::section(
             recording,
             &figures.warnings,
             is_about(&[Topic::Survival, Topic::HitRatio, Topic::Memory]),
-            &headline,
+            headline,
         ),
         expectations::section(figures),
         highest_rate::section(recording),
@@ -144,7 +160,7 @@ fn sections(recording: &Recording, figures: &Figures, plots: Option<&[Plot]>) ->
         replies::section(recording),
         totals::transactions(recording),
         totals::connections(recording),
-        totals::bytes(recording, &headline),
+        totals::bytes(recording, headline),
         replayed_log::section(recording),
         pubsub::section(variants)
             .detail_if(is_summed_up)
@@ -160,7 +176,10 @@ fn sections(recording: &Recording, figures: &Figures, plots: Option<&[Plot]>) ->
             .detail_if(is_summed_up)
             .folded_if(is_summed_up),
         cluster_events::outages_section(recording),
-        cluster_events::requests_section(recording, is_summed_up || headline.has_due_requests),
+        cluster_events::requests_section(
+            recording,
+            is_summed_up || headline::has_outage(&headline.findings),
+        ),
         cluster_balance::section(recording).folded_if(!is_about(&[Topic::Balance, Topic::Resize])),
         key_frequency::section(variants).folded_if(true),
         plots.supporting,

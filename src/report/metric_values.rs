@@ -15,6 +15,7 @@ use cachebench_model::recording::metric::{Scope, Selector, phase_names};
 use cachebench_model::recording::records::{Recording, VariantRecord};
 use cachebench_model::recording::search::Found;
 use cachebench_traces::usage::table::KeyTable;
+use cachebench_verdicts::findings::Finding;
 
 /// The values of metrics, by the label of their variant and then by their name.
 pub type MetricsByVariant = BTreeMap<String, BTreeMap<String, Option<f64>>>;
@@ -29,6 +30,8 @@ pub struct WithMetrics {
     /// `mix.latency.p99`. The time of a recovery that did not happen, or of a lost delivery, is null. So is an optimal hit ratio that
     /// is unknown.
     metrics: MetricsByVariant,
+    /// What the answer rests on. The first finding answers the question.
+    findings: Vec<Finding>,
     /// The result of each search for the highest rate; absent without one.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     highest_rates: Vec<Found>,
@@ -51,6 +54,7 @@ pub struct WithMetrics {
 impl WithMetrics {
     pub fn of(recording: &Recording, figures: Figures) -> Self {
         Self {
+            findings: super::headline::with_figures(recording, &figures.variants).findings,
             figures,
             metrics: by_variant(recording),
             highest_rates: recording.variants.iter().flat_map(Found::all).collect(),

@@ -8,58 +8,21 @@ use serde::Serialize;
 
 use crate::ReportError;
 use crate::document::{Column, Document, Notice, Section, TableOf, detail, prose};
+use crate::headline::not_ranked;
 use cachebench_files::tables::field;
 use cachebench_files::write::write_file;
 use cachebench_model::stats::format;
 use cachebench_plot::{Plot, miss_reductions};
 use cachebench_support::words::{counted, percent};
+use cachebench_verdicts::findings::study::{REFERENCE, Standing, standings};
 use cachebench_workload::simulated_policy::BELADY;
+
+pub use cachebench_verdicts::findings::study::StudyRow;
 
 const SCHEMA: &str = "cachebench.study/1";
 const CSV_FILE: &str = "study.csv";
-const REFERENCE: &str = "fifo";
 const OWN_CACHES: &str = "Each trace had its own cache, which began empty; the report has their miss ratios. To simulate a shared cache, \
                           join the traces in one file, sorted by time.";
-
-/// The result of one policy on one trace at one size.
-#[derive(Debug, Clone, Default, Serialize, JsonSchema)]
-pub struct StudyRow {
-    /// The path of the trace.
-    pub trace: String,
-    /// The policy with its parameters.
-    pub policy: String,
-    /// The size in words, such as `10% of the keys`.
-    pub size: String,
-    /// The capacity of the cache in keys; null if it is in bytes.
-    pub capacity_keys: Option<u64>,
-    /// The capacity of the cache in bytes; null if it is in keys.
-    pub capacity_bytes: Option<u64>,
-    /// The number of reads.
-    pub reads: u64,
-    /// The number of reads that missed.
-    pub misses: u64,
-    /// `misses` divided by `reads`.
-    pub miss_ratio: f64,
-    /// The same for the bytes of the values; null if they are unknown.
-    pub byte_miss_ratio: Option<f64>,
-}
-
-/// One policy at one size, over all traces.
-#[derive(Debug, Serialize, JsonSchema)]
-struct Standing {
-    /// The size in words.
-    size: String,
-    /// The policy with its parameters.
-    policy: String,
-    /// The mean of its reductions. Each is FIFO's misses minus its own, divided by the larger of the two.
-    mean_reduction: f64,
-    /// Its smallest reduction.
-    worst_reduction: f64,
-    /// On how many traces no policy but `belady` had fewer misses.
-    traces_won: usize,
-    #[serde(skip)]
-    reductions: Vec<f64>,
-}
 
 /// A trace that could not be simulated.
 #[derive(Debug, Serialize, JsonSchema)]
@@ -89,59 +52,10 @@ pub struct Study {
     pub files: Vec<String>,
 }
 
-/// Between -1 and 1, so that one bad trace does not decide the mean (Yang et al., "FIFO Queues are All You Need for Cache Eviction").
-fn reduction(of_fifo: u64, misses: u64) -> f64 {
-    (of_fifo as f64 - misses as f64) / of_fifo.max(misses).max(1) as f64
-}
-
-fn standings(results: &[StudyRow]) -> Vec<Standing> {
-    let mut all: Vec<Standing> = Vec::new();
-    for rivals in results.chunk_by(|a, b| a.trace == b.trace && a.size == b.size) {
-        let Some(fifo) = rivals.iter().find(|row| row.policy == REFERENCE) else {
-            continue;
-        };
-        let fewest = rivals
-            .iter()
-            .filter(|row| row.policy != BELADY)
-            .map(|row| row.misses)
-            .min();
-        for row in rivals {
-            let known = all
-                .iter()
-                .position(|standing| standing.size == row.size && standing.policy == row.policy);
-            let place = known.unwrap_or_else(|| {
-                all.push(Standing {
-                    size: row.size.clone(),
-                    policy: row.policy.clone(),
-                    mean_reduction: 0.0,
-                    worst_reduction: 0.0,
-                    traces_won: 0,
-                    reductions: Vec::new(),
-                });
-                all.len() - 1
-            });
-            all[place]
-                .reductions
-                .push(reduction(fifo.misses, row.misses));
-            all[place].traces_won +=
-                usize::from(row.policy != BELADY && Some(row.misses) == fewest);
-        }
-    }
-    for standing in &mut all {
-        standing.mean_reduction =
-            standing.reductions.iter().sum::<f64>() / standing.reductions.len() as f64;
-        standing.worst_reduction = standing.reductions.iter().copied().fold(1.0, f64::min);
-    }
-    for of_size in all.chunk_by_mut(|a, b| a.size == b.size) {
-        of_size.sort_by(|a, b| b.mean_reduction.total_cmp(&a.mean_reduction));
-    }
-    all
-}
-
 /// Says for each size which policies save the most misses.
 pub(crate) fn leaders(results: &[StudyRow]) -> String {
     let sentence = |of_size: &[Standing]| {
-        let rivals = of_size.iter().filter(|standing| standing.policy != BELADY);
+        let rivals = of_size.iter().filter(|standing| standing.is_ranked);
         let best = rivals.clone().next()?;
         let saved = percent(best.mean_reduction, 1);
         if saved == percent(0.0, 1) {
@@ -164,11 +78,17 @@ pub(crate) fn leaders(results: &[StudyRow]) -> String {
             }
         ))
     };
-    standings(results)
-        .chunk_by(|a, b| a.size == b.size)
-        .filter_map(sentence)
-        .collect::<Vec<_>>()
-        .join(" ")
+    let refusals = |of_size: &[Standing]| {
+        let refusing = of_size
+            .iter()
+            .filter(|one| !one.is_ranked && one.policy != BELADY);
+        let refusing = Vec::from_iter(refusing.map(|one| one.policy.as_str()));
+        (!refusing.is_empty()).then(|| not_ranked(&refusing, " at that size"))
+    };
+    let standings = standings(results);
+    let sizes = standings.chunk_by(|a, b| a.size == b.size);
+    let sentences = sizes.flat_map(|of_size| [sentence(of_size), refusals(of_size)]);
+    Vec::from_iter(sentences.flatten()).join(" ")
 }
 
 /// A row for each trace and size, with the miss ratio of each policy.
@@ -238,6 +158,7 @@ impl Study {
                 .unwrap_or(0),
             mean: standing.mean_reduction,
             reductions: &standing.reductions,
+            traces: &standing.traces,
         });
         miss_reductions::draw(&rows.collect::<Vec<_>>())
     }
@@ -252,6 +173,7 @@ impl Study {
             .column("worst", |standing| percent(standing.worst_reduction, 1))
             .column("traces won", |standing| match standing.policy.as_str() {
                 BELADY => "optimum".to_owned(),
+                _ if !standing.is_ranked => "refused writes".to_owned(),
                 _ => format!("{} of {}", standing.traces_won, standing.reductions.len()),
             });
         let failures = self

@@ -54,8 +54,8 @@ fn with_phases(mut recording: Recording) -> Recording {
 #[test]
 fn the_headline_contains_the_main_result() {
     let answer = Figures::new(&fixture::lru_flood()).answer;
-    let ranking = "Share of \u{201c}read\u{201d} keys still present: 100% with allkeys-lru-exact and allkeys-lfu; 67% with allkeys-lru;";
-    let refusal = "Not ranked, because of refused writes (OOM): noeviction.";
+    let ranking = "allkeys-lru-exact and allkeys-lfu kept the most \u{201c}read\u{201d} keys (100%), and allkeys-random the fewest";
+    let refusal = "noeviction refused writes (OOM), and is therefore not ranked.";
     assert!(
         answer.starts_with(ranking) && answer.ends_with(refusal),
         "{answer}"
@@ -63,8 +63,7 @@ fn the_headline_contains_the_main_result() {
     let answer = Figures::new(&with_phases(fixture::zipf_read())).answer;
     assert_eq!(
         answer,
-        "Hit ratio in phase \u{201c}mix\u{201d}: 94.7%. The server answered 50k requests/s with a p99 latency of 47.1 µs in phase \
-         \u{201c}mix\u{201d}."
+        "The hit ratio was 94.7%. The server answered 50k requests/s with a p99 latency of 47.1 µs."
     );
     assert_eq!(
         Figures::new(&fixture::nothing()).answer,
@@ -285,7 +284,8 @@ fn the_page_has_every_part() {
 fn the_place_of_a_cache_is_judged_by_its_objective() {
     let recording = fixture::shop();
     let answer = Figures::new(&with_phases(recording.clone())).answer;
-    let begin = "The objective of 10 µs for p95 in phase \u{201c}mix\u{201d} was met with global (0 s); it was missed with none (";
+    let begin =
+        "The objective of 10 µs for p95 was met with global (0 s); it was missed with none (";
     assert!(answer.starts_with(begin), "{answer}");
     let page = page(&recording);
     for part in [

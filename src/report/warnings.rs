@@ -82,12 +82,14 @@ pub(super) fn section(
         .flat_map(|variant| &variant.repetitions);
     let mut phases = repetitions.flat_map(|repetition| &repetition.phases);
     let is_local = recording.plan.target.is_local();
-    let is_told = headline.tells_busy_machine
+    let is_told = crate::headline::busy_share(&headline.findings).is_some()
         && phases.all(|phase| {
             Competitor::of(phase, recording.machine.cores, is_local) == Competitor::OtherPrograms
         });
     let weight = |warning: &Warning| match warning.kind {
-        Kind::LateRequests if headline.shows_stalls => Weight::AboutOtherFigures,
+        Kind::LateRequests if crate::headline::has_stalls(&headline.findings) => {
+            Weight::AboutOtherFigures
+        }
         Kind::BusyMachine if is_told => Weight::AboutOtherFigures,
         _ if follows_from_busy_machine(warning, recording) => Weight::AboutOtherFigures,
         _ => weight(warning, is_about_keys),

@@ -7,6 +7,7 @@ use cachebench_model::plan::MEMORY_LIKE;
 use cachebench_model::plan::metric::Topic as MetricTopic;
 use cachebench_model::plan::metric::{AnyMetric, RunMeasure};
 use cachebench_model::recording::records::{Recording, VariantRecord};
+use cachebench_verdicts::findings::ranking::room;
 use cachebench_verdicts::gate::exact::is_simulated;
 
 const OF_THE_EMBEDDED_SERVER: &str = "Sizes in bytes are the embedded server's own, and the same keys need more or less memory in Redis \
@@ -52,10 +53,10 @@ fn has_limit_in_bytes(recording: &Recording) -> bool {
 pub(super) fn section(note: Option<&str>) -> Section {
     let gist = note.map(|note| match note {
         OF_THE_EMBEDDED_SERVER => {
-            "Do not size Redis from this: it can need far more memory than the embedded server. To count like Redis, add `memory-like: redis-8.8`."
+            "These sizes are the embedded server's, and Redis can need far more memory; `memory-like: redis-8.8` counts as Redis does."
         }
         OF_A_SIMULATION => {
-            "Do not size Redis from this: it can need far more memory than the embedded server. To count like Redis, add `--memory-like redis-8.8`."
+            "These sizes are the embedded server's, and Redis can need far more memory; `--memory-like redis-8.8` counts as Redis does."
         }
         _ => "Redis needs more memory; to count like it, add `--memory-like redis-8.8`.",
     });
@@ -71,11 +72,15 @@ pub(super) fn sections(recording: &Recording, headline: &Headline) -> [Section; 
     let peak = Some(AnyMetric::Run(RunMeasure::UsedMemory));
     let cites_memory = headline.series.iter().any(|series| series.metric == peak);
     let deciding = headline.series.first().and_then(|series| series.metric);
+    let has_several_limits = recording
+        .variants
+        .windows(2)
+        .any(|pair| room(&pair[0]) != room(&pair[1]));
     let counts_elements =
         deciding.is_some_and(|metric| metric.definition().topic == MetricTopic::Length);
     match headline.topic == Topic::Memory && !counts_elements
         || cites_memory
-        || has_limit_in_bytes(recording)
+        || has_limit_in_bytes(recording) && (is_simulated(recording) || has_several_limits)
     {
         true => [section, Section::default()],
         false => [Section::default(), section.detail_if(true)],

@@ -123,14 +123,15 @@ fn join(plan: &Plan, written: Matrix, mut parts: Vec<(usize, Recording)>) -> Opt
 /// Keeps the entries that both have in common. `server` lists the memory models of both instead, because reports take its absence to
 /// mean that only names and values were counted.
 fn join_configurations(whole: &mut BTreeMap<String, String>, part: &BTreeMap<String, String>) {
-    whole.retain(|name, value| match part.get(name) {
-        Some(other) if name == "server" => {
-            let names: BTreeSet<_> = value.split(", ").chain(other.split(", ")).collect();
-            *value = names.into_iter().collect::<Vec<_>>().join(", ");
-            true
-        }
-        other => other == Some(value),
-    });
+    let lists = [&*whole, part]
+        .into_iter()
+        .filter_map(|one| one.get("server"));
+    let servers: BTreeSet<&str> = lists.flat_map(|list| list.split(", ")).collect();
+    let servers = Vec::from_iter(servers).join(", ");
+    whole.retain(|name, value| part.get(name) == Some(value));
+    if !servers.is_empty() {
+        whole.insert("server".to_owned(), servers);
+    }
 }
 
 /// Puts the label of its load before that of each variant that the simulation has chosen. Returns the matrix of these variants, in
@@ -187,5 +188,22 @@ fn relabel(written: &Matrix, parts: &mut [(usize, Recording)]) -> Matrix {
     Matrix {
         dimensions,
         positions,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_part_without_a_memory_model_keeps_that_of_the_others() {
+        let counted = BTreeMap::from([("server".to_owned(), "redis-8.8".to_owned())]);
+        for (mut whole, part) in [
+            (counted.clone(), BTreeMap::new()),
+            (BTreeMap::new(), counted.clone()),
+        ] {
+            join_configurations(&mut whole, &part);
+            assert_eq!(whole, counted);
+        }
     }
 }

@@ -3,7 +3,7 @@
 use crate::answer::{Answer, AssumptionKind, MemoryPartKind, Order};
 use cachebench_model::stats::format;
 
-/// Returns what to order: `3 masters + 3 replicas of 26 GB`, or with a price list `of cache.r26 (26 GB)`.
+/// Returns what to order: `3 masters + 3 replicas of 26 GiB`, or with a price list `of cache.r26 (26 GiB)`.
 #[must_use]
 pub fn order(order: &Order) -> String {
     let counted = |count: u32, word: &str| match count {
@@ -14,7 +14,7 @@ pub fn order(order: &Order) -> String {
         0 => String::new(),
         replicas => format!(" + {}", counted(replicas, "replica")),
     };
-    let size = format::redis_memory(order.node_bytes as f64);
+    let size = format::bytes(order.node_bytes as f64);
     let size = match order.node_type.as_str() {
         "" => size,
         name => format!("{name} ({size})"),
@@ -22,10 +22,10 @@ pub fn order(order: &Order) -> String {
     format!("{}{replicas} of {size}", counted(order.masters, "master"))
 }
 
-/// Returns the number and the size of the masters, for labels in plots: `3 × 26 GB`.
+/// Returns the number and the size of the masters, for labels in plots: `3 × 26 GiB`.
 #[must_use]
 pub fn masters(order: &Order) -> String {
-    let size = format::redis_memory(order.node_bytes as f64);
+    let size = format::bytes(order.node_bytes as f64);
     format!("{} × {size}", order.masters)
 }
 
@@ -74,7 +74,8 @@ pub fn points(difference: f64) -> String {
 /// Returns the interval of a hit ratio in percent: `91.2 to 94.4`.
 #[must_use]
 pub fn percent_interval(low: f64, high: f64) -> String {
-    format!("{:.1} to {:.1}", low * 100.0, high * 100.0)
+    let [low, high] = [low, high].map(|share| format!("{:.1}", share * 100.0));
+    format::range(&low, &high)
 }
 
 impl AssumptionKind {
@@ -111,7 +112,7 @@ impl AssumptionKind {
             Self::Prediction if value < 0.0 => format!("−{}", points(value)),
             Self::Prediction => format!("+{}", points(value)),
             Self::TrafficFactor => traffic_factor(value),
-            Self::KeyBytes => format::redis_memory(value),
+            Self::KeyBytes => format::bytes(value),
             Self::Fragmentation => format!("{value:.2}"),
         }
     }

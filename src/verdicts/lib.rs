@@ -2,6 +2,7 @@
 
 pub mod assumed_rate;
 pub mod difference;
+pub mod findings;
 pub mod gate;
 pub mod history;
 pub mod lru_clock;

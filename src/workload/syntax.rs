@@ -42,6 +42,9 @@ settings! {
         /// Up to four metrics that answer the question, as in `[after.hit_ratio, after.latency.p99]`. The first one decides which
         /// variant is the best. By default, the answer follows from what `compare` varies and from what happens in the run.
         answer: AnswerMetrics;
+        /// Words for those who read the answer without this file, as in `{ phases: { after: after the crawl } }`. Expectations and JSON
+        /// keep the names.
+        labels: Labels;
         /// The seed of all random choices. With the same seed, a run sends the same requests.
         seed: Count = 42;
         /// The server that receives the load: `embedded` (a server inside the cachebench process), `embedded-cluster`,
@@ -270,6 +273,18 @@ settings! {
         server_name: String;
         /// `full` verifies the server's certificate. `none` accepts any certificate.
         verify: Verification = "full";
+    }
+
+    /// The words that the answer uses instead of the names in the workload.
+    Labels "labels", "a map with `phases`, `keys`, `variants` or `metrics`, as in { phases: { after: after the crawl } }" {
+        /// When each phase is, in words that can follow a figure, as in `{ after: after the crawl }`.
+        phases: Entries<String>;
+        /// What the keys of each key space or survival group are, as in `{ twice: keys that were read twice }`.
+        keys: Entries<String>;
+        /// What each compared value means, in words that can follow "with", as in `{ masters 3: 3 masters }`.
+        variants: Entries<String>;
+        /// What each metric means here, in words that can follow "the", as in `{ api.checks: share of allowed requests }`.
+        metrics: Entries<String>;
     }
 
     /// Time limits for connecting, for a reply, and for a server that sends no replies at all.

@@ -156,7 +156,7 @@ pub(super) fn write(tree: &Node) -> String {
     };
     // Options add their settings at the end, but a reader looks for them before the phases.
     let first = [
-        "name", "question", "answer", "seed", "target", "capacity", "policy",
+        "name", "question", "answer", "labels", "seed", "target", "capacity", "policy",
     ];
     entries.sort_by_key(|(key, _)| {
         first

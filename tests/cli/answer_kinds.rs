@@ -54,9 +54,12 @@ const NIGHT: &str = "allkeys-lru had the highest hit ratio in phase \u{201c}nigh
 #[test]
 fn a_warm_up_does_not_rank_policies() {
     let hits = [[100, 900], [990, 480]];
-    assert_eq!(answer(&policies("name: day, warm_up: true", hits)), NIGHT);
+    assert_eq!(
+        answer(&policies("name: day, warm_up: true", hits)),
+        "allkeys-lru had the highest hit ratio: 90%, against 48% with allkeys-lfu."
+    );
 
-    let day = "In the earlier phase \u{201c}day\u{201d}, allkeys-lfu was ahead of allkeys-lru: 99% against 10%.";
+    let day = "But allkeys-lfu had the highest hit ratio in phase \u{201c}day\u{201d}: 99%, against 10% with allkeys-lru.";
     assert_eq!(
         answer(&policies("name: Warm-Up", hits)),
         format!("{NIGHT} {}", day.replace("day", "Warm-Up"))
@@ -83,12 +86,12 @@ fn chance_errors_and_an_early_end_make_no_winner() {
         .insert("OOM".to_owned(), 7);
     assert_eq!(
         answer(&refusing),
-        "Hit ratio in phase \u{201c}night\u{201d}: 48% with allkeys-lfu. Not ranked, because of refused writes (OOM): allkeys-lru."
+        "The hit ratio was 48% with allkeys-lfu. allkeys-lru refused writes (OOM), and is therefore not ranked."
     );
     recording.outcome = cachebench::recording::model::Outcome::Interrupted;
     assert!(
         answer(&recording)
-            .starts_with("The run ended early, so these figures are incomplete. Hit ratio in")
+            .starts_with("The run ended early, so these figures are incomplete. The hit ratio was")
     );
     recording
         .variants
@@ -128,7 +131,8 @@ fn the_new_keys_are_checked() {
     let named =
         run("keys: { count: 9 }\nphases: [ save ]\nanswer: [survival.fidelity, read_back.lost]");
     assert!(
-        answer(&named).starts_with("Agreement with exact LRU: 100%. Number of lost writes: 0.")
+        answer(&named)
+            .starts_with("The agreement with exact LRU was 100%. The number of lost writes was 0.")
     );
 }
 
@@ -378,11 +382,11 @@ fn a_simulation_does_not_recommend_the_optimum() {
     let optimum = percent(198.0 / 300.0);
     assert_eq!(
         answer("--policy lru,belady --capacity 2"),
-        format!("Hit ratio: 0% with lru; the optimum (belady) is {optimum}.")
+        format!("The hit ratio was 0% with lru; the optimum (belady) is {optimum}.")
     );
     assert_eq!(
         answer("--capacity 2,3"),
-        "Hit ratio: 0% with 2 keys and 99% with 3 keys."
+        "The hit ratio was 0% with 2 keys and 99% with 3 keys."
     );
 }
 
@@ -393,7 +397,7 @@ fn a_limit_is_not_ranked_as_the_memory_that_a_variant_needs() {
          compare: { maxmemory: [100kb, 4mb] }\nphases: [ save: { pipeline: 10 }, read: { pipeline: 10 } ]",
     ));
     assert!(
-        told.starts_with("Hit ratio") && !told.contains("lowest peak memory"),
+        told.starts_with("The hit ratio") && !told.contains("lowest peak memory"),
         "{told}"
     );
     assert!(told.contains("and 100% with 4 MiB."), "{told}");

@@ -8,6 +8,7 @@ use cachebench::report::Figures;
 use cachebench::runner::{NoObserver, StopFlag};
 use cachebench::stats::format::{count, percent, seconds, short};
 use cachebench::workload::{self, Overrides};
+use serde_json::{Value, json};
 
 /// Divides counts from 200 on by `divisor`, and times in seconds by 4.
 fn shrunk(text: &str, divisor: u64) -> String {
@@ -34,6 +35,8 @@ fn shrunk(text: &str, divisor: u64) -> String {
 struct Answered {
     recording: Recording,
     answer: String,
+    /// Those of the JSON output.
+    findings: Vec<Value>,
 }
 
 fn run(name: &str, divisor: u64, set: &[&str]) -> Answered {
@@ -67,7 +70,20 @@ fn run(name: &str, divisor: u64, set: &[&str]) -> Answered {
     let answer = Figures::of(&recording).answer;
     assert!(answer.chars().count() <= 7 * 80, "{answer}");
     crate::one_answer::must_agree(&recording);
-    Answered { recording, answer }
+    let findings = findings_of(&recording);
+    Answered {
+        recording,
+        answer,
+        findings,
+    }
+}
+
+fn findings_of(recording: &Recording) -> Vec<Value> {
+    let place = crate::tool::Place::with("");
+    cachebench::recording::write::write_recording(recording, place.folder()).unwrap();
+    let output = place.must_end(0, "report . --output-format json").stdout;
+    let output: Value = serde_json::from_str(&output).unwrap();
+    output["findings"].as_array().unwrap().clone()
 }
 
 fn phase<'a>(repetition: &'a Repetition, name: &str) -> &'a PhaseRecord {
@@ -137,42 +153,57 @@ impl Answered {
         }
     }
 
-    /// The first sentence has the variants without errors from the highest share to the lowest, and no others.
+    /// The finding that answers the question has the variants with these `labels`, from the highest share to the lowest.
+    #[track_caller]
+    fn orders(&self, labels: &[&str], share: impl Fn(&Repetition) -> f64) {
+        let values = self.findings[0]["values"].as_array().unwrap().iter();
+        let found = values.map(|one| {
+            let (label, repetition) = self
+                .each()
+                .nth(one["cell"].as_u64().unwrap() as usize)
+                .unwrap();
+            assert_eq!(
+                percent(one["value"].as_f64().unwrap()),
+                percent(share(repetition)),
+                "{label}"
+            );
+            (label, share(repetition))
+        });
+        let (mut named, shares): (Vec<&str>, Vec<f64>) = found.unzip();
+        assert!(shares.is_sorted_by(|a, b| a >= b), "{shares:?}");
+        self.has([percent(shares[0])]);
+        self.has([percent(shares[shares.len() - 1])]);
+        named.sort_by_key(|label| labels.iter().position(|one| one == label));
+        assert_eq!(named, labels);
+    }
+
+    /// Like [`Self::orders`], for all variants.
     #[track_caller]
     fn ranks(&self, share: impl Fn(&Repetition) -> f64) {
-        let (fair, refusing): (Vec<_>, Vec<_>) = self.each().partition(|(_, one)| {
-            one.phases
-                .iter()
-                .all(|phase| !phase.errors.contains_key("OOM"))
-        });
-        let mut shares: Vec<(&str, f64)> = fair
+        self.orders(&Vec::from_iter(self.each().map(|(label, _)| label)), share);
+    }
+
+    /// The value of each variant in the finding about `metric`, in the order of the workload.
+    #[track_caller]
+    fn values(&self, metric: &str) -> Vec<f64> {
+        let finding = self
+            .findings
             .iter()
-            .map(|(label, one)| (*label, share(one)))
-            .collect();
-        shares.sort_by(|a, b| b.1.total_cmp(&a.1));
-        let mut figures: Vec<String> = shares.iter().map(|(_, share)| percent(*share)).collect();
-        figures.dedup();
-        let first = Self {
-            recording: self.recording.clone(),
-            answer: self.answer.split(". ").next().unwrap().to_owned(),
-        };
-        first.has(&figures);
-        first.has(
-            shares
-                .iter()
-                .map(|(label, _)| label)
-                .filter(|_| figures.len() > 1),
-        );
-        for (label, _) in refusing {
-            assert!(!first.answer.contains(label), "{}", self.answer);
-            self.has(["Not ranked", "refused writes", label]);
-        }
+            .find(|one| one["metric"] == metric)
+            .expect(metric);
+        let mut values = finding["values"].as_array().unwrap().clone();
+        values.sort_by_key(|one| one["cell"].as_u64());
+        values
+            .iter()
+            .map(|one| one["value"].as_f64().unwrap())
+            .collect()
     }
 
     /// Each variant stands with its 95th percentile in the group that the objective of 200 ms gives it.
     #[track_caller]
-    fn judges(&self, name: &str) {
-        for (label, repetition) in self.each() {
+    fn judges(&self, name: &str, labels: &[&str]) {
+        assert_eq!(labels.len(), self.each().count());
+        for (label, (_, repetition)) in labels.iter().zip(self.each()) {
             let phase = phase(repetition, name);
             let p95_s = phase.latency.histogram().unwrap().value_at_quantile(0.95) as f64 * 1e-9;
             let share =
@@ -229,7 +260,8 @@ fn jitter_saves_no_misses_but_lowers_their_peak() {
 #[test]
 fn a_limiter_refuses_all_but_a_hundred_requests_of_a_user() {
     let phases = "phases=[mix: { name: api, count: 250, operations: { allow: { send: 'EVALSHA {script:rate_limiter.lua} 1 {key} 100 600', check: 1 } } }]";
-    run("rate_limiter", 1, &["keys.count=1", phases]).has(["40%", "Failed checks: 150."]);
+    run("rate_limiter", 1, &["keys.count=1", phases])
+        .has(["allowed requests was 40%", "refused requests was 150."]);
 }
 
 #[test]
@@ -239,7 +271,10 @@ fn a_leaderboard_finds_its_players_and_says_so_if_it_does_not() {
         "phases.play.count=500",
         "answer=play.missing_fields",
     ];
-    run("leaderboard", 1, &set).has([": 0."]);
+    assert_eq!(
+        run("leaderboard", 1, &set).values("play.missing_fields"),
+        [0.0]
+    );
     let strangers = [
         "phases.play.operations.rank.send='ZREVRANK {key} {member:2500..9000}'",
         "expect=[]",
@@ -273,7 +308,7 @@ fn aborts_and_the_length_of_a_stream_are_not_left_to_the_reader() {
         1,
         &[phases, "stop_if=[]", "answer=mix.final_length"],
     )
-    .has(["Abort ratio", "100%", "not the backlog"]);
+    .has(["abort ratio", "100%", "not the backlog"]);
 }
 
 #[test]
@@ -282,7 +317,11 @@ fn a_queue_without_workers_has_all_its_jobs() {
     let phases = format!(
         "phases=[mix: {{ name: burst, count: 70, {push} }}, mix: {{ name: calm, count: 5, {push} }}]"
     );
-    run("queue", 1, &[&phases]).has(["Peak length", ": 70.", "Final length", ": 75."]);
+    let queue = run("queue", 1, &[&phases]);
+    assert_eq!(
+        ["burst.peak_length", "calm.final_length"].map(|metric| queue.values(metric)),
+        [[70.0], [75.0]]
+    );
 }
 
 #[test]
@@ -301,15 +340,12 @@ fn a_fourth_node_costs_the_keys_that_move_without_their_values() {
     );
     let after = phase(&added.recording.variants[0].repetitions[0], "after");
     let missed = after.misses as f64 / (after.hits + after.misses) as f64;
-    added.has([
-        format!("{} with modulo", percent(missed)),
-        format!(
-            "100% with hash-slots, {} with ketama and {} with modulo",
-            percent(ketama),
-            percent(modulo)
-        ),
-        "Share of the busiest node".to_owned(),
-    ]);
+    added.ranks(|one| hits(one, "after"));
+    assert_eq!(
+        percent(added.values("adding.moved_keys")[0]),
+        percent(missed)
+    );
+    assert_eq!(added.values("after.busiest_node_share").len(), 3);
 }
 
 #[test]
@@ -331,22 +367,40 @@ fn memcached_keeps_only_the_keys_that_were_read_twice() {
     );
     let shares = [&groups[0], &groups[1]].map(|group| percent(group.present as f64 / 1000.0));
     flood.has([
-        "With memcached",
+        "read once",
         &shares[0],
-        "once",
+        "But memcached",
+        "read twice",
         &shares[1],
-        "twice",
         "second read",
     ]);
+    let kinds = flood
+        .findings
+        .iter()
+        .map(|one| json!([one["kind"], one["metric"]]));
+    assert_eq!(
+        Vec::from_iter(kinds.take(2)),
+        [
+            json!(["ranking", "survival.once"]),
+            json!(["trade_off", "survival.twice"])
+        ]
+    );
 }
 
 #[test]
 fn a_flood_ranks_only_policies_that_accept_it() {
     let flood = run("lru_flood", 20, &[]);
-    flood.has([
-        "allkeys-lfu kept the most \u{201c}read\u{201d} keys: 100%.",
-        "Not ranked, because of refused writes (OOM): volatile-ttl and noeviction.",
-    ]);
+    flood.orders(&["allkeys-lru", "allkeys-lfu", "allkeys-random"], |one| {
+        let read = &one.survival.as_ref().unwrap().groups[0];
+        read.present as f64 / read.written as f64
+    });
+    let ranking = &flood.findings[0];
+    assert_eq!(
+        json!([ranking["leaders"], ranking["values"][0]["cell"]]),
+        json!([1, 1])
+    );
+    let refusing = [3, 4].map(|cell| json!({ "kind": "failed_requests", "cell": cell }));
+    assert_eq!(ranking["doubts"], json!(refusing));
 }
 
 #[test]
@@ -366,9 +420,10 @@ fn a_single_flood_gives_the_survival_of_each_group() {
 
 #[test]
 fn agreement_with_exact_lru() {
-    for name in ["lru_exact", "lru_samples"] {
-        run(name, 20, &[]).ranks(|one| one.survival.as_ref().unwrap().fidelity);
-    }
+    let fidelity = |one: &Repetition| one.survival.as_ref().unwrap().fidelity;
+    run("lru_samples", 20, &[]).ranks(fidelity);
+    // Exact LRU agrees with itself by definition.
+    run("lru_exact", 20, &[]).orders(&["allkeys-lru"], fidelity);
 }
 
 #[test]
@@ -400,7 +455,7 @@ fn the_key_space_that_loses_comes_first() {
     let shop = run("black_friday", 200, &["compare.maxmemory=[64mb]"]);
     let of = |space| {
         format!(
-            "{} of \u{201c}{space}",
+            "{space}\u{201d} ({})",
             percent(hits_of(shop.only(), "mix", space))
         )
     };
@@ -415,22 +470,36 @@ fn key_spaces_with_their_own_traffic() {
         1,
         &[short[0], short[1], "compare.maxmemory=[500kb, 12mb]"],
     );
-    for space in ["pages", "sessions", "carts"] {
-        for (_, one) in visitors.each() {
-            visitors.has([space, &percent(hits_of(one, "day", space))]);
-        }
+    let of = |space| Vec::from_iter(visitors.each().map(|(_, one)| hits_of(one, "day", space)));
+    let spaces = ["pages", "sessions", "carts"];
+    for space in spaces {
+        assert_eq!(
+            visitors.values(&format!("day.{space}.hit_ratio")),
+            of(space)
+        );
     }
+    let change = |space| of(space)[0] - of(space)[1];
+    let loser = spaces
+        .into_iter()
+        .min_by(|a, b| change(a).total_cmp(&change(b)))
+        .unwrap();
+    assert_eq!(visitors.findings[0]["kind"], "greatest_loss");
+    assert_eq!(
+        visitors.findings[0]["metric"],
+        format!("day.{loser}.hit_ratio")
+    );
 }
 
 #[test]
 fn hit_ratios_of_single_runs() {
     let two = run("zipf_definitions", 200, &[]);
-    two.has(["zipf", "ycsb"].map(|name| {
-        format!(
-            "{} in phase \u{201c}{name}",
-            percent(hits(two.only(), name))
-        )
-    }));
+    let of = |name| percent(hits(two.only(), name));
+    two.has([
+        "lowest with YCSB",
+        &of("ycsb"),
+        "highest with real Zipf",
+        &of("zipf"),
+    ]);
     let read = run("zipf_read", 200, &["phases.1.mix.for=300ms"]);
     let mix = phase(read.only(), "mix");
     read.has([
@@ -456,10 +525,11 @@ fn values_and_writes() {
     );
     let (_, refusing) = flood.each().last().unwrap();
     flood.has(["Every request succeeded with allkeys-lru, allkeys-random and volatile-ttl"]);
-    flood.has([format!(
-        "Refused writes (OOM): {} with noeviction",
-        count(failed(refusing))
-    )]);
+    flood.has(["noeviction refused writes (OOM)"]);
+    assert_eq!(
+        flood.values("errors").last(),
+        Some(&(failed(refusing) as f64))
+    );
 }
 
 #[test]
@@ -484,7 +554,9 @@ fn ycsb_gives_the_speed_after_loading() {
         } else {
             "requests/s"
         };
-        ycsb.has([format!("The server answered {rate} {unit} with a p99 latency of {p99} in phase \u{201c}run\u{201d}.")]);
+        ycsb.has([format!(
+            "The server answered {rate} {unit} with a p99 latency of {p99}."
+        )]);
     }
 }
 
@@ -509,15 +581,19 @@ fn deliveries() {
 #[test]
 fn the_busiest_node() {
     let hot = run("hot_slot", 200, &[]);
-    hot.has(
-        ["even", "skewed", "steep"]
-            .map(|name| format!("{} in phase \u{201c}{name}", busiest(hot.only(), name))),
-    );
+    for name in ["even", "skewed", "steep"] {
+        assert_eq!(
+            percent(hot.values(&format!("{name}.busiest_node_share"))[0]),
+            busiest(hot.only(), name)
+        );
+    }
+    hot.has(["highest with Zipf 1.5", &busiest(hot.only(), "steep")]);
     let growth = run("cluster_growth", 200, &["compare.masters=[3, 4]"]);
+    let shares = growth.each().map(|(_, one)| busiest(one, "skewed"));
     growth.has(
-        growth
-            .each()
-            .map(|(label, one)| format!("{} with {label}", busiest(one, "skewed"))),
+        shares
+            .zip(3..)
+            .map(|(share, masters)| format!("{share} with {masters} masters")),
     );
 }
 
@@ -603,13 +679,14 @@ fn hit_ratios_after_events() {
             "phases.mix.rate=50/s",
         ],
     );
-    let of = |space| {
-        format!(
-            "{} of \u{201c}{space}",
-            percent(hits_of(restart.only(), "after", space))
-        )
-    };
-    restart.has([&of("prices"), &of("products"), "master 1 came back empty"]);
+    let of = |space| percent(hits_of(restart.only(), "after", space));
+    restart.has([
+        "Master 1 restarted empty",
+        "prices",
+        &of("prices"),
+        "products",
+        &of("products"),
+    ]);
 }
 
 const QUICK: &str = "origin={ embedded: { page_time: 500us } }";
@@ -621,8 +698,18 @@ fn applications_are_judged_by_their_objective() {
         20,
         &[QUICK, "phases.morning.for=100ms", "phases.sale.for=300ms"],
     )
-    .judges("sale");
-    run("stampede", 1, &[QUICK, "phases.sale.for=500ms"]).judges("sale");
+    .judges(
+        "sale",
+        &[
+            "no cache",
+            "local caches",
+            "a global cache",
+            "a distributed cache",
+            "a near cache",
+        ],
+    );
+    run("stampede", 1, &[QUICK, "phases.sale.for=500ms"])
+        .judges("sale", &["a query for each miss", "one shared query"]);
 }
 
 #[test]

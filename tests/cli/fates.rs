@@ -176,10 +176,7 @@ fn a_flood_is_answered_with_its_survivors_unless_the_workload_declines() {
                 "{output}"
             );
         }
-        assert!(
-            output["answer"].to_string().contains("Still present"),
-            "{output}"
-        );
+        assert_eq!(output["findings"][0]["metric"], "survival.read");
         let declined = self::output(
             &place,
             &format!("{command} workload.yaml --set survival=false"),

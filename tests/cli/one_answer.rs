@@ -10,7 +10,7 @@ use crate::answer_kinds::{output, run};
 use crate::tool::{Ending, cachebench};
 
 /// A number after these words is a setting, a name or a remark on the machine.
-const NO_RESULT: [&str; 14] = [
+const NO_RESULT: [&str; 15] = [
     "size gives",
     "For",
     "objective of",
@@ -19,6 +19,7 @@ const NO_RESULT: [&str; 14] = [
     "oldest of only",
     "busiest of",
     "master",
+    "Master",
     "with",
     "with all",
     "scheduled",

@@ -101,7 +101,7 @@ fn a_flood_is_compared_by_its_survivors_and_not_by_its_speed() {
     }
     let compared = answer(&place, 0, "compare lfu random");
     let start =
-        "B (random) is worse than A (lfu): share of \u{201c}read\u{201d} keys still present";
+        "B (random) is worse than A (lfu): surviving share of the \u{201c}read\u{201d} keys";
     assert!(
         compared["answer"].as_str().unwrap().starts_with(start),
         "{}",

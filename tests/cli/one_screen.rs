@@ -146,13 +146,15 @@ fn a_plan_has_its_order_and_what_to_do_on_one_screen() {
 }
 
 #[test]
-fn the_flood_shows_strips_and_latencies() {
+fn the_flood_shows_its_survivors_and_no_latencies() {
     let place = Place::with("");
     let example = Path::new(env!("CARGO_MANIFEST_DIR")).join("reports/example/recording.json");
     fs::copy(example, place.folder().join("recording.json")).unwrap();
     // Without eviction, the first 6,001 of 10,000 keys stay.
+    let screen = one_screen(place.folder(), "report .");
     has(
-        &one_screen(place.folder(), "report ."),
-        &["3,999 ▇▇▇▇▇▇▁···", "p50", "p99"],
+        &screen,
+        &["3,999 ▇▇▇▇▇▇▁···", "risk: volatile-ttl and noeviction"],
     );
+    assert!(!screen.contains("p99"), "{screen}");
 }

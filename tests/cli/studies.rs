@@ -68,7 +68,7 @@ fn a_loop_is_explained_and_its_tied_winners_are_named() {
     assert!(said.contains("lirs") && said.contains("99 keys"), "{said}");
     let said = place.must_end(0, "simulate loop.lis --policy lru,w-tinylfu,w-tinylfu:window=1% --capacity 60,80 --out tie").stdout;
     assert!(
-        said.starts_with("w-tinylfu and w-tinylfu:window=1% are ahead"),
+        said.starts_with("w-tinylfu and w-tinylfu:window=1% had the highest hit ratio"),
         "{said}"
     );
 }

@@ -25,7 +25,7 @@ fn a_misspelt_key() {
 kyes: { count: 10000 }
 phases: [ save: { keys: all } ]"#,
         r#"
-w.yaml:2:1: unknown key `kyes`; known: name, question, answer, seed, target, client, application, origin, timeouts, threads, capacity, policy, keys, key_prefix, values, settle, phases, events, survival, read_back, clean_up, key_statistics, compare, repeat, expect, stop_if; did you mean `keys`?
+w.yaml:2:1: unknown key `kyes`; known: name, question, answer, labels, seed, target, client, application, origin, timeouts, threads, capacity, policy, keys, key_prefix, values, settle, phases, events, survival, read_back, clean_up, key_statistics, compare, repeat, expect, stop_if; did you mean `keys`?
   |
 2 | kyes: { count: 10000 }
   | ^^^^

@@ -65,6 +65,8 @@ pub(super) struct SimulationOutput {
     schema: &'static str,
     /// The result of the simulation in two or three sentences.
     answer: String,
+    /// What the answer rests on. The first finding answers the question; empty for a capture.
+    findings: Vec<cachebench_verdicts::findings::Finding>,
     /// Whose bytes the sizes in bytes are, and how to get those of a real server; absent if they are a real server's.
     #[serde(skip_serializing_if = "Option::is_none")]
     memory_note: Option<&'static str>,
@@ -435,6 +437,7 @@ fn of_capture(arguments: &Arguments, source: &Path) -> anyhow::Result<Exit> {
     let output = SimulationOutput {
         schema: SCHEMA,
         answer: prediction.answer(),
+        findings: Vec::new(),
         memory_note: None,
         watch: outlook.watch.clone(),
         steady_state: BTreeMap::new(),
@@ -487,7 +490,8 @@ fn save_and_print(recording: &Recording, arguments: &Arguments) -> anyhow::Resul
     let files: Vec<PathBuf> = path.iter().chain(drawn.iter().flatten()).cloned().collect();
     let simulation = Simulation::new(recording, &files);
     let caches = RangedCache::all(recording);
-    let answer = report::headline::of(recording).text();
+    let headline = report::headline::of(recording);
+    let answer = headline.text();
     let memory_note = report::whose_bytes::note(recording);
     let report = if arguments.is_workload() {
         report::describe(recording, &Figures::new(recording), None)
@@ -510,6 +514,7 @@ fn save_and_print(recording: &Recording, arguments: &Arguments) -> anyhow::Resul
             .collect(),
         schema: SCHEMA,
         answer,
+        findings: headline.findings,
         memory_note,
         requests: simulation.requests,
         caches,

@@ -52,6 +52,7 @@ fn row_of(file: &Path, policy: Policy, size: Size, outcome: Outcome) -> StudyRow
         reads: outcome.reads.hits + outcome.reads.misses,
         misses: outcome.reads.misses,
         miss_ratio: miss_ratio(outcome.reads),
+        refused_writes: 0,
         byte_miss_ratio: (outcome.value_bytes != Reads::default())
             .then(|| miss_ratio(outcome.value_bytes)),
     }
@@ -183,6 +184,8 @@ impl Caches {
                 value_bytes: phase.value_bytes.unwrap_or_default(),
             };
             (phase.hits + phase.misses > 0).then(|| StudyRow {
+                refused_writes: cachebench_verdicts::difference::chance::refused_writes(variant)
+                    as u64,
                 capacity_keys: repetition.capacity_keys,
                 capacity_bytes: Some(repetition.maxmemory_bytes).filter(|bytes| *bytes > 0),
                 ..row_of(file, policy, size, outcome)

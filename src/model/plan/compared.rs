@@ -8,8 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Plan;
 
-/// The text between the parts of a variant's label, as in `masters 3 / allkeys-lru`.
-pub const SEPARATOR: &str = " / ";
+pub use super::labels::SEPARATOR;
 
 /// One entry of `compare`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

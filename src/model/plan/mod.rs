@@ -17,6 +17,7 @@ mod existing_keys;
 pub mod following;
 mod key_traffic;
 pub(crate) mod keys;
+mod labels;
 mod load;
 mod masked;
 pub mod memcached_options;
@@ -70,6 +71,7 @@ pub use key_traffic::{
 pub use keys::{
     Contents, GeneratedValues, HistogramBucket, KeySpace, SizeDistribution, Space, Template, Values,
 };
+pub use labels::Labels;
 pub use load::{Action, Load, NumberedFormat, Phase, RecordedTrace, TraceColumns, TraceFormat};
 pub use load::{
     FanOut, KeyDistribution, PhaseEnd, PopularityShare, Rate, RateStep, ReadFrom, Speed,

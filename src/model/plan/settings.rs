@@ -24,6 +24,8 @@ pub struct Plan {
     pub name: String,
     /// The question that the workload answers, in one sentence, or an empty text.
     pub question: String,
+    /// The words with which answers speak of phases, keys, variants and metrics.
+    pub labels: super::Labels,
     /// The seed of all random choices in a run.
     pub seed: u64,
     /// The server that receives the load.
@@ -151,7 +153,7 @@ impl Plan {
             // Only what the workload has written counts.
             survival: _, following: _,
             // These change no request of a phase.
-            name: _, question: _, answer: _, expect: _, stop_if: _, repeat: _, capacity_tolerance: _, allows_evict: _, allows_overwrite: _,
+            name: _, question: _, labels: _, answer: _, expect: _, stop_if: _, repeat: _, capacity_tolerance: _, allows_evict: _, allows_overwrite: _,
             allows_scripts: _, allows_modules: _,
             clean_up: _, key_statistics: _, survival_csv: _, ignored_settings: _, warnings: _, read_back: _,
         } = self;
@@ -212,7 +214,7 @@ impl Plan {
             target, threads, phases, value_options,
             // Each machine may reach another server first, or find other keys. Each variant is compared by its own plan.
             is_on_replica, found_keys, compared, outside_files,
-            name: _, question: _, seed: _, nominal_rate: _, rate_source: _, timeouts: _, client: _, application: _, directives: _,
+            name: _, question: _, labels: _, seed: _, nominal_rate: _, rate_source: _, timeouts: _, client: _, application: _, directives: _,
             capacity: _, capacity_tolerance: _, keys: _, values: _, settle: _, events: _, read_back: _, survival: _, following: _, variants: _,
             repeat: _, expect: _, stop_if: _, servers: _, allows_evict: _, allows_overwrite: _, chosen_prefix: _, clean_up: _, scaling: _,
             allows_scripts: _, allows_modules: _, spawn_command: _,
@@ -240,7 +242,7 @@ impl Plan {
         let Self {
             target, application, directives, phases, variants, found_keys, compared, outside_files, spawn_command,
             // These hold no password, and no name of a user's key.
-            name: _, question: _, seed: _, nominal_rate: _, rate_source: _, timeouts: _, threads: _, client: _, capacity: _,
+            name: _, question: _, labels: _, seed: _, nominal_rate: _, rate_source: _, timeouts: _, threads: _, client: _, capacity: _,
             capacity_tolerance: _, keys: _, values: _, settle: _, events: _, read_back: _, survival: _, following: _, repeat: _, expect: _, stop_if: _,
             servers: _, allows_evict: _, allows_overwrite: _, is_on_replica: _, chosen_prefix: _, clean_up: _, scaling: _,
             allows_scripts: _, allows_modules: _,

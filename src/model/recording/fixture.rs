@@ -457,12 +457,15 @@ fn recording(plan: Plan, variants: Vec<VariantRecord>, expectations: Vec<Verdict
     }
 }
 
-fn flood_plan(variants: &[VariantRecord]) -> Plan {
-    let template = |before: &str| Template {
+fn template(before: &str) -> Template {
+    Template {
         before: before.to_owned(),
         width: 0,
         after: String::new(),
-    };
+    }
+}
+
+fn flood_plan(variants: &[VariantRecord]) -> Plan {
     Plan {
         following: Default::default(),
         stop_if: Vec::new(),
@@ -522,6 +525,7 @@ fn flood_plan(variants: &[VariantRecord]) -> Plan {
         has_early_elements: false,
         compared: None,
         answer: Vec::new(),
+        labels: crate::plan::Labels::default(),
         ignored_settings: Vec::new(),
         warnings: Vec::new(),
         unknown_settings: Vec::new(),

@@ -12,10 +12,10 @@ use super::fates::{Fate, MissCause};
 use super::records::{FanOutRecord, Latency, PhaseRecord, Reads, Repetition, VariantRecord};
 use super::stalls::Stalls;
 use crate::ReadsExt as _;
-use crate::SampleExt as _;
 use crate::plan::Plan;
 use crate::plan::metric::{AnyMetric, Combine, Definition, Part, PhaseMeasure, RunMeasure, Topic};
 use crate::stats::Summary;
+use crate::{SampleExt as _, SurvivalExt as _};
 
 /// The requests that a [`PhaseMeasure`] describes. Names instead of indices let it apply to recordings with different plans.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -47,6 +47,18 @@ impl<'a> Selector<'a> {
             Part::Space(index) => whole.space(&plan.keys.spaces.get(index)?.name),
         };
         Some(scope.metric(measure))
+    }
+
+    /// The name in expectations, such as `mix.sessions.hit_ratio`.
+    pub fn name(self, plan: &Plan) -> String {
+        match self {
+            Self::Requests(scope, measure) => {
+                let measure = measure.name();
+                let parts = [scope.phase, scope.operation, scope.space, Some(&measure)];
+                Vec::from_iter(parts.into_iter().flatten()).join(".")
+            }
+            Self::Run(measure) => measure.name(&plan.survival.group_names()),
+        }
     }
 
     pub fn definition(self) -> Definition {

@@ -283,11 +283,15 @@ impl Recording {
         self.any_phase(|phase| phase.unix_socket)
     }
 
-    /// Whether this is the mix of `cachebench bench` on one server.
-    pub fn is_plain_bench(&self) -> bool {
+    pub fn is_bench(&self) -> bool {
         self.command
             .get(1)
             .is_some_and(|subcommand| subcommand == "bench")
+    }
+
+    /// Whether this is the mix of `cachebench bench` on one server.
+    pub fn is_plain_bench(&self) -> bool {
+        self.is_bench()
             && self.variants.len() == 1
             && self
                 .plan

@@ -16,14 +16,6 @@ pub fn bytes(value: f64) -> String {
     format!("{} {suffix}", three_digits(scaled))
 }
 
-/// Formats memory with the units of `redis.conf`, in which 1 GB is 1024³ bytes: `26 GB`, `1.5 MB`. Price lists of nodes use
-/// these units too.
-#[must_use]
-pub fn redis_memory(value: f64) -> String {
-    let (scaled, unit) = scale(value, 1024.0, &["B", "KB", "MB", "GB", "TB"]);
-    format!("{} {unit}", three_digits(scaled))
-}
-
 /// Formats an estimated count with two significant digits: `0.26`, `85`, `2,900`, `42k`.
 #[must_use]
 pub fn estimated_count(value: f64) -> String {
@@ -37,6 +29,16 @@ pub fn estimated_count(value: f64) -> String {
         count(rounded.max(0.0) as u64)
     } else {
         short(rounded)
+    }
+}
+
+/// Joins the ends of a range that are formatted already. Equal ends are one figure.
+#[must_use]
+pub fn range(low: &str, high: &str) -> String {
+    if low == high {
+        low.to_owned()
+    } else {
+        format!("{low} to {high}")
     }
 }
 
@@ -197,7 +199,6 @@ mod tests {
             [0.0, 84.7, 2898.0, 9960.0, 42_345.0, 1_234_567.0].map(estimated_count),
             ["0", "85", "2,900", "10k", "42k", "1.2M"]
         );
-        assert_eq!(redis_memory(26.0 * 1024.0_f64.powi(3)), "26 GB");
     }
 
     #[test]

@@ -84,7 +84,7 @@ fn still_changing(cache: SteadyCache, simulated_s: f64) -> Unsettled {
         } else {
             "shrinks"
         },
-        format::redis_memory(60.0 * cache.gained_bytes.abs() / (simulated_s / 2.0))
+        format::bytes(60.0 * cache.gained_bytes.abs() / (simulated_s / 2.0))
     );
     Unsettled {
         reason,

@@ -84,7 +84,7 @@ fn today(traffic: &Traffic<'_>) -> Map {
 
 fn sale(traffic: &Traffic<'_>, prediction: Prediction<'_>) -> Map {
     let masters = words::counted(prediction.order.masters.into(), "master");
-    let maxmemory = format::redis_memory(prediction.order.maxmemory_bytes as f64);
+    let maxmemory = format::bytes(prediction.order.maxmemory_bytes as f64);
     let (factor, policy) = (prediction.traffic_factor, &traffic.policy.0);
     Map::block()
         .comment(&format!(

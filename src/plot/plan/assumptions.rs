@@ -66,9 +66,8 @@ fn lay_out(canvas: &mut Canvas, answer: &Answer) -> f64 {
     };
     let (smallest, largest) = range(assumptions, ordered);
     let (from, to) = (0.8 * smallest / unit, 1.04 * largest / unit);
-    let mut x = Axis::with_fitting_labels(from, to, area.width(), |tick| {
-        format::redis_memory(tick * unit)
-    });
+    let mut x =
+        Axis::with_fitting_labels(from, to, area.width(), |tick| format::bytes(tick * unit));
     (x.from, x.to) = (x.from * unit, x.to * unit);
     x.ticks.iter_mut().for_each(|(at, _)| *at *= unit);
     let panel = Panel {
@@ -165,9 +164,7 @@ fn draw_bar(
     canvas.rect(part(from, covered), Ink::Series(0), 1.0);
     canvas.rect(part(covered, to), LIMIT, 1.0);
     let cases = [low, high].map(|case| {
-        let needed = case
-            .node_bytes
-            .map(|bytes| format::redis_memory(bytes as f64));
+        let needed = case.node_bytes.map(|bytes| format::bytes(bytes as f64));
         (
             format!("at {}", assumption.kind.value(case.value)),
             needed.unwrap_or_else(|| "not enough".to_owned()),
@@ -218,7 +215,7 @@ fn draw_ordered(canvas: &mut Canvas, panel: &Panel, ordered: f64) {
         vec![(x, area.top - 4.0), (x, area.bottom)],
         Stroke::new(Ink::Text, 1.5),
     );
-    let name = format!("recommended: {}", format::redis_memory(ordered));
+    let name = format!("recommended: {}", format::bytes(ordered));
     let text = Text::new(x, area.top - 13.0, name, theme::SMALL, Ink::Text);
     canvas.text(text.align(Align::Middle).bold());
 }

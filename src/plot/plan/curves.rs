@@ -44,7 +44,7 @@ pub(super) fn draw_line(
 /// Formats the logarithm of a memory size, and a hit ratio.
 pub(super) fn say(memory: f64, hit_ratio: f64) -> (String, String) {
     (
-        format::redis_memory(10_f64.powf(memory)),
+        format::bytes(10_f64.powf(memory)),
         words::hit_ratio(hit_ratio),
     )
 }

@@ -69,7 +69,7 @@ fn lay_out(canvas: &mut Canvas, answer: &Answer, details: &Details, (from, to): 
         RIGHT_AXIS_ROOM
     };
     let (left, right) = (canvas.left() + theme::AXIS_ROOM, canvas.right() - beside);
-    let x = Axis::log_memory(from, to, right - left);
+    let x = Axis::log_bytes(from, to, right - left);
     let lines = lines(answer, details, &x);
     let top = labels::legend(canvas, 0.0, &entries(answer, &lines)) + HEAD;
     let area = Rect {
@@ -108,7 +108,7 @@ pub(super) fn draw_mismatch(mismatch: &Mismatch) -> Option<Svg> {
     let (bytes, hit_ratio) = today(&mismatch.check)?;
     let lay_out = |canvas: &mut Canvas| {
         let (left, right) = (canvas.left() + theme::AXIS_ROOM, canvas.right());
-        let x = Axis::log_memory(bytes / 8.0, bytes * 4.0, right - left);
+        let x = Axis::log_bytes(bytes / 8.0, bytes * 4.0, right - left);
         let lines = [Line {
             series: TODAY,
             name: "the model with today's traffic".to_owned(),

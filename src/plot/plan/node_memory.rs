@@ -28,10 +28,7 @@ pub(super) fn draw(answer: &Answer) -> Result<Option<Svg>, PlotError> {
     if parts.is_empty() {
         return Ok(None);
     }
-    let title = format!(
-        "What the {} of a node are used for",
-        format::redis_memory(total)
-    );
+    let title = format!("What the {} of a node are used for", format::bytes(total));
     let how_to_read = "A node needs more memory than its keys and values, so that it survives a save, a new replica and slow \
                        clients at the busiest time.";
     Ok(Some(canvas::draw(&title, how_to_read, |canvas| {
@@ -52,7 +49,7 @@ pub(super) fn draw(answer: &Answer) -> Result<Option<Svg>, PlotError> {
             };
             canvas.rect(rect, ink(part.kind), 1.0);
             let values = [
-                ("memory", format::redis_memory(part.bytes as f64)),
+                ("memory", format::bytes(part.bytes as f64)),
                 ("share", format::percent(part.bytes as f64 / total)),
             ];
             canvas.read_spot(ink(part.kind), rect, part.kind.name(), &values);
@@ -65,11 +62,7 @@ pub(super) fn draw(answer: &Answer) -> Result<Option<Svg>, PlotError> {
 /// Returns the height at which the label ends.
 fn draw_label(canvas: &mut Canvas, part: &MemoryPart, top: f64) -> f64 {
     const EXPLANATION: f64 = 330.0;
-    let name = format!(
-        "{} {}",
-        format::redis_memory(part.bytes as f64),
-        part.kind.name()
-    );
+    let name = format!("{} {}", format::bytes(part.bytes as f64), part.kind.name());
     let bottom = labels::legend(
         canvas,
         top,

@@ -27,7 +27,7 @@ pub fn draw(outlook: &Outlook, sizes: &[f64]) -> Option<Svg> {
     );
     let lay_out = |canvas: &mut Canvas| {
         let (left, right) = (canvas.left() + theme::AXIS_ROOM, canvas.right());
-        let x = Axis::log_memory(from, to, right - left);
+        let x = Axis::log_bytes(from, to, right - left);
         let lines = Vec::from_iter(
             outlook
                 .curves

@@ -52,7 +52,7 @@ fn lay_out(
         .fold(1.0, f64::min);
     let panel = Panel {
         area,
-        x: Axis::log_memory(
+        x: Axis::log_bytes(
             first.memory_bytes / 1.2,
             last.memory_bytes * 1.2,
             area.width(),

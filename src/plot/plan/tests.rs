@@ -80,9 +80,9 @@ fn the_recommended_order_and_the_limit_are_named() {
             .map(|one| one.text.trim().to_owned());
         texts.collect::<Vec<_>>()
     };
-    assert!(text("hit_ratio_by_memory").contains(&"3 × 26 GB".to_owned()));
-    assert!(text("hit_ratio_by_price").contains(&"3 × 26 GB: 2,940".to_owned()));
-    assert!(text("assumptions").contains(&"recommended: 26 GB".to_owned()));
+    assert!(text("hit_ratio_by_memory").contains(&"3 × 26 GiB".to_owned()));
+    assert!(text("hit_ratio_by_price").contains(&"3 × 26 GiB: 2,940".to_owned()));
+    assert!(text("assumptions").contains(&"recommended: 26 GiB".to_owned()));
     assert!(text("node_loss").contains(&"limit of the database: 3,000/s".to_owned()));
 }
 

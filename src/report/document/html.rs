@@ -78,6 +78,7 @@ fn top(document: &Document, outline: &Outline<'_>) -> Markup {
                 None => h1 { (text(&document.title)) },
             }
             @if document.answer.is_on_pages() { p.answer { (text(&document.answer)) } }
+            @if let Some(risk) = &document.risk { (notice(risk)) }
             @if let Some(caveat) = &document.caveat { (notice(caveat)) }
             @if !status.is_empty() {
                 p.status { @for (part, sign) in status { a href={ "#" (part.id) } { (sign) (part.name) } } }

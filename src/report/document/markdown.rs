@@ -107,7 +107,7 @@ fn head(document: &Document) -> String {
         None => text(&document.title),
     };
     let mut parts = vec![format!("### {title}"), paragraph(&document.answer)];
-    parts.extend(document.caveat.iter().map(notice));
+    parts.extend(document.risk.iter().chain(&document.caveat).map(notice));
     if let Some((section, table)) = main_table(document) {
         parts.extend(section.title.is_on_pages().then(|| heading(section)));
         parts.push(block(table));

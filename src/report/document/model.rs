@@ -17,6 +17,8 @@ pub struct Document {
     /// What was measured, in small type.
     pub subject: Text,
     pub answer: Text,
+    /// The greatest risk, which has a line of its own below the answer.
+    pub risk: Option<Notice>,
     /// What a reader must know before believing the answer.
     pub caveat: Option<Notice>,
     /// In the order of a page. Sections that have nothing to show are left out.

@@ -31,6 +31,7 @@ pub(crate) fn paragraphs(document: &Document) -> Vec<Paragraph> {
             .map(|caveat| notice(caveat, &caveat.text)),
     );
     all.push((Style::Answer, plain(&document.answer)));
+    all.extend(document.risk.iter().map(|risk| notice(risk, &risk.text)));
     let blocks: Vec<&Block> = document.sections().flat_map(Section::in_terminal).collect();
     all.extend(checks(&blocks, document.verdict.is_none()));
     let mut warnings: Vec<Paragraph> = blocks.into_iter().flat_map(warnings).collect();

@@ -221,7 +221,11 @@ pub(super) fn head(document: &Document, columns: usize, is_on_screen: bool) -> S
         .iter()
         .map(|one| notice(one, &one.text, columns));
     let subject = styled(DIM, &wrap(&plain(&document.subject), "", columns));
-    join(caveat.chain([main, subject]), "\n")
+    let risk = document
+        .risk
+        .iter()
+        .map(|one| notice(one, &one.text, columns));
+    join(caveat.chain([main]).chain(risk).chain([subject]), "\n")
 }
 
 fn section(section: &Section, columns: usize) -> String {

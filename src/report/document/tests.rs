@@ -173,6 +173,7 @@ fn names_are_escaped_in_every_place() {
         verdict: Some((Mark::Failed, NAME.to_owned())),
         subject: text(),
         answer: text(),
+        risk: None,
         caveat: Some(Notice::warning(NAME)),
         sections: vec![section],
         version: Some(NAME.to_owned()),

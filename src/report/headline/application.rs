@@ -12,6 +12,7 @@ use cachebench_model::plan::metric::PhaseMeasure;
 use cachebench_model::plan::{Phase, Unit};
 use cachebench_model::recording::records::Repetition;
 use cachebench_model::stats::{Summary, format};
+use cachebench_verdicts::findings::Finding;
 
 pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
     let has_run = |phase: &&Phase| !entries(run, phase, |_| Some(0.0)).is_empty();
@@ -37,10 +38,13 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
         let are_unanswered = |one: &Variant<'_>| {
             one.total(PhaseMeasure::Errors) == one.total(PhaseMeasure::Unanswered)
         };
-        draft.has_failures = run
+        if run
             .variants
             .iter()
-            .all(|one| is_told(one) && are_unanswered(one));
+            .all(|one| is_told(one) && are_unanswered(one))
+        {
+            draft.find(super::faults::all_failures(run));
+        }
     }
     let costs = costs(run, phase, draft);
     draft.add(costs);
@@ -107,6 +111,7 @@ fn objective(run: &Run<'_>, phase: &Phase, draft: &mut Draft) -> Option<String> 
             .map(ApplicationFigures::response)
             .unwrap_or_default()
     });
+    draft.find(Finding::measurement(run.recording, p95.selector));
     let (mut held, mut missed, mut unknown) = (Vec::new(), Vec::new(), Vec::new());
     for Entry { variant, .. } in &all {
         let one = figures(*variant, phase)?;
@@ -114,10 +119,7 @@ fn objective(run: &Run<'_>, phase: &Phase, draft: &mut Draft) -> Option<String> 
         let (group, rating) = match starved {
             _ if one.holds_objective() => (&mut held, Rating::Good),
             None => (&mut missed, Rating::Bad),
-            Some(share) => {
-                draft.starved = Some(draft.starved.map_or(share, |most| most.max(share)));
-                (&mut unknown, Rating::Neutral)
-            }
+            Some(_) => (&mut unknown, Rating::Neutral),
         };
         if group.is_empty() {
             let label = run.is_compared.then_some(variant.label);
@@ -271,11 +273,6 @@ fn outage(run: &Run<'_>, index: usize, draft: &mut Draft) -> Option<String> {
             run.with(&labels(fine))
         ));
     }
-    let name = &run.plan.phases.get(index)?.name;
-    let starved = slow
-        .iter()
-        .filter_map(|one| run.recording.starved(one.variant.record, Some(name)));
-    draft.starved = starved.reduce(f64::max);
     let variant = run.is_compared.then_some(worst.variant.label);
     draft.figure(
         "time with slow or failed requests",

@@ -1,9 +1,10 @@
 //! Collects the sentences and figures of an answer, and keeps it short.
 
 use super::model::{Deciding, Headline, Rating, Series, Topic};
-use super::ranking::{Entry, values};
+use super::ranking::{Entry, entries};
 use super::run::Run;
 use super::subject::Subject;
+use cachebench_verdicts::findings::{Conclusion, Finding};
 
 /// Details are added up to this number of sentences and characters, which is five lines of a terminal.
 const SENTENCES_MAX: usize = 3;
@@ -14,55 +15,107 @@ const FIGURES_MAX: usize = 4;
 #[derive(Debug, Default)]
 pub(super) struct Draft {
     pub(super) topic: Topic,
-    /// Each sentence, and whether the answer would mislead without it.
-    sentences: Vec<(String, bool)>,
+    sentences: Vec<Sentence>,
+    risk: Option<String>,
     pub(super) phases: Vec<String>,
     figures: Vec<Deciding>,
     pub(super) series: Vec<Series>,
     pub(super) goals: Vec<(cachebench_model::plan::metric::AnyMetric, f64)>,
     pub(super) chosen: Vec<(usize, String)>,
-    /// The labels of variants that a ranking has left out because of their errors.
-    pub(super) unranked: Vec<String>,
-    /// The largest share of a phase for which cachebench waited for a CPU, if the answer has a speed that suffered from it.
-    pub(super) starved: Option<f64>,
-    /// A variant that looks slower only because of a single pause, and the length of this pause in seconds.
-    pub(super) pause: Option<(String, f64)>,
-    /// Whether a warning concerns figures by which variants were compared.
-    pub(super) is_doubted: bool,
-    /// Whether the sentences already have the number of failed requests.
-    pub(super) has_failures: bool,
-    pub(super) has_due_requests: bool,
-    /// Whether the sentences already name the stalls of a search.
-    pub(super) has_told_stalls: bool,
-    pub(super) shows_stalls: bool,
-    pub(super) tells_busy_machine: bool,
+    /// What the sentences and the table rest on.
+    findings: Vec<Finding>,
+    /// The metrics of the findings that the next sentence puts into words.
+    unworded: Vec<String>,
+}
+
+#[derive(Debug)]
+struct Sentence {
+    text: String,
+    /// Whether the answer would mislead without it.
+    is_needed: bool,
+    metrics: Vec<String>,
 }
 
 impl Draft {
-    pub(super) fn say(&mut self, sentence: impl Into<Option<String>>) {
-        self.sentences
-            .extend(sentence.into().map(|sentence| (sentence, true)));
+    fn sentence(&mut self, text: String, is_needed: bool) -> Sentence {
+        Sentence {
+            text,
+            is_needed,
+            metrics: std::mem::take(&mut self.unworded),
+        }
+    }
+
+    pub(super) fn say(&mut self, text: impl Into<Option<String>>) {
+        let sentence = text.into().map(|text| self.sentence(text, true));
+        self.sentences.extend(sentence);
     }
 
     /// Puts a sentence before all others.
-    pub(super) fn begin_with(&mut self, sentence: String) {
-        self.sentences.insert(0, (sentence, true));
-    }
-
-    /// Removes the sentence with this ending, whose figure another one tells.
-    pub(super) fn forget_sentence_with(&mut self, ending: &str) {
-        self.sentences
-            .retain(|(sentence, _)| !sentence.ends_with(ending));
+    pub(super) fn begin_with(&mut self, text: String) {
+        let sentence = self.sentence(text, true);
+        self.sentences.insert(0, sentence);
     }
 
     /// Adds a detail if there is room for it in the end.
-    pub(super) fn add(&mut self, sentence: impl Into<Option<String>>) {
-        self.sentences
-            .extend(sentence.into().map(|sentence| (sentence, false)));
+    pub(super) fn add(&mut self, text: impl Into<Option<String>>) {
+        let sentence = text.into().map(|text| self.sentence(text, false));
+        self.sentences.extend(sentence);
+    }
+
+    /// The first risk gets a line of its own, unless it is all that there is to say.
+    pub(super) fn warn(&mut self, text: String) {
+        match self.risk {
+            None if !self.is_empty() => self.risk = Some(text),
+            _ => self.say(text),
+        }
+    }
+
+    /// Removes the sentences that are only about `metric`, because another one tells it.
+    pub(super) fn retract(&mut self, metric: &str) {
+        self.sentences.retain(|one| one.metrics != [metric]);
     }
 
     pub(super) fn is_empty(&self) -> bool {
         self.sentences.is_empty()
+    }
+
+    pub(super) fn findings(&self) -> &[Finding] {
+        &self.findings
+    }
+
+    /// The finding that answers the question.
+    pub(super) fn deciding(&self) -> Option<&Finding> {
+        self.findings
+            .iter()
+            .find(|one| one.conclusion != Conclusion::Measurement)
+    }
+
+    /// Adds a finding. What concludes more about a metric takes the place of its mere values.
+    pub(super) fn find(&mut self, finding: Finding) {
+        let says_less = |less: &Finding, more: &Finding| {
+            less.metric == more.metric
+                && (less.conclusion == more.conclusion
+                    || less.conclusion == Conclusion::Measurement
+                    || less.conclusion == Conclusion::Order
+                        && more.conclusion != Conclusion::Measurement)
+        };
+        match self
+            .findings
+            .iter()
+            .position(|known| says_less(known, &finding))
+        {
+            _ if self.findings.iter().any(|known| says_less(&finding, known)) => {}
+            Some(place) => self.findings[place] = finding,
+            None => self.findings.push(finding),
+        }
+    }
+
+    /// Adds the `finding` about `subject` that the next sentence puts into words, and its values to the table.
+    pub(super) fn rest_on(&mut self, run: &Run<'_>, subject: &Subject<'_>, finding: Finding) {
+        self.about(subject.phase);
+        self.cite(run, subject);
+        self.unworded.push(finding.metric.clone());
+        self.find(finding);
     }
 
     pub(super) fn about(&mut self, phase: Option<&str>) {
@@ -87,9 +140,17 @@ impl Draft {
     }
 
     pub(super) fn cite(&mut self, run: &Run<'_>, subject: &Subject<'_>) {
-        self.cite_as(subject.series(), &values(run, subject), |one| {
+        self.cite_with_head(run, subject, subject.series());
+    }
+
+    fn cite_with_head(&mut self, run: &Run<'_>, subject: &Subject<'_>, head: Series) {
+        let finding = Finding::measurement(run.recording, subject.selector);
+        self.cite_as(head, &entries(run, &finding.values), |one| {
             subject.format(one.value)
         });
+        if !finding.values.is_empty() {
+            self.find(finding);
+        }
     }
 
     /// Adds a figure to the table that no sentence cites.
@@ -98,9 +159,7 @@ impl Draft {
             is_extra: true,
             ..subject.series()
         };
-        self.cite_as(head, &values(run, subject), |entry| {
-            subject.format(entry.value)
-        });
+        self.cite_with_head(run, subject, head);
     }
 
     /// Cites a figure of the whole run that is no metric.
@@ -145,24 +204,26 @@ impl Draft {
         self.figure(&subject.title(), value, None, Rating::Neutral);
     }
 
-    pub(super) fn take_figures(&mut self, other: Self) {
-        self.figures.extend(other.figures);
-        other.series.into_iter().for_each(|one| self.keep(one));
-    }
-
     pub(super) fn finish(mut self) -> Headline {
-        let length = |sentence: &str| sentence.chars().count() + 1;
-        let needed = self.sentences.iter().filter(|(_, is_needed)| *is_needed);
+        let length = |text: &str| text.chars().count() + 1;
+        let needed = self
+            .sentences
+            .iter()
+            .filter(|one| one.is_needed)
+            .map(|one| &one.text)
+            .chain(&self.risk);
         let mut count = needed.clone().count();
-        let mut characters: usize = needed.map(|(sentence, _)| length(sentence)).sum();
-        self.sentences.retain(|(sentence, is_needed)| {
-            let fits = count < SENTENCES_MAX && characters + length(sentence) <= CHARACTERS_MAX;
-            if fits && !is_needed {
+        let mut characters: usize = needed.map(|text| length(text)).sum();
+        self.sentences.retain(|one| {
+            let fits = count < SENTENCES_MAX && characters + length(&one.text) <= CHARACTERS_MAX;
+            if fits && !one.is_needed {
                 count += 1;
-                characters += length(sentence);
+                characters += length(&one.text);
             }
-            *is_needed || fits
+            one.is_needed || fits
         });
+        self.findings
+            .sort_by_key(|one| one.conclusion == Conclusion::Measurement);
         while self.figures.len() > FIGURES_MAX {
             let harmless = |one: &Deciding| one.rating != Rating::Bad;
             let last = self.figures.iter().rposition(harmless);
@@ -170,11 +231,10 @@ impl Draft {
             self.figures.remove(last.unwrap_or(self.figures.len() - 1));
         }
         Headline {
-            sentences: self.sentences.into_iter().map(|(text, _)| text).collect(),
+            sentences: self.sentences.into_iter().map(|one| one.text).collect(),
+            risk: self.risk,
+            findings: self.findings,
             topic: self.topic,
-            has_due_requests: self.has_due_requests,
-            shows_stalls: self.shows_stalls,
-            tells_busy_machine: self.tells_busy_machine,
             goals: self.goals,
             chosen: self.chosen,
             phases: self.phases,

@@ -21,7 +21,7 @@ pub(super) fn tell_age(run: &Run<'_>, subject: &Subject<'_>, draft: &mut Draft) 
     };
     let entries = ranking::contenders(run, subject);
     if !entries.is_empty() {
-        ranking::note(run, subject, &entries, draft);
+        ranking::note(run, subject, draft);
         ranking::show(run, subject, &entries, false, draft);
     }
     let group = run

@@ -1,7 +1,7 @@
 //! What went wrong in a run, and what limits its answer.
 
 use super::draft::Draft;
-use super::model::{Rating, Topic};
+use super::model::{Rating, Topic, busy_share, has_outage};
 use super::ranking::{self, Entry, labels};
 use super::run::{Run, Variant};
 use super::subject::Subject;
@@ -13,6 +13,7 @@ use cachebench_model::plan::metric::{PhaseMeasure, RunMeasure};
 use cachebench_model::recording::metric::Scope;
 use cachebench_model::recording::warning;
 use cachebench_model::stats::format;
+use cachebench_verdicts::findings::{Doubt, Finding};
 use cachebench_verdicts::gate::exact::SAMPLE;
 use cachebench_workload::prerequisites;
 
@@ -35,11 +36,11 @@ fn full_resyncs(run: &Run<'_>, draft: &mut Draft) {
         return;
     };
     draft.cite(run, &subject);
-    let has_outage = run
+    let has_unexplained = run
         .variants
         .iter()
         .any(|variant| !run.recording.unexplained_outages(variant.record).is_empty());
-    let advice = if has_outage || outage::has_happened(run) {
+    let advice = if has_unexplained || outage::has_happened(run) {
         ""
     } else {
         " Unless one was started meanwhile, they cannot keep up with the writes; check `client-output-buffer-limit` and `repl-backlog-size`."
@@ -88,24 +89,46 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
     if run.recording.has_warning(warning::Kind::EvictedOthers) {
         draft.begin_with(EVICTED_OTHERS.to_owned());
     }
-    if let Some((variant, pause_s)) = draft.pause.take().filter(|_| draft.starved.is_none()) {
-        let pause = Unit::Seconds.format(pause_s);
-        draft.say(format!("{variant} is behind only because of one pause of {pause}; `repeat` shows whether it happens again."));
-    }
-    if run.recording.has_warning(warning::Kind::UnequalStarts) {
-        draft.say("The variants had different amounts of free memory, so none is ranked; see the warning.".to_owned());
-    } else if let Some(share) = draft.starved {
-        draft.tells_busy_machine = true;
-        draft.say(format!(
-            "The machine was too busy to measure speed reliably: cachebench waited for a CPU for up to {:.0}% of the time.",
-            100.0 * share
-        ));
-    } else if draft.is_doubted {
-        draft.say("See the warning about these figures.".to_owned());
-    }
+    let doubts = doubts(run, draft.findings());
+    doubts.into_iter().for_each(|doubt| draft.say(doubt));
     let sample = run.recording.server.configuration.get(SAMPLE);
     let sample = sample.filter(|_| run.is_simulated());
     draft.say(sample.map(|share| format!("These are estimates from {share} of the keys.")));
+}
+
+/// Words the doubts about the `findings` that no other sentence explains. A busy machine explains pauses and most warnings.
+fn doubts(run: &Run<'_>, findings: &[Finding]) -> Vec<String> {
+    let mut all = findings.iter().flat_map(|one| &one.doubts);
+    let busy = busy_share(findings);
+    let pause = all.clone().filter(|_| busy.is_none()).find_map(|doubt| match *doubt {
+        Doubt::SinglePause { variant, length_s } => Some(format!(
+            "{} is behind only because of one pause of {}; `repeat` shows whether it happens again.",
+            run.variant(variant)?.label,
+            Unit::Seconds.format(length_s)
+        )),
+        _ => None,
+    });
+    let cause = if run.recording.has_warning(warning::Kind::UnequalStarts) {
+        Some("The variants had different amounts of free memory, so none is ranked; see the warning.".to_owned())
+    } else if let Some(share) = busy {
+        Some(format!(
+            "The machine was too busy to measure speed reliably: cachebench waited for a CPU for up to {:.0}% of the time.",
+            100.0 * share
+        ))
+    } else {
+        all.any(|doubt| *doubt == Doubt::Warning)
+            .then(|| "See the warning about these figures.".to_owned())
+    };
+    pause.into_iter().chain(cause).collect()
+}
+
+/// Says that the variants with these `labels` have refused writes, which makes their other figures look good.
+pub(crate) fn not_ranked(labels: &[&str], errors: &str) -> String {
+    let are = if labels.len() > 1 { "are" } else { "is" };
+    format!(
+        "{} refused writes{errors}, and {are} therefore not ranked.",
+        list(labels)
+    )
 }
 
 fn no_room(run: &Run<'_>, draft: &mut Draft) {
@@ -255,7 +278,7 @@ fn deliveries(run: &Run<'_>, draft: &mut Draft) {
         // Subscribers are expected to miss messages while their node is down.
         return match draft.topic {
             Topic::Outage => draft.add(sentence),
-            _ => draft.say(sentence),
+            _ => draft.warn(sentence),
         };
     }
     let phases = run
@@ -281,6 +304,24 @@ fn deliveries(run: &Run<'_>, draft: &mut Draft) {
     }
 }
 
+/// The finding for a sentence that has the number of failed requests.
+pub(super) fn all_failures(run: &Run<'_>) -> Finding {
+    Finding::measurement(run.recording, Scope::ALL.metric(PhaseMeasure::Errors))
+}
+
+/// Such as ` (OOM and timeout)`.
+fn kinds_of(failed: &[Entry<'_>]) -> String {
+    let kinds = failed
+        .iter()
+        .flat_map(|one| one.variant.figures.total.failure_kinds());
+    format!(
+        " ({})",
+        list(&Vec::from_iter(std::collections::BTreeSet::from_iter(
+            kinds
+        )))
+    )
+}
+
 fn failures(run: &Run<'_>, draft: &mut Draft) {
     let failed = concerned(run, |one| one.total(PhaseMeasure::Errors));
     let are_refusals = failed
@@ -291,22 +332,24 @@ fn failures(run: &Run<'_>, draft: &mut Draft) {
     } else {
         "failed requests"
     };
-    let Some(counts) = counts(run, label, &failed, draft).filter(|_| !draft.has_failures) else {
+    let metric = all_failures(run).metric;
+    let is_told = draft.findings().iter().any(|one| one.metric == metric);
+    let Some(counts) = counts(run, label, &failed, draft).filter(|_| !is_told) else {
         return;
     };
-    let kinds = failed
-        .iter()
-        .flat_map(|one| one.variant.figures.total.failure_kinds());
-    let mut kinds: Vec<&str> = kinds.collect();
-    kinds.sort_unstable();
-    kinds.dedup();
     // The errors of an outage are as many as there are ways to notice it.
-    let kinds = match draft.topic {
-        Topic::Outage => String::new(),
-        _ => format!(" ({})", list(&kinds)),
+    let kinds = if draft.topic == Topic::Outage {
+        String::new()
+    } else {
+        kinds_of(&failed)
     };
-    let is_unranked = |label: &&str| draft.unranked.iter().any(|one| one == label);
-    let unranked: Vec<&str> = labels(&failed).into_iter().filter(is_unranked).collect();
+    let unranked = failed.iter().filter(|one| {
+        draft
+            .findings()
+            .iter()
+            .any(|finding| finding.leaves_out(one.variant.index))
+    });
+    let unranked = Vec::from_iter(unranked.map(|one| one.variant.label));
     let consequence = match unranked.as_slice() {
         [] => String::new(),
         [_] if failed.len() == 1 => ", which is therefore not ranked".to_owned(),
@@ -314,16 +357,13 @@ fn failures(run: &Run<'_>, draft: &mut Draft) {
         _ => format!("; not ranked for this reason: {}", list(&unranked)),
     };
     let label = capitalized(label);
-    let scope = if draft.has_due_requests {
+    let scope = if has_outage(draft.findings()) {
         " of the whole run"
     } else {
         ""
     };
     let sentence = if are_refusals && unranked.len() == failed.len() {
-        format!(
-            "Not ranked, because of refused writes{kinds}: {}.",
-            list(&unranked)
-        )
+        not_ranked(&unranked, &kinds)
     } else {
         format!(
             "{label}{scope}{}{kinds}: {counts}{consequence}.",
@@ -347,8 +387,9 @@ fn failures(run: &Run<'_>, draft: &mut Draft) {
                 sentence.trim_end_matches('.')
             ));
         }
-        false => draft.say(sentence),
+        false => draft.warn(sentence),
     }
+    draft.find(all_failures(run));
 }
 
 /// Names events that failed or were never due, because the run then does not show what the workload asks.
@@ -385,7 +426,7 @@ fn ended_early(run: &Run<'_>, has_result: bool) -> String {
     let has_reached = |label: &String| {
         run.variants
             .iter()
-            .any(|one| one.label == label && one.phase(last).is_some())
+            .any(|one| one.record.label == *label && one.phase(last).is_some())
     };
     let all = run.recording.variants.iter().map(|one| &one.label);
     let missing: Vec<&String> = all.filter(|label| !has_reached(label)).collect();

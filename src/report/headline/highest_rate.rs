@@ -145,7 +145,7 @@ fn tell_stall(run: &Run<'_>, draft: &mut Draft) {
         run.with(&[variant.label]),
         stall.blame.told()
     ));
-    draft.has_told_stalls = true;
+    draft.find(stalls::finding(run, *variant, &phase.name));
 }
 
 /// The phase of a search in each repetition.
@@ -153,7 +153,7 @@ fn records<'a>(run: &Run<'a>, found: &Found) -> Vec<&'a PhaseRecord> {
     let own = run
         .variants
         .iter()
-        .filter(|variant| variant.label == found.variant);
+        .filter(|variant| variant.record.label == found.variant);
     let phases = own.flat_map(|variant| Scope::ALL.phases(&variant.record.repetitions));
     phases.filter(|phase| phase.name == found.phase).collect()
 }
@@ -189,7 +189,7 @@ fn cite_round_trip(run: &Run<'_>, found: &Found, draft: &mut Draft) -> String {
     match run
         .variants
         .iter()
-        .find(|variant| variant.label == found.variant)
+        .find(|variant| variant.record.label == found.variant)
     {
         Some(variant) => stalls::cite(draft, *variant, [&found.phase, "", "idle round trip"], text),
         None => text,

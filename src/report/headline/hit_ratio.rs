@@ -1,10 +1,9 @@
 //! The hit ratio of the measured phases and of their key spaces.
 
 use super::draft::Draft;
-use super::ranking::{self, contenders, leaders, listing};
-use super::run::{Run, Variant};
+use super::ranking::{self, contenders};
+use super::run::Run;
 use super::subject::Subject;
-use super::words::{join, quoted};
 use super::{balance, objective, phases, speed, survival};
 use cachebench_model::plan::Phase;
 use cachebench_model::plan::metric::PhaseMeasure;
@@ -31,7 +30,7 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
     if run.is_compared {
         let ranked = ranking::rank(run, deciding, draft);
         draft.say(ranked);
-        let other = other_leader(run, deciding, &subjects, draft);
+        let other = ranking::trade_off(run, &subjects, draft);
         draft.say(other);
 
         let spaces = by_space(run, deciding, draft);
@@ -49,90 +48,28 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
     balance::add_imbalance(run, draft);
 }
 
-/// Names another measured phase in which the winner of the deciding one was clearly behind.
-fn other_leader(
-    run: &Run<'_>,
-    deciding: &Subject<'_>,
-    all: &[Subject<'_>],
-    draft: &mut Draft,
-) -> Option<String> {
-    let real = |subject| {
-        let mut entries = contenders(run, subject);
-        entries.retain(|one| !ranking::is_optimal(one.variant));
-        entries
-    };
-    let winner = real(deciding).first()?.variant;
-    let own = all.iter().position(|one| one.phase == deciding.phase)?;
-    let told = all.iter().enumerate().rev().find_map(|(index, subject)| {
-        let entries = real(subject);
-        let is_behind = leaders(subject, &entries)
-            .iter()
-            .all(|one| one.variant.label != winner.label);
-        let (leader, value) = (entries.first()?, winner.value(subject.selector)?);
-        let limit = |variant: Variant<'_>| {
-            let first = variant.record.repetitions.first();
-            first.map(|one| match run.plan.of_label(variant.label).capacity {
-                cachebench_model::plan::Capacity::Keys(keys) if !run.is_simulated() => {
-                    (Some(keys), 0)
-                }
-                _ => (one.capacity_keys, one.maxmemory_bytes),
-            })
-        };
-        (is_behind && limit(leader.variant) == limit(winner)).then(|| {
-            draft.cite(run, subject);
-            let when = if index < own { "earlier" } else { "later" };
-            format!(
-                "In the {when} phase {}, {} was ahead of {}: {} against {}.",
-                quoted(subject.phase.unwrap_or_default()),
-                leader.variant.label,
-                winner.label,
-                subject.format(leader.value),
-                subject.format(value)
-            )
-        })
-    });
-    told.filter(|_| run.is_fair())
-}
-
-/// Gives the hit ratios of the key spaces in the phase of `whole`, beginning with the space that loses.
+/// Names the key spaces with the lowest and the highest hit ratio in the phase of `whole`.
 pub(super) fn by_space(run: &Run<'_>, whole: &Subject<'_>, draft: &mut Draft) -> Option<String> {
     let phase = whole.phase?;
     let spaces = run.plan.keys.spaces.iter().filter_map(|space| {
         let subject = Subject::of_space(run.plan, phase, &space.name);
-        let entries = contenders(run, &subject);
-        Some((entries.first()?.value, subject, entries))
+        Some((*contenders(run, &subject).first()?, subject))
     });
     let mut spaces: Vec<_> = spaces.collect();
-    spaces.get(1)?;
-    spaces.sort_by(|a, b| a.0.total_cmp(&b.0));
-    let most = if run.is_compared { 2 } else { PARTS_MAX };
-    let lowest = if spaces.len() > most {
-        "Lowest hit ratios by"
-    } else {
-        "Hit ratio by"
+    spaces.sort_by(|a, b| a.0.value.total_cmp(&b.0.value));
+    let [lowest, .., highest] = spaces.as_slice() else {
+        return None;
     };
-    let told = spaces.iter().take(most).map(|(best, subject, entries)| {
-        draft.cite(run, subject);
-        let say = |value| subject.format(value);
-        match run.is_compared {
-            true if entries.len() > 2 => format!(
-                "{} at best {}",
-                subject.part.trim_start_matches(" of "),
-                listing(run, &entries[..1], say)
-            ),
-            true => format!(
-                "{} {}",
-                subject.part.trim_start_matches(" of "),
-                listing(run, entries, say)
-            ),
-            false => format!("{}{}", say(*best), subject.part),
-        }
-    });
-    let told: Vec<String> = told.collect();
-    let told = if run.is_compared {
-        told.join("; ")
-    } else {
-        join(&told)
-    };
-    Some(format!("{lowest} key space: {told}."))
+    let shown = spaces.iter().take(PARTS_MAX - 1).chain([highest]);
+    shown.for_each(|(_, subject)| draft.cite(run, subject));
+    let [low, high] = [lowest, highest].map(|(best, subject)| subject.format(best.value));
+    let at_best = if run.is_compared { "at best " } else { "" };
+    Some(match low == high {
+        true => format!("It is {at_best}{low} in each key space."),
+        false => format!(
+            "The hit ratio is lowest{} ({at_best}{low}), and highest{} ({high}).",
+            lowest.1.whom(),
+            highest.1.whom()
+        ),
+    })
 }

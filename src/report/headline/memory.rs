@@ -52,7 +52,7 @@ fn tell_chunks(run: &Run<'_>, draft: &mut Draft) {
     if run.is_simulated() || draft.series.first().map(|series| series.metric) != Some(peak) {
         return;
     }
-    let is_memcached = |one: &Variant<'_>| run.plan.of_label(one.label).is_on_memcached();
+    let is_memcached = |one: &Variant<'_>| run.plan.of_variant(one.index).is_on_memcached();
     let lack = "figure lacks its hash table and the rounding of items to chunks";
     if run.variants.iter().all(is_memcached) {
         draft.say(format!("memcached needs more, because its {lack}."));

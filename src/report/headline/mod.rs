@@ -8,9 +8,9 @@ mod balance;
 mod draft;
 mod fates;
 mod faults;
+mod groups;
 mod highest_rate;
 mod hit_ratio;
-mod loads;
 mod lost_writes;
 mod memory;
 mod model;
@@ -24,7 +24,6 @@ mod resize;
 mod run;
 mod set_up;
 mod size_search;
-mod sizes;
 mod speed;
 mod stalls;
 mod steady_state;
@@ -35,10 +34,11 @@ mod warm_log;
 mod words;
 mod worst_second;
 
-pub(crate) use self::faults::EVICTED_OTHERS;
-pub(crate) use self::model::{Headline, Rating};
+pub(crate) use self::faults::{EVICTED_OTHERS, not_ranked};
+pub(crate) use self::model::{Headline, Rating, busy_share, has_outage, has_stalls};
 pub use self::model::{Series, Topic};
 pub use self::phases::measured as measured_phases;
+pub(crate) use self::run::labels_of;
 pub(crate) use self::words::capitalized;
 
 use self::draft::Draft;
@@ -47,6 +47,7 @@ use self::subject::Subject;
 use super::figures::{VariantFigures, variants_of};
 use cachebench_model::plan::metric::{AnyMetric, Part};
 use cachebench_model::recording::records::Recording;
+use cachebench_verdicts::findings::Basis;
 
 pub fn of(recording: &Recording) -> Headline {
     with_figures(recording, &variants_of(recording))
@@ -55,7 +56,8 @@ pub fn of(recording: &Recording) -> Headline {
 /// Returns the sentence about the busiest node of a cluster, if its share is far above an even one.
 pub fn imbalance(recording: &Recording) -> Option<String> {
     let figures = variants_of(recording);
-    let run = Run::new(recording, &figures);
+    let labels = labels_of(recording);
+    let run = Run::new(recording, &figures, &labels);
     if run.is_compared {
         return None;
     }
@@ -64,7 +66,8 @@ pub fn imbalance(recording: &Recording) -> Option<String> {
 
 /// Like [`of`], for a caller that has the figures of the recording's variants.
 pub(super) fn with_figures(recording: &Recording, figures: &[VariantFigures]) -> Headline {
-    let run = Run::new(recording, figures);
+    let labels = labels_of(recording);
+    let run = Run::new(recording, figures, &labels);
     if run.variants.is_empty() {
         let nothing = if recording.any_phase(|phase| phase.blocked > 0) {
             "Nothing was measured, because all requests were still waiting for data at the end."
@@ -175,12 +178,27 @@ fn tell_named(run: &Run<'_>, named: &[Subject<'_>], draft: &mut Draft) {
                 .iter()
                 .any(|other| other.noun == first.noun && ranking::tells_apart(run, other))
     };
-    if run.is_compared || before.is_some() {
+    // The same metric of several key spaces can be weighed against each other.
+    let are_parts = before.is_none()
+        && named.len() > 1
+        && named
+            .iter()
+            .all(|one| one.noun == named[0].noun && one.phase == named[0].phase);
+    let loss = are_parts.then(|| ranking::greatest_loss(run, named, draft));
+    if let Some(loss) = loss.flatten() {
+        draft.say(loss);
+    } else if run.is_compared || before.is_some() {
         for (index, subject) in named.iter().enumerate() {
             let sentence = match index {
                 _ if before.is_some_and(|place| index == 0 || index == place) => None,
                 0 if !is_reference(subject) => ranking::rank(run, subject, draft),
-                _ => ranking::list(run, subject, draft),
+                _ => {
+                    let trade_off = are_parts
+                        .then(|| ranking::trade_off(run, std::slice::from_ref(subject), draft));
+                    trade_off
+                        .flatten()
+                        .or_else(|| ranking::list(run, subject, draft))
+                }
             };
             draft.say(sentence);
         }
@@ -193,10 +211,12 @@ fn tell_named(run: &Run<'_>, named: &[Subject<'_>], draft: &mut Draft) {
     let missing = named.iter().filter(|one| !run.has_measured(one));
     let missing: Vec<String> = missing.map(Subject::title).collect();
     if !missing.is_empty() {
-        let advice = if run.is_simulated() {
-            " A simulation has no server, so try `cachebench run`."
-        } else {
-            ""
+        let advice = match Basis::of(run.recording) {
+            Basis::Measured => "",
+            Basis::Simulated => " A simulation has no server, so try `cachebench run`.",
+            Basis::Steady => {
+                " The steady state has no single requests, so simulate them without `--steady`."
+            }
         };
         draft.say(format!("Not measured: {}.{advice}", words::list(&missing)));
     }
@@ -204,7 +224,10 @@ fn tell_named(run: &Run<'_>, named: &[Subject<'_>], draft: &mut Draft) {
         if outage::interruption(run).is_some() {
             outage::cite_recovery(run, draft);
         }
-        draft.add(outage::empty_master(run).or_else(|| outage::interruption(run)));
+        match outage::empty_master(run) {
+            Some(cause) => draft.begin_with(cause),
+            None => draft.add(outage::interruption(run)),
+        }
     }
     let replaced = outage::new_master(run, draft);
     draft.say(replaced);

@@ -1,18 +1,17 @@
 //! An answer, its topic and its deciding figures.
 
 use cachebench_model::plan::metric::AnyMetric;
+use cachebench_verdicts::findings::{Conclusion, Finding};
 
 /// The answer to a workload's question, and what it rests on.
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Headline {
     pub sentences: Vec<String>,
+    /// What went wrong, if the sentences answer the question in spite of it.
+    pub risk: Option<String>,
+    /// What the sentences and the first table rest on. The first one answers the question.
+    pub findings: Vec<Finding>,
     pub topic: Topic,
-    /// Whether the sentences account for the requests that were due during an outage.
-    pub has_due_requests: bool,
-    /// Whether the stalls belong to the answer.
-    pub shows_stalls: bool,
-    /// Whether the sentences say that the machine was too busy.
-    pub tells_busy_machine: bool,
     /// The names of the phases that the answer is about. Empty if it is about the state after the last phase.
     pub phases: Vec<String>,
     /// At most four, the most important first.
@@ -88,6 +87,28 @@ pub enum Rating {
 
 impl Headline {
     pub fn text(&self) -> String {
-        self.sentences.join(" ")
+        Vec::from_iter(self.sentences.iter().chain(&self.risk).map(String::as_str)).join(" ")
     }
+}
+
+/// Whether an answer with these `findings` accounts for the requests that were due during an outage.
+pub(crate) fn has_outage(findings: &[Finding]) -> bool {
+    findings
+        .iter()
+        .any(|one| matches!(one.conclusion, Conclusion::Outage { .. }))
+}
+
+/// Whether stalls belong to an answer with these `findings`.
+pub(crate) fn has_stalls(findings: &[Finding]) -> bool {
+    findings
+        .iter()
+        .any(|one| matches!(one.conclusion, Conclusion::Stalls { .. }))
+}
+
+/// The largest share of a phase for which cachebench waited for a CPU, if a speed among the `findings` has suffered from it.
+pub(crate) fn busy_share(findings: &[Finding]) -> Option<f64> {
+    findings
+        .iter()
+        .filter_map(Finding::busy_share)
+        .reduce(f64::max)
 }

@@ -1,16 +1,17 @@
 //! The expectations that say what a workload is after, and the smallest of the compared sizes that meets them.
 
 use super::draft::Draft;
+use super::groups;
 use super::model::Topic;
 use super::ranking::{self, Entry};
 use super::run::{Run, Variant};
 use super::size_search;
-use super::sizes;
 use super::subject::Subject;
 use crate::needed_sizes;
 use cachebench_model::plan::compared::Dimension;
 use cachebench_model::plan::metric::AnyMetric;
 use cachebench_model::plan::{Better, Capacity, Comparison, Expectation, Plan, Side};
+use cachebench_verdicts::findings::ranking::{room, smallest_size};
 use cachebench_verdicts::gate::expectations::verdict;
 
 /// Returns the expectations that ask for a good enough result. Others, such as `errors == 0`, only guard a run.
@@ -27,7 +28,7 @@ pub(super) fn all(plan: &Plan) -> impl Iterator<Item = (&Expectation, Subject<'_
             _ => return None,
         };
         let subject = Subject::of(plan, metric)?;
-        let is_goal = wants_more != (subject.better() == Better::Lower)
+        let is_goal = wants_more != (subject.selector.definition().better == Better::Lower)
             && !subject.is_of_faults()
             && !subject.phase.is_some_and(|name| plan.is_warm_up(name));
         is_goal.then_some((one, subject))
@@ -73,7 +74,7 @@ pub(super) fn met_only_with(run: &Run<'_>) -> Option<String> {
 /// The size that the workload asks for. A number of keys is one size, whatever limits were calibrated for it.
 fn size(run: &Run<'_>, variant: Variant<'_>) -> u64 {
     if run.is_simulated() {
-        return sizes::room(variant).0;
+        return room(variant.record);
     }
     let keys = |one: &Variant<'_>| match run.plan.of_variant(one.index).capacity {
         Capacity::Keys(keys) => Some(keys),
@@ -114,7 +115,7 @@ fn label_with_limit(run: &Run<'_>, variant: Variant<'_>) -> String {
         true => format!(
             "{} (this server rounds it up to {})",
             variant.label,
-            sizes::room(variant).1
+            groups::size(variant)
         ),
         false => variant.label.to_owned(),
     }
@@ -131,13 +132,11 @@ fn may_be_smaller(run: &Run<'_>, chosen: Variant<'_>) -> bool {
             .recording
             .expectations
             .iter()
-            .all(|one| one.held || one.variant != chosen.label)
+            .all(|one| one.held || one.variant != chosen.record.label)
 }
 
-/// Names the smallest size that meets all objectives. Returns its metric, or `None` unless the run has both sizes and objectives.
-pub(super) fn tell_smallest<'a>(run: &Run<'a>, draft: &mut Draft) -> Option<Subject<'a>> {
-    let largest = run.variants.iter().map(|one| size(run, *one)).max()?;
-    (has_sizes(run, largest) && run.is_fair()).then_some(())?;
+/// Returns the objectives by which sizes up to the `largest` are chosen.
+fn for_all_sizes<'a>(run: &Run<'a>, largest: u64) -> Vec<(&'a Expectation, Subject<'a>)> {
     // An objective for the largest size alone lets a run pass although smaller ones miss it.
     let is_general = |one: &Expectation| {
         run.variants.iter().all(|variant| {
@@ -145,14 +144,20 @@ pub(super) fn tell_smallest<'a>(run: &Run<'a>, draft: &mut Draft) -> Option<Subj
                 || run.plan.answer.is_empty() && size(run, *variant) < largest
         })
     };
-    let objectives: Vec<_> = all(run.plan).filter(|(one, _)| is_general(one)).collect();
+    all(run.plan).filter(|(one, _)| is_general(one)).collect()
+}
+
+/// Names the smallest size that meets all objectives. Returns its metric, or `None` unless the run has both sizes and objectives.
+pub(super) fn tell_smallest<'a>(run: &Run<'a>, draft: &mut Draft) -> Option<Subject<'a>> {
+    let largest = run.variants.iter().map(|one| size(run, *one)).max()?;
+    (has_sizes(run, largest) && run.is_fair()).then_some(())?;
+    let objectives = for_all_sizes(run, largest);
     let mut subjects = objectives.iter().map(|(_, subject)| subject);
     let subject = subjects
         .find(|one| !one.is_speed() && one.topic() != Topic::Memory && run.has_measured(one))?;
-    let mut entries = ranking::contenders(run, subject);
-    ranking::note(run, subject, &entries, draft);
+    let mut entries = ranking::note(run, subject, draft);
     for (_, other) in &objectives {
-        ranking::note(run, other, &ranking::values(run, other), draft);
+        ranking::note(run, other, draft);
     }
     entries.retain(|one| !ranking::is_optimal(one.variant));
     let best = *entries.first()?;
@@ -170,6 +175,7 @@ pub(super) fn tell_smallest<'a>(run: &Run<'a>, draft: &mut Draft) -> Option<Subj
     draft.topic = subject.topic();
     let Some(chosen) = entries.iter().copied().find(meets) else {
         ranking::show(run, subject, &[best], false, draft);
+        draft.find(smallest_size(run.recording, subject.selector, None));
         draft.say(format!(
             "No {} gives {goal}: the best {noun} is {}.",
             if largest == u64::MAX {
@@ -194,6 +200,11 @@ pub(super) fn tell_smallest<'a>(run: &Run<'a>, draft: &mut Draft) -> Option<Subj
     };
     entries.retain(meets);
     let sentence = recommendation(run, &goal, chosen.variant, &entries, draft);
+    draft.find(smallest_size(
+        run.recording,
+        subject.selector,
+        draft.chosen.iter().map(|(index, _)| *index),
+    ));
     draft.say(sentence);
     draft.say(format!(
         "Only the given sizes were tried. The {noun} is {}{rest}.",
@@ -220,8 +231,8 @@ fn recommendation(
     }
     let mut seen = std::collections::BTreeSet::new();
     let needs = enough.iter().filter_map(|entry| {
-        let ((size, shown), policy) =
-            (sizes::room(entry.variant), size_search::name(entry.variant));
+        let (size, shown) = (room(entry.variant.record), groups::size(entry.variant));
+        let policy = size_search::name(entry.variant);
         seen.insert(policy.clone()).then(|| {
             draft.chosen.push((entry.variant.index, shown.clone()));
             (size, needed_sizes::with(&shown, &policy))

@@ -6,14 +6,17 @@ use super::ranking::{self, Entry, labels, listing, values};
 use super::run::{Run, Variant};
 use super::subject::Subject;
 use super::words::{counted, join, quoted};
-use super::{hit_ratio, phases, survival};
+use super::{faults, hit_ratio, phases, survival};
 use cachebench_model::ClusterLoadExt as _;
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure};
 use cachebench_model::plan::{ClusterAction, ClusterNode, Phase};
 use cachebench_model::recording::metric::Scope;
-use cachebench_model::recording::outages::{ShardOutage, Symptom, Unobserved, longest_recovery_s};
+use cachebench_model::recording::outages::{
+    DueRequests, ShardOutage, Symptom, Unobserved, longest_recovery_s,
+};
 use cachebench_model::recording::records::{EventRecord, Repetition};
 use cachebench_model::stats::{Summary, format};
+use cachebench_verdicts::findings::{Conclusion, Finding};
 
 /// A smaller fall of the hit ratio is no effect of an event.
 const FALL_MIN: f64 = 0.01;
@@ -144,7 +147,7 @@ pub(super) fn empty_master(run: &Run<'_>) -> Option<String> {
         let mut owners = load.owners.iter().filter(|slots| (slots.first..=slots.last).contains(&own.first));
         let is_served = repetition.outages().list.iter().all(|outage| outage.has_ended || outage.end_s() < restart.at_s);
         (owners.all(|slots| slots.node == index) && is_served)
-            .then(|| format!("After its restart, {name} came back empty and {kept}, because no replica had taken over yet."))
+            .then(|| format!("{} restarted empty before a replica had taken over, so it {kept}, and its replicas get the empty cache too.", super::capitalized(&name)))
     })
 }
 
@@ -164,17 +167,15 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
         .iter()
         .for_each(|phase| draft.about(Some(&phase.name)));
     let recoveries = longest(run, PhaseMeasure::Recovery);
-    let subject = Subject {
-        place: String::new(),
-        ..Subject::of_phase(run.plan, "", PhaseMeasure::Recovery)
-    };
+    let mut subject = Subject::of_phase(run.plan, "", PhaseMeasure::Recovery);
+    subject.place.clear();
     cite_recovery(run, draft);
     ranking::show(run, &subject, &recoveries, false, draft);
     let due = due_requests(run, draft);
     let sentence = match (interruption(run), run.variants.as_slice()) {
         (Some(sentence), _) if due.is_some() => sentence,
         (Some(sentence), [only]) if !run.is_compared && only.total(PhaseMeasure::Errors) > 0.0 => {
-            draft.has_failures = true;
+            draft.find(faults::all_failures(run));
             let failed = counted(only.total(PhaseMeasure::Errors), "request");
             format!(
                 "{}; {failed} failed{}.",
@@ -195,14 +196,24 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
     draft.add(empty_master(run));
 }
 
+fn finding(run: &Run<'_>, due: DueRequests) -> Finding {
+    Finding::concluding(
+        run.recording,
+        Scope::ALL.metric(PhaseMeasure::Recovery),
+        Conclusion::Outage { due },
+    )
+}
+
 /// Says what became of the requests that were due between the events and the recovery. Several variants have that with their events.
 fn due_requests(run: &Run<'_>, draft: &mut Draft) -> Option<String> {
     let variant = run.variants.first().filter(|_| !run.is_compared)?;
     let due = variant.record.due_after_events()?;
     let repetitions = variant.record.repetitions.len();
     let failed = variant.total(PhaseMeasure::Errors) * repetitions as f64;
-    draft.has_due_requests = true;
-    draft.has_failures = failed.round() as u64 == due.failed;
+    draft.find(finding(run, due));
+    if failed.round() as u64 == due.failed {
+        draft.find(faults::all_failures(run));
+    }
     let mut cite = |name, value, say: fn(f64) -> String| {
         let variant = *variant;
         draft.cite_derived(name, &[Entry { variant, value }], say);
@@ -265,11 +276,7 @@ pub(super) fn new_master(run: &Run<'_>, draft: &mut Draft) -> Option<String> {
     let least = format::seconds(times_s().reduce(f64::min)?);
     let most = format::seconds(times_s().reduce(f64::max)?);
     let place = run.with(&labels(&entries));
-    let time = if least == most {
-        least
-    } else {
-        format!("{least} to {most}")
-    };
+    let time = format::range(&least, &most);
     Some(format!(
         "The cluster itself had a new master after {time}{place}; the rest of the time is the client library's."
     ))
@@ -313,7 +320,7 @@ pub(super) fn tell_unexplained(run: &Run<'_>, draft: &mut Draft) {
         && due.all() > 0
         && (!is_bench || longest.symptom != Symptom::Silence)
     {
-        draft.has_due_requests = true;
+        draft.find(finding(run, due));
         draft.begin_with(format!("{}.", due.told("meanwhile")));
     }
     if found.ends_with_timeout {
@@ -382,8 +389,8 @@ pub(super) fn tell_change(
         ranking::contenders(run, after),
     );
     old.first().and(new.first())?;
-    ranking::note(run, after, &new, draft);
-    ranking::note(run, &before, &old, draft);
+    ranking::note(run, after, draft);
+    ranking::note(run, &before, draft);
     ranking::show(run, after, &new, false, draft);
     draft.cite(run, wanted.get(place)?);
     let has_fallen = measure == PhaseMeasure::HitRatio
@@ -601,9 +608,7 @@ mod tests {
     use cachebench_model::recording::records::Recording;
 
     fn answer(client: &str, new_master_s: f64) -> String {
-        crate::headline::of(&failover(client, new_master_s))
-            .sentences
-            .join(" ")
+        crate::headline::of(&failover(client, new_master_s)).text()
     }
 
     fn failover(client: &str, new_master_s: f64) -> Recording {
@@ -654,7 +659,7 @@ mod tests {
             kind: OutageKind::Silence,
             ..phases[1].outages.clone().unwrap().remove(0)
         }]);
-        let told = crate::headline::of(&recording).sentences.join(" ");
+        let told = crate::headline::of(&recording).text();
         assert!(
             told.contains("After “kill master 1”, it took 1.9 s until"),
             "{told}"
@@ -676,8 +681,7 @@ mod tests {
             phases[0].elapsed_s = 29.0;
             phases[0].errors.insert("timeout".to_owned(), 1);
             crate::headline::of(&recording)
-                .sentences
-                .join(" ")
+                .text()
                 .contains("ended when `timeouts.request` made")
         };
         assert_eq!([10.1, 4.0].map(names_timeout), [true, false]);

@@ -1,17 +1,14 @@
-//! Compares the variants by one metric. A variant is called the best only if it is clearly ahead and served its requests.
+//! Words the findings about one metric: its values, and which variant is the best.
 
 use super::draft::Draft;
+use super::groups;
 use super::model::Rating;
 use super::run::{Run, Variant};
 use super::subject::Subject;
-use super::words::{LISTED_MAX, capitalized, join, list as list_of};
-use super::{loads, sizes};
+use super::words::{LISTED_MAX, join, list as list_of};
 use cachebench_model::plan::{Better, Unit};
-use cachebench_model::recording::starved::suffers;
-use cachebench_verdicts::difference::chance;
-
-/// The policy of a simulation that knows the future. It is a bound, and nothing that one could choose.
-const OPTIMAL: &str = "belady";
+use cachebench_verdicts::findings::ranking::{self, OPTIMAL};
+use cachebench_verdicts::findings::{Conclusion, Value, contrasts};
 
 #[derive(Clone, Copy)]
 pub(super) struct Entry<'a> {
@@ -20,49 +17,47 @@ pub(super) struct Entry<'a> {
 }
 
 pub(super) fn is_optimal(variant: Variant<'_>) -> bool {
-    let mut directives = variant.record.directives.iter();
-    directives.any(|one| one.value == OPTIMAL)
+    ranking::is_optimal(variant.record)
+}
+
+pub(super) fn entries<'a>(run: &Run<'a>, values: &[Value]) -> Vec<Entry<'a>> {
+    let entry = |one: &Value| {
+        Some(Entry {
+            variant: run.variant(one.variant)?,
+            value: one.value,
+        })
+    };
+    values.iter().filter_map(entry).collect()
 }
 
 /// Returns the values of all variants that have measured `subject`, in the order of the workload.
 pub(super) fn values<'a>(run: &Run<'a>, subject: &Subject<'_>) -> Vec<Entry<'a>> {
-    let entry = |variant: &Variant<'a>| {
-        Some(Entry {
-            variant: *variant,
-            value: variant.value(subject.selector)?,
-        })
-    };
-    run.variants.iter().filter_map(entry).collect()
+    entries(run, &ranking::values(run.recording, subject.selector))
 }
 
-/// Returns the values from best to worst, without variants that their errors flatter, unless all have such errors.
+/// Returns the values from best to worst, without variants that their errors flatter.
 pub(super) fn contenders<'a>(run: &Run<'a>, subject: &Subject<'_>) -> Vec<Entry<'a>> {
-    let mut entries = values(run, subject);
-    let is_fair = |one: &Entry<'_>| !subject.is_flattered(one.variant.record);
-    if entries.iter().any(is_fair) {
-        entries.retain(is_fair);
-    }
-    entries.sort_by(|a, b| match subject.better() {
-        Better::Lower => a.value.total_cmp(&b.value),
-        Better::Higher | Better::Neither => b.value.total_cmp(&a.value),
-    });
-    entries
+    entries(run, &ranking::contenders(run.recording, subject.selector))
 }
 
-/// Whether any two contenders differ by more than chance.
 pub(super) fn tells_apart(run: &Run<'_>, subject: &Subject<'_>) -> bool {
-    let entries = contenders(run, subject);
-    let ends = entries.first().zip(entries.last());
-    ends.is_some_and(|(best, worst)| subject.differs(best.variant.record, worst.variant.record))
+    ranking::tells_apart(run.recording, subject.selector)
 }
 
 /// Returns the first entries that chance cannot tell from the best one.
-pub(super) fn leaders<'e, 'a>(subject: &Subject<'_>, entries: &'e [Entry<'a>]) -> &'e [Entry<'a>] {
-    let Some(best) = entries.first() else {
-        return entries;
-    };
-    let is_close = |one: &Entry<'_>| !subject.differs(best.variant.record, one.variant.record);
-    &entries[..=entries.iter().rposition(is_close).unwrap_or(0)]
+pub(super) fn leaders<'e, 'a>(
+    run: &Run<'_>,
+    subject: &Subject<'_>,
+    entries: &'e [Entry<'a>],
+) -> &'e [Entry<'a>] {
+    let values: Vec<_> = entries
+        .iter()
+        .map(|one| Value {
+            variant: one.variant.index,
+            value: one.value,
+        })
+        .collect();
+    &entries[..ranking::leaders(run.recording, subject.selector, &values)]
 }
 
 pub(super) fn labels<'a>(entries: &[Entry<'a>]) -> Vec<&'a str> {
@@ -101,62 +96,24 @@ fn listing_of(
     }
 }
 
-/// Notes in `draft` what the reader must know about a sentence with these `entries`. Returns whether the machine spoilt them.
-pub(super) fn note(
-    run: &Run<'_>,
-    subject: &Subject<'_>,
-    entries: &[Entry<'_>],
-    draft: &mut Draft,
-) -> bool {
-    draft.about(subject.phase);
-    draft.cite(run, subject);
-    let shown = labels(entries);
-    let left_out = labels(&values(run, subject)).into_iter();
-    let left_out = left_out.filter(|label| !shown.contains(label));
-    draft.unranked.extend(left_out.map(str::to_owned));
-    let kind = subject.selector.definition().kind;
-    let is_doubted = |label: &&str| {
-        let warnings = run.recording.warnings_about(label, subject.phase, kind);
-        !warnings.is_empty()
-    };
-    // The warnings of a simulation do not say which figures they concern.
-    draft.is_doubted |= entries.len() > 1 && !run.is_simulated() && shown.iter().any(is_doubted);
-    let best = entries.first().map(|one| one.variant.record);
-    let pause = |one: &Entry<'_>| {
-        Some((
-            one.variant.label.to_owned(),
-            chance::deciding_pause_s(subject.selector, one.variant.record, best?)?,
-        ))
-    };
-    draft.pause = draft
-        .pause
-        .take()
-        .or_else(|| entries.iter().find_map(pause));
-    let of_speed = entries
-        .iter()
-        .filter(|_| suffers(subject.selector.definition()));
-    let starved =
-        of_speed.filter_map(|one| run.recording.starved(one.variant.record, subject.phase));
-    let starved = starved.reduce(f64::max);
-    draft.starved = starved.into_iter().chain(draft.starved).reduce(f64::max);
-    starved.is_some()
+/// Makes `subject` a part of the answer, with the doubts about it. Returns its contenders.
+pub(super) fn note<'a>(run: &Run<'a>, subject: &Subject<'_>, draft: &mut Draft) -> Vec<Entry<'a>> {
+    let finding = ranking::order(run.recording, subject.selector);
+    let entries = entries(run, &finding.values);
+    draft.rest_on(run, subject, finding);
+    entries
 }
 
 /// Gives the value of each variant, without calling one the best.
 pub(super) fn list(run: &Run<'_>, subject: &Subject<'_>, draft: &mut Draft) -> Option<String> {
-    let entries = contenders(run, subject);
-    entries.first()?;
-    note(run, subject, &entries, draft);
-    show(run, subject, &entries[..1], false, draft);
-    Some(match loads::vary(run) {
-        true => loads::plain(subject, &entries),
-        false => plain(run, subject, &entries),
-    })
+    let entries = note(run, subject, draft);
+    show(run, subject, entries.get(..1)?, false, draft);
+    Some(format!("{}.", plain(run, subject, &entries)))
 }
 
 fn plain(run: &Run<'_>, subject: &Subject<'_>, entries: &[Entry<'_>]) -> String {
     let values = listing(run, entries, |value| subject.format(value));
-    format!("{}: {values}.", capitalized(&subject.title()))
+    format!("The {} was {values}", subject.title())
 }
 
 /// Adds the first two entries and the last one to the deciding figures.
@@ -187,98 +144,206 @@ pub(super) fn measured_once(run: &Run<'_>, subject: &Subject<'_>) -> &'static st
     }
 }
 
-/// Says which variant is the best, or that none clearly is.
-pub(super) fn rank(run: &Run<'_>, subject: &Subject<'_>, draft: &mut Draft) -> Option<String> {
-    let mut entries = contenders(run, subject);
-    entries.first()?;
-    let is_starved = note(run, subject, &entries, draft);
-    if loads::vary(run) {
-        entries.retain(|one| !is_optimal(one.variant));
-        let is_fair = !is_starved && run.is_fair();
-        return (!entries.is_empty())
-            .then(|| loads::compare(run, subject, &entries, is_fair, draft));
+/// The words for the best and for the worst value of `subject`.
+pub(super) fn extremes(subject: &Subject<'_>) -> [&'static str; 2] {
+    match subject.selector.definition().better {
+        Better::Lower => ["lowest", "highest"],
+        Better::Higher | Better::Neither => ["highest", "lowest"],
     }
-    if let Some(sentence) = sizes::compare(run, subject, &entries, draft) {
-        return Some(sentence);
-    }
-    let optimal = entries.iter().position(|one| is_optimal(one.variant));
-    let optimal = optimal
-        .filter(|_| entries.len() > 1)
-        .map(|at| entries.remove(at));
-    let bound = optimal.map_or_else(String::new, |one| {
-        format!("; the optimum ({OPTIMAL}) is {}", subject.format(one.value))
-    });
-    let (best, worst) = (entries.first()?, entries.last()?);
-    let extreme = match subject.better() {
-        Better::Higher => "highest",
-        Better::Lower => "lowest",
-        Better::Neither => "",
-    };
-    let is_judged = !extreme.is_empty()
-        && !is_starved
-        && run.is_fair()
-        && !subject.is_flattered(best.variant.record)
-        && subject.format(best.value) != subject.format(worst.value);
-    let leaders = leaders(subject, &entries);
-    show(
-        run,
-        subject,
-        &entries,
-        is_judged && leaders.len() == 1,
-        draft,
-    );
-    let title = subject.title();
-    let values = |entries| listing(run, entries, |value| subject.format(value));
-    let sentence = match leaders {
-        _ if !is_judged => format!("{}: {}", capitalized(&title), values(&entries)),
-        [only] => format!(
-            "{} had the {extreme} {title}: {}, against {}",
-            only.variant.label,
-            subject.format(only.value),
-            values(&entries[1..]).trim_start_matches("from ")
-        ),
-        _ if leaders.len() == entries.len() => {
-            let hint = match measured_once(run, subject) {
-                "" if subject.is_speed() => " (a higher `repeat` may find one)",
-                hint => hint,
-            };
-            format!(
-                "No clear difference in the {title}{hint}: {}",
-                values(&entries)
-            )
-        }
-        _ => format!(
-            "{} tie for the {extreme} {title}, within run-to-run variation: {}",
-            list_of(&labels(leaders)),
-            values(&entries)
-        ),
-    };
-    Some(format!("{sentence}{bound}."))
 }
 
-/// Gives the values of one metric in several phases or key spaces of a workload that compares nothing.
+/// Such as `had the highest hit ratio`, and the end of a clause that says the opposite of another variant.
+pub(super) fn achievement(subject: &Subject<'_>) -> [String; 2] {
+    let [best, worst] = extremes(subject);
+    match &subject.kept {
+        Some(keys) => [format!("kept the most {keys}"), "the fewest".to_owned()],
+        None => [
+            format!("had the {best} {}", subject.title()),
+            format!("the {worst}"),
+        ],
+    }
+}
+
+/// Names the variants with the lowest and the highest value, unless another variant has one of these values too.
+pub(super) fn of_ends(subject: &Subject<'_>, entries: &[Entry<'_>]) -> Option<String> {
+    let mut entries = entries.to_vec();
+    entries.sort_by(|a, b| a.value.total_cmp(&b.value));
+    let ranks = entries.chunk_by(|a, b| subject.format(a.value) == subject.format(b.value));
+    let [[low], .., [high]] = Vec::from_iter(ranks)[..] else {
+        return None;
+    };
+    let at =
+        |one: &Entry<'_>| format!("with {} ({})", one.variant.label, subject.format(one.value));
+    Some(format!("lowest {}, and highest {}", at(low), at(high)))
+}
+
+/// Says which variant is the best, or that none clearly is.
+pub(super) fn rank(run: &Run<'_>, subject: &Subject<'_>, draft: &mut Draft) -> Option<String> {
+    let finding = ranking::rank(run.recording, subject.selector);
+    let entries = entries(run, &finding.values);
+    entries.first()?;
+    let sentence = match &finding.conclusion {
+        Conclusion::RankingByGroup { by, groups } => groups::tell(run, subject, *by, groups, draft),
+        conclusion => {
+            show(run, subject, &entries, finding.winner().is_some(), draft);
+            match conclusion {
+                Conclusion::Ranking { leaders, optimum } => {
+                    let bound = optimum.map(|value| {
+                        format!("; the optimum ({OPTIMAL}) is {}", subject.format(value))
+                    });
+                    of_leaders(run, subject, entries.split_at(entries.len().min(*leaders)))
+                        + &bound.unwrap_or_default()
+                }
+                _ => plain(run, subject, &entries),
+            }
+        }
+    };
+    draft.rest_on(run, subject, finding);
+    Some(sentence + ".")
+}
+
+fn of_leaders(
+    run: &Run<'_>,
+    subject: &Subject<'_>,
+    (leaders, others): (&[Entry<'_>], &[Entry<'_>]),
+) -> String {
+    let say = |entry: &Entry<'_>| subject.format(entry.value);
+    let (best, last) = (say(&leaders[0]), say(&leaders[leaders.len() - 1]));
+    let Some(worst) = others.last() else {
+        if best == last {
+            return plain(run, subject, leaders);
+        }
+        let hint = match measured_once(run, subject) {
+            "" if subject.is_speed() => " (a higher `repeat` may find one)",
+            hint => hint,
+        };
+        let values = listing(run, leaders, |value| subject.format(value));
+        return format!(
+            "No clear difference in the {}{hint}: {values}",
+            subject.title()
+        );
+    };
+    let [won, lost] = achievement(subject);
+    let range = if best == last {
+        best
+    } else {
+        format!("{last} to {best}, within run-to-run variation")
+    };
+    let winners = list_of(&labels(leaders));
+    if let [only] = others {
+        return format!(
+            "{winners} {won}: {range}, against {} with {}",
+            say(only),
+            only.variant.label
+        );
+    }
+    let losers: Vec<Entry<'_>> = others
+        .iter()
+        .filter(|one| say(one) == say(worst))
+        .copied()
+        .collect();
+    format!(
+        "{winners} {won} ({range}), and {} {lost} ({})",
+        list_of(&labels(&losers)),
+        say(worst)
+    )
+}
+
+/// Says in which of the `others` the winner of the last ranking is furthest behind.
+pub(super) fn trade_off(
+    run: &Run<'_>,
+    others: &[Subject<'_>],
+    draft: &mut Draft,
+) -> Option<String> {
+    let selectors: Vec<_> = others.iter().map(|one| one.selector).collect();
+    let (index, finding) = contrasts::trade_off(run.recording, draft.deciding()?, &selectors)?;
+    let (subject, [leader, winner]) = (
+        &others[index],
+        <[_; 2]>::try_from(entries(run, &finding.values)).ok()?,
+    );
+    draft.rest_on(run, subject, finding);
+    let [won, _] = achievement(subject);
+    Some(format!(
+        "But {} {won}: {}, against {} with {}.",
+        leader.variant.label,
+        subject.format(leader.value),
+        subject.format(winner.value),
+        winner.variant.label
+    ))
+}
+
+/// Says which of several key spaces loses most with the smallest size or the hardest load. All `parts` are shares.
+pub(super) fn greatest_loss(
+    run: &Run<'_>,
+    parts: &[Subject<'_>],
+    draft: &mut Draft,
+) -> Option<String> {
+    let selectors: Vec<_> = parts.iter().map(|one| one.selector).collect();
+    let (index, finding) = contrasts::greatest_loss(run.recording, &selectors)?;
+    let (subject, [best, worst]) = (
+        &parts[index],
+        <[_; 2]>::try_from(entries(run, &finding.values)).ok()?,
+    );
+    show(run, subject, &[best, worst], false, draft);
+    draft.rest_on(run, subject, finding);
+    parts.iter().for_each(|part| draft.cite(run, part));
+    Some(format!(
+        "The {}{} suffers most: with {} instead of {}, it goes from {} to {}.",
+        subject.noun,
+        subject.part,
+        worst.variant.label,
+        best.variant.label,
+        subject.format(best.value),
+        subject.format(worst.value)
+    ))
+}
+
+/// Gives the values of one metric in several phases or key spaces of a workload that compares nothing. The worst comes first.
 pub(super) fn side_by_side(
     run: &Run<'_>,
     subjects: &[Subject<'_>],
     draft: &mut Draft,
 ) -> Option<String> {
-    let first = subjects.first()?;
-    let has_one_place = subjects.iter().all(|one| one.place == first.place);
-    let mut told = Vec::new();
+    let mut measured = Vec::new();
     for subject in subjects {
-        let entries = values(run, subject);
-        let Some(entry) = entries.first() else {
-            continue;
-        };
-        note(run, subject, &entries, draft);
-        draft.value(run, subject, entry.value);
-        let place = if has_one_place { "" } else { &subject.place };
-        told.push(format!(
-            "{}{}{place}",
-            subject.format(entry.value),
-            subject.part
-        ));
+        if let Some(entry) = note(run, subject, draft).first() {
+            draft.value(run, subject, entry.value);
+            measured.push((entry.value, subject));
+        }
     }
-    let place = if has_one_place { &first.place } else { "" };
-    (!told.is_empty()).then(|| format!("{}{place}: {}.", capitalized(&first.noun), join(&told)))
+    let (_, first) = *measured.first()?;
+    let [best, worst] = extremes(first);
+    measured.sort_by(|a, b| {
+        if best == "lowest" {
+            b.0.total_cmp(&a.0)
+        } else {
+            a.0.total_cmp(&b.0)
+        }
+    });
+    let has_one_place = measured.iter().all(|(_, one)| one.place == first.place);
+    let which = |one: &Subject<'_>| {
+        format!(
+            "{}{}",
+            one.whom(),
+            if has_one_place { "" } else { &one.place }
+        )
+    };
+    let (noun, place) = (&first.noun, if has_one_place { &first.place } else { "" });
+    let ((low, loser), (high, winner)) = (measured[0], measured[measured.len() - 1]);
+    let [low, high] = [low, high].map(|value| first.format(value));
+    Some(if measured.len() == 1 {
+        format!("The {} was {low}.", first.title())
+    } else if low == high {
+        let all: Vec<String> = measured
+            .iter()
+            .map(|(_, one)| which(one).trim_start().to_owned())
+            .collect();
+        format!("The {noun}{place} was {low} {}.", join(&all))
+    } else {
+        format!(
+            "The {noun}{place} was {worst}{} ({low}), and {best}{} ({high}).",
+            which(loser),
+            which(winner)
+        )
+    })
 }

@@ -59,8 +59,8 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
                 if let Some(count) = variant.value(subject.selector).filter(|_| !is_told) {
                     draft.cite(run, &subject);
                     draft.say(format!(
-                        "Failed checks{}{}: {}{}.",
-                        run.in_phase(&phase.name),
+                        "The {}{} was {}{}.",
+                        subject.title(),
                         run.with(&[variant.label]),
                         subject.format(count),
                         run.each()

@@ -45,8 +45,12 @@ pub(super) fn subjects<'a>(run: &Run<'a>) -> Vec<Subject<'a>> {
 }
 
 pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
-    for subject in subjects(run) {
+    let mut subjects = subjects(run);
+    // Fewer moved keys are only a means to more hits.
+    subjects.sort_by_key(|subject| run.is_compared && subject.topic() != super::Topic::HitRatio);
+    for (index, subject) in subjects.into_iter().enumerate() {
         let sentence = match run.is_compared {
+            true if index == 0 => ranking::rank(run, &subject, draft),
             true => ranking::list(run, &subject, draft),
             false => ranking::side_by_side(run, &[subject], draft),
         };

@@ -9,8 +9,8 @@ use cachebench_model::plan::{Phase, Plan};
 use cachebench_model::recording::metric::{Scope, Selector};
 use cachebench_model::recording::pauses::single_pause_s;
 use cachebench_model::recording::records::{Outcome, Recording, VariantRecord};
-use cachebench_model::recording::warning;
 use cachebench_verdicts::difference::chance;
+use cachebench_verdicts::findings::ranking;
 use cachebench_verdicts::gate::exact::SIMULATED;
 
 pub(super) struct Run<'a> {
@@ -27,18 +27,24 @@ pub(super) struct Run<'a> {
 pub(super) struct Variant<'a> {
     /// Its place in the recording.
     pub(super) index: usize,
+    /// What a sentence calls it. Records and warnings know it by the label of its `record`.
     pub(super) label: &'a str,
     pub(super) record: &'a VariantRecord,
     pub(super) figures: &'a VariantFigures,
 }
 
 impl<'a> Run<'a> {
-    pub(super) fn new(recording: &'a Recording, figures: &'a [VariantFigures]) -> Self {
+    /// The `labels` are those of [`labels_of`].
+    pub(super) fn new(
+        recording: &'a Recording,
+        figures: &'a [VariantFigures],
+        labels: &'a [String],
+    ) -> Self {
         let all = recording.variants.iter().zip(figures).enumerate();
         let measured = all.filter(|(_, (_, figures))| !figures.phases.is_empty());
         let variants = measured.map(|(index, (record, figures))| Variant {
             index,
-            label: &record.label,
+            label: &labels[index],
             record,
             figures,
         });
@@ -57,13 +63,20 @@ impl<'a> Run<'a> {
 
     /// Whether all variants had the same chance, so that one may be called the best.
     pub(super) fn is_fair(&self) -> bool {
-        let mut states = self
-            .variants
+        ranking::unfairness(self.recording).is_empty()
+    }
+
+    /// Returns the variant with this place in the recording, if it has sent requests.
+    pub(super) fn variant(&self, index: usize) -> Option<Variant<'a>> {
+        self.variants.iter().copied().find(|one| one.index == index)
+    }
+
+    /// Returns the variant that records and warnings know by this `label`.
+    pub(super) fn recorded_as(&self, label: &str) -> Option<Variant<'a>> {
+        self.variants
             .iter()
-            .filter_map(|variant| variant.record.steady_state());
-        !states.any(|(_, state)| state.relation.is_unsteady())
-            && self.is_complete()
-            && !self.recording.has_warning(warning::Kind::UnequalStarts)
+            .copied()
+            .find(|one| one.record.label == label)
     }
 
     pub(super) fn has_evicted(&self) -> bool {
@@ -85,11 +98,7 @@ impl<'a> Run<'a> {
 
     /// Whether the variants differ in a directive whose name `is_wanted`.
     pub(super) fn varies(&self, is_wanted: impl Fn(&str) -> bool) -> bool {
-        let variants = &self.recording.variants;
-        let mut directives = variants.iter().flat_map(|one| &one.directives);
-        directives.any(|one| {
-            is_wanted(&one.name) && variants.iter().any(|other| !other.directives.contains(one))
-        })
+        ranking::varies(self.recording, is_wanted)
     }
 
     pub(super) fn subject(&self, phase: &'a Phase, measure: PhaseMeasure) -> Subject<'a> {
@@ -125,10 +134,34 @@ impl<'a> Run<'a> {
     }
 }
 
+/// Returns what sentences and the first table call each variant. A label that is the name of another variant gets its own name too.
+pub(crate) fn labels_of(recording: &Recording) -> Vec<String> {
+    let label = |name: &String| match recording.plan.labels.of_variant(name) {
+        label if label != *name && recording.variants.iter().any(|one| one.label == label) => {
+            format!("{label} ({name})")
+        }
+        label => label,
+    };
+    recording
+        .variants
+        .iter()
+        .map(|one| label(&one.label))
+        .collect()
+}
+
+/// A phase needs no name if it is the only one that was measured.
 pub(super) fn in_phase(plan: &Plan, name: &str) -> String {
-    match plan.loads().count() {
-        1 => String::new(),
-        _ => format!(" in phase {}", quoted(name)),
+    let mut measured = plan
+        .phases
+        .iter()
+        .enumerate()
+        .filter(|(index, phase)| phase.load().is_some() && !plan.is_fill(*index));
+    match plan.labels.phases.get(name) {
+        Some(label) => format!(" {label}"),
+        None if plan.loads().count() == 1 || measured.all(|(_, phase)| phase.name == name) => {
+            String::new()
+        }
+        None => format!(" in phase {}", quoted(name)),
     }
 }
 

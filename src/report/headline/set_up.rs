@@ -4,7 +4,7 @@ use super::draft::Draft;
 use super::model::Topic;
 use super::run::{Run, Variant};
 use super::subject::Subject;
-use super::{ranking, size_search, sizes};
+use super::{ranking, size_search};
 use cachebench_model::OperationExt as _;
 use cachebench_model::plan::compared::Dimension;
 use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
@@ -13,6 +13,7 @@ use cachebench_model::plan::{
 };
 use cachebench_model::recording::metric::Scope;
 use cachebench_model::recording::warning::Kind;
+use cachebench_verdicts::findings::ranking::room;
 
 /// A cause that explains the misses of a smaller share of the reads is not worth a sentence.
 const SHARE_MIN: f64 = 0.01;
@@ -36,7 +37,8 @@ pub(super) fn tell(run: &Run<'_>, has_goal: bool, draft: &mut Draft) {
         });
     let tests_eviction =
         run.varies(|name| name.starts_with("maxmemory")) || run.matrix.varies(Dimension::CAPACITY);
-    let cause = draft.series.iter().find_map(|series| match series.metric? {
+    let mut cited = draft.series.iter().filter(|series| !series.is_extra);
+    let cause = cited.find_map(|series| match series.metric? {
         AnyMetric::Phase(
             index,
             _,
@@ -58,8 +60,7 @@ pub(super) fn tell(run: &Run<'_>, has_goal: bool, draft: &mut Draft) {
 fn tell_unlimited_memory(run: &Run<'_>, draft: &mut Draft) {
     let peak = Subject::of_run(run.plan, RunMeasure::UsedMemory);
     let is_unlimited = |variant: &Variant<'_>| {
-        sizes::room(*variant).0 == u64::MAX
-            && !run.plan.of_variant(variant.index).target.is_external()
+        room(variant.record) == u64::MAX && !run.plan.of_variant(variant.index).target.is_external()
     };
     let is_result = draft.topic != Topic::Memory
         && run.plan.answer.is_empty()
@@ -113,12 +114,8 @@ fn cause_of_misses(run: &Run<'_>, index: usize, had_room: bool) -> Option<String
         };
         Some(without_refills(cold, &place))
     } else if is_cold && matters(most_keys) {
-        let advice = match load.recorded {
-            Some(_) => "",
-            None => " To leave them out, begin with a phase that has `warm_up: true`.",
-        };
         Some(format!(
-            "The cache started empty{room}, so the result{place} includes cold misses.{advice}"
+            "The cache started empty{room}, so the result{place} includes cold misses."
         ))
     } else {
         had_room.then(|| {

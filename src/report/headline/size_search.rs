@@ -5,7 +5,7 @@ use super::model::{Rating, Topic};
 use super::run::{Run, Variant};
 use super::subject::Subject;
 use super::words::list;
-use super::{ranking, set_up, sizes};
+use super::{groups, ranking, set_up};
 use crate::needed_sizes;
 use cachebench_model::plan::compared::SEPARATOR;
 use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure};
@@ -13,6 +13,7 @@ use cachebench_model::plan::{Comparison, Expectation, Phase, Side};
 use cachebench_model::recording::size_search::{
     AS_WRITTEN, COLD, GIVEN, SIZES, STEADY, UNSTEADY, WARM_UP,
 };
+use cachebench_verdicts::findings::ranking::{room, smallest_size};
 
 /// Returns the metric of the first objective, or `None` if the recording is not that of a search.
 pub(super) fn tell<'a>(run: &Run<'a>, draft: &mut Draft) -> Option<Subject<'a>> {
@@ -22,19 +23,15 @@ pub(super) fn tell<'a>(run: &Run<'a>, draft: &mut Draft) -> Option<Subject<'a>> 
     let subject = subjects.first()?;
     draft.topic = subject.topic();
     for subject in &subjects {
-        ranking::note(run, subject, &ranking::values(run, subject), draft);
+        ranking::note(run, subject, draft);
     }
     let goal = goal(run, run.plan.expect.iter());
-    // The search keeps only the verdicts of the smallest sufficient cache of each policy.
-    let chosen = Vec::from_iter(run.variants.iter().copied().filter(|variant| {
-        let mut verdicts = run
-            .recording
-            .expectations
-            .iter()
-            .filter(|verdict| verdict.variant == variant.label)
-            .peekable();
-        verdicts.peek().is_some() && verdicts.all(|verdict| verdict.held)
-    }));
+    let chosen = chosen(run);
+    draft.find(smallest_size(
+        run.recording,
+        subject.selector,
+        chosen.iter().map(|one| one.index),
+    ));
     if !chosen.is_empty() {
         tell_needs(run, &goal, &chosen, draft);
         draft.say(
@@ -84,12 +81,25 @@ pub(super) fn tell<'a>(run: &Run<'a>, draft: &mut Draft) -> Option<Subject<'a>> 
     Some(subject.clone())
 }
 
+/// The search keeps only the verdicts of the smallest sufficient cache of each policy.
+fn chosen<'a>(run: &Run<'a>) -> Vec<Variant<'a>> {
+    Vec::from_iter(run.variants.iter().copied().filter(|variant| {
+        let mut verdicts = run
+            .recording
+            .expectations
+            .iter()
+            .filter(|verdict| verdict.variant == variant.record.label)
+            .peekable();
+        verdicts.peek().is_some() && verdicts.all(|verdict| verdict.held)
+    }))
+}
+
 /// Says so if a cache may meet the goal, but its keys did not stay idle for long enough to show their eviction age.
 fn too_short(run: &Run<'_>, subjects: &[Subject<'_>], goal: &str) -> Option<String> {
     let undecided = run.recording.expectations.iter();
     let mut undecided = undecided.filter(|one| one.left.is_none() || one.right.is_none());
     undecided.find_map(|verdict| {
-        let variant = run.variants.iter().find(|one| one.label == verdict.variant)?;
+        let variant = run.recorded_as(&verdict.variant)?;
         subjects.iter().find_map(|subject| {
             let bound_s = subject.selector.lower_bound(variant.record)?;
             Some(format!(
@@ -125,7 +135,7 @@ fn tell_needs(run: &Run<'_>, goal: &str, chosen: &[Variant<'_>], draft: &mut Dra
         .reduce(|all, own| if all == own { all } else { 1 })
         .unwrap_or(1);
     let needs = Vec::from_iter(chosen.iter().map(|variant| {
-        let ((size, total), name) = (sizes::room(*variant), name(*variant));
+        let (size, total, name) = (room(variant.record), groups::size(*variant), name(*variant));
         draft.chosen.push((
             variant.index,
             if masters > 1 {
@@ -173,6 +183,7 @@ pub(super) fn name(variant: Variant<'_>) -> String {
     };
     let others = Vec::from_iter(
         variant
+            .record
             .label
             .split(SEPARATOR)
             .filter(|part| *part != policy && !is_size(part)),

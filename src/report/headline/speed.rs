@@ -3,15 +3,16 @@
 use super::draft::Draft;
 use super::model::Topic;
 use super::ranking::{self, note, values};
-use super::run::Run;
+use super::run::{Run, Variant};
 use super::subject::{Subject, metric_of};
 use super::words::{join, list};
-use super::{balance, hit_ratio, loads, objective, phases};
+use super::{balance, hit_ratio, objective, phases};
 use cachebench_model::plan::compared::Dimension;
 use cachebench_model::plan::metric::{Part, PhaseMeasure, RunMeasure};
 use cachebench_model::plan::{FollowUpCondition, Load, Phase};
 use cachebench_model::recording::stalls::SLOW_FACTOR;
 use cachebench_model::stats::format;
+use cachebench_verdicts::findings::ranking::is_varied_load;
 
 /// The number of phases that a sentence lists.
 pub(super) const PHASES_MAX: usize = 3;
@@ -60,7 +61,7 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
         };
         let is_complete = peak.is_some();
         draft.say(peak.or(ranked));
-        draft.say(loads::overloaded(run, last, KEEPS_UP));
+        draft.say(overloaded(run, last));
         for measure in USUAL {
             draft.cite(run, &run.subject(last, measure));
         }
@@ -95,6 +96,21 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
     let hits = hits.and_then(|one| ranking::list(run, &one, draft));
     draft.add(hits);
     balance::add_imbalance(run, draft);
+}
+
+/// Names the variants in which the server answered too few of the scheduled requests of `phase`.
+fn overloaded(run: &Run<'_>, phase: &Phase) -> Option<String> {
+    let behind = |variant: &Variant<'_>| {
+        let load = variant.phase(&phase.name)?;
+        let (answered, offered) = (load.throughput?.mean, load.offered_rate?);
+        let [short, of] = [answered, offered].map(format::short);
+        (answered < KEEPS_UP * offered && !variant.has_only_paused(&phase.name))
+            .then(|| format!("{short} of {of} with {}", variant.label))
+    };
+    let behind: Vec<String> = run.variants.iter().filter_map(behind).collect();
+    let told = format::list(&behind, 3);
+    (!behind.is_empty())
+        .then(|| format!("Only some of the scheduled requests were answered, per second: {told}."))
 }
 
 /// The percentiles of a phase pool its commands. They hide one that is far slower than the rest of its request, as WAIT is after SET.
@@ -132,7 +148,7 @@ fn peak_of_loads(run: &Run<'_>, phase: &Phase, deciding: &Subject<'_>) -> Option
         dimension.labels.len() == 1 || ["clients", "pipeline"].contains(&dimension.name.as_str())
     };
     if deciding.metric != throughput.metric
-        || !loads::vary(run)
+        || !run.matrix.dimensions.iter().any(is_varied_load)
         || !run.matrix.dimensions.iter().all(is_concurrency)
     {
         return None;
@@ -140,7 +156,7 @@ fn peak_of_loads(run: &Run<'_>, phase: &Phase, deciding: &Subject<'_>) -> Option
     let entries = ranking::contenders(run, &throughput);
     let best = entries.first()?;
     let p99_s = best.variant.value(run.subject(phase, P99).selector)?;
-    let rivals = match &ranking::leaders(&throughput, &entries)[1..] {
+    let rivals = match &ranking::leaders(run, &throughput, &entries)[1..] {
         [] => String::new(),
         close => format!(
             "; noise can explain its lead over {}",
@@ -172,15 +188,9 @@ pub(super) fn add_to(run: &Run<'_>, name: Option<&str>, draft: &mut Draft) {
     cite_phases(run, draft);
     let mut phases = run.plan.phases.iter();
     let phase = phases.find(|phase| Some(phase.name.as_str()) == name);
-    let mut own = Draft::default();
-    let Some(told) = phase.and_then(|phase| of_single(run, phase, &mut own)) else {
-        return;
-    };
-    if own.starved.is_some() {
-        return draft.add("The machine was too busy to measure the speed.".to_owned());
-    }
-    draft.add(format!("The server answered {told}."));
-    draft.take_figures(own);
+    let told = phase.and_then(|phase| of_single(run, phase, draft));
+    let told = told.filter(|_| super::busy_share(draft.findings()).is_none());
+    draft.add(told.map(|told| format!("The server answered {told}.")));
 }
 
 /// Returns text such as `50k requests/s with a p99 latency of 47 µs in phase “mix”`.
@@ -189,8 +199,7 @@ fn of_single(run: &Run<'_>, phase: &Phase, draft: &mut Draft) -> Option<String> 
     let rate = load.throughput?.mean;
     for measure in [PhaseMeasure::Throughput, P99] {
         let subject = Subject::of_phase(run.plan, &phase.name, measure);
-        let entries = values(run, &subject);
-        note(run, &subject, &entries, draft);
+        let entries = note(run, &subject, draft);
         entries
             .iter()
             .for_each(|one| draft.value(run, &subject, one.value));
@@ -231,8 +240,7 @@ pub(super) fn tell_deliveries(run: &Run<'_>, draft: &mut Draft) {
         let mut times = Vec::new();
         for percentile in [50.0, 99.0] {
             let subject = run.subject(phase, PhaseMeasure::DeliveryPercentile(percentile));
-            let entries = values(run, &subject);
-            note(run, &subject, &entries, draft);
+            let entries = note(run, &subject, draft);
             for entry in entries {
                 draft.value(run, &subject, entry.value);
                 times.push(format!("{} (p{percentile})", subject.format(entry.value)));
@@ -283,12 +291,6 @@ pub(super) fn add_ranking(run: &Run<'_>, draft: &mut Draft) {
         return;
     };
     let [deciding, _] = of_phase(run, phase);
-    let mut own = Draft::default();
-    let ranked = ranking::rank(run, &deciding, &mut own);
-    if own.starved.is_some() {
-        return draft.add("The machine was too busy to compare the speed.".to_owned());
-    }
-    draft.about(deciding.phase);
-    draft.add(ranked);
-    draft.take_figures(own);
+    let ranked = ranking::rank(run, &deciding, draft);
+    draft.add(ranked.filter(|_| super::busy_share(draft.findings()).is_none()));
 }

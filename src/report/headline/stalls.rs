@@ -2,7 +2,7 @@
 
 use super::capitalized;
 use super::draft::Draft;
-use super::model::{Rating, Series, Topic};
+use super::model::{Rating, Series, Topic, busy_share, has_stalls};
 use super::ranking::Entry;
 use super::run::{Run, Variant};
 use super::words::{counted, list};
@@ -12,6 +12,7 @@ use cachebench_model::plan::metric::PhaseMeasure;
 use cachebench_model::recording::metric::Scope;
 use cachebench_model::recording::stalls::Cause;
 use cachebench_model::stats::format;
+use cachebench_verdicts::findings::{Conclusion, Finding};
 
 /// Stalls matter if they take this share of the time, or raise p99 by this factor.
 const SHARE_MIN: f64 = 0.01;
@@ -40,17 +41,21 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
     let unplanned = phases
         .iter()
         .filter(|stalls| stalls.unplanned().next().is_some());
-    draft.shows_stalls = is_about_speed && unplanned.clone().next().is_some();
     let worst = unplanned.max_by(|a, b| share(a).total_cmp(&share(b)));
+    // A search names its own stalls.
     let mut told = worst
-        .filter(|_| !draft.has_told_stalls)
+        .filter(|_| !has_stalls(draft.findings()))
         .and_then(|stalls| of_servers(run, stalls, draft));
+    if let Some(stalls) = worst.filter(|_| is_about_speed || told.is_some())
+        && let Some(variant) = run.recorded_as(&stalls.variant)
+    {
+        draft.find(finding(run, variant, &stalls.phase));
+    }
     if told.is_none() && is_about_speed {
         told = phases
             .iter()
             .find_map(|stalls| of_cachebench(run, stalls, draft));
     }
-    draft.shows_stalls |= told.is_some();
     draft.say(told);
     let slow = slow_nodes(run, &nodes, draft);
     draft.say(slow);
@@ -60,11 +65,16 @@ fn share(stalls: &PhaseStalls) -> f64 {
     stalls.total.length_s / stalls.elapsed_s
 }
 
-fn variant<'a>(run: &Run<'a>, label: &str) -> Option<Variant<'a>> {
-    run.variants
-        .iter()
-        .copied()
-        .find(|variant| variant.label == label)
+/// A busy machine can cause stalls, so it is a doubt on them even if the answer is about a hit ratio.
+pub(super) fn finding(run: &Run<'_>, variant: Variant<'_>, phase: &str) -> Finding {
+    let longest_wait = Scope::phase(phase).metric(PhaseMeasure::LatencyMax);
+    Finding::concluding(
+        run.recording,
+        longest_wait,
+        Conclusion::Stalls {
+            variant: variant.index,
+        },
+    )
 }
 
 /// Adds a figure of one variant to the table, and returns its text.
@@ -106,14 +116,11 @@ fn lower_p99(variant: Variant<'_>, stalls: &PhaseStalls, draft: &mut Draft) -> O
 }
 
 fn of_servers(run: &Run<'_>, stalls: &PhaseStalls, draft: &mut Draft) -> Option<String> {
-    let variant = variant(run, &stalls.variant)?;
+    let variant = run.recorded_as(&stalls.variant)?;
     let lower = lower_p99(variant, stalls, draft);
     if lower.is_none() && share(stalls) < SHARE_MIN {
         return None;
     }
-    // A busy machine can cause stalls, so it must be named even if the answer is about a hit ratio.
-    let starved = run.recording.starved(variant.record, Some(&stalls.phase));
-    draft.starved = starved.into_iter().chain(draft.starved).reduce(f64::max);
     let place = format!(
         "{}{}",
         run.in_phase(&stalls.phase),
@@ -159,7 +166,13 @@ fn of_servers(run: &Run<'_>, stalls: &PhaseStalls, draft: &mut Draft) -> Option<
             } else {
                 ""
             };
-            format!("Requests waited for {length} in {counted}{place}{hidden}.")
+            // The table of the stalls lists these too.
+            let own = if stalls.own_total.count > 0 {
+                ", apart from cachebench's own delays"
+            } else {
+                ""
+            };
+            format!("Requests waited for {length} in {counted}{place}{own}{hidden}.")
         }
     };
     Some(format!("{effect} {}", stalls.cause()?))
@@ -167,11 +180,14 @@ fn of_servers(run: &Run<'_>, stalls: &PhaseStalls, draft: &mut Draft) -> Option<
 
 /// A busy machine has its own sentence.
 fn of_cachebench(run: &Run<'_>, stalls: &PhaseStalls, draft: &mut Draft) -> Option<String> {
-    let variant = variant(run, &stalls.variant)?;
+    let variant = run.recorded_as(&stalls.variant)?;
     let mut causes = stalls.list.iter().map(|listed| listed.stall.blame.cause);
-    (draft.starved.is_none() && !run.is_compared && causes.all(|cause| cause == Cause::Cachebench))
-        .then_some(())?;
+    (busy_share(draft.findings()).is_none()
+        && !run.is_compared
+        && causes.all(|cause| cause == Cause::Cachebench))
+    .then_some(())?;
     let p99 = lower_p99(variant, stalls, draft)?;
+    draft.find(finding(run, variant, &stalls.phase));
     Some(format!(
         "Without cachebench's own delays{}, p99 would be {p99}.",
         run.in_phase(&stalls.phase)
@@ -187,7 +203,7 @@ fn slow_nodes(run: &Run<'_>, nodes: &[NodeLatency], draft: &mut Draft) -> Option
         .filter(|node| node.variant == slowest.variant && node.phase == slowest.phase);
     let (slow, others): (Vec<_>, Vec<_>) = beside.partition(|node| node.is_slow);
     let next = others.into_iter().max_by(by_p99)?;
-    let variant = variant(run, &slowest.variant)?;
+    let variant = run.recorded_as(&slowest.variant)?;
     let mut cite_p99 = |node: &NodeLatency, part: &str| {
         let text = format::seconds(node.latency.p99_s);
         cite(draft, variant, [&node.phase, part, "p99"], text)

@@ -158,25 +158,20 @@ fn tell_computed(run: &Run<'_>, first: &SteadyState, draft: &mut Draft) {
             .reduce(pick)
             .unwrap_or(0.0))
     });
-    let time = if shortest == longest {
-        shortest
-    } else {
-        format!("{shortest} to {longest}")
-    };
-    draft.say(format!(
-        "That is the steady state, which an empty cache comes close to after about {time}."
-    ));
+    let time = format::range(&shortest, &longest);
     let has_ttl = |variant: &Variant<'_>| {
         let plan = run.plan.of_variant(variant.index);
         let mut spaces = plan.key_traffic.iter().flat_map(|traffic| &traffic.spaces);
         plan.operations().any(Operation::expires) || spaces.any(|space| space.mean_ttl().is_some())
     };
-    if run.variants.iter().any(has_ttl) {
-        draft.say(
-            "That time can include the first waves of expiry, long after the cache has filled."
-                .to_owned(),
-        );
-    }
+    let expiry = if run.variants.iter().any(has_ttl) {
+        ", including the first waves of expiry"
+    } else {
+        ""
+    };
+    draft.say(format!(
+        "That is the steady state, which an empty cache comes close to after about {time}{expiry}."
+    ));
     first
         .assumptions
         .iter()
@@ -246,7 +241,7 @@ fn tell_unsteady(run: &Run<'_>, draft: &mut Draft) -> Option<()> {
     if run.is_compared {
         draft.begin_with(how_to_choose(run, warm.clone(), say_figure));
     } else {
-        draft.forget_sentence_with(&format!(": {found}."));
+        draft.retract(&selector.name(run.plan));
     }
     let outlook = outlook(worst, measured, state, &steady);
     draft.begin_with(format!(

@@ -5,10 +5,11 @@ use super::run::in_phase;
 use super::words::quoted;
 use cachebench_model::SurvivalExt as _;
 use cachebench_model::plan::metric::{self, AnyMetric, Part, PhaseMeasure, RunMeasure};
-use cachebench_model::plan::{Better, Plan, Unit};
+use cachebench_model::plan::{Plan, Unit};
 use cachebench_model::recording::metric::{Scope, Selector};
 use cachebench_model::recording::records::VariantRecord;
-use cachebench_verdicts::difference::{self, chance};
+use cachebench_verdicts::difference::chance;
+use cachebench_verdicts::findings::ranking;
 
 #[derive(Debug, Clone)]
 pub(crate) struct Subject<'a> {
@@ -22,6 +23,12 @@ pub(crate) struct Subject<'a> {
     pub(super) part: String,
     /// Such as ` in phase “mix”`.
     pub(super) place: String,
+    /// The name of the key space or of the operation.
+    part_name: &'a str,
+    /// Such as `keys that were read`, if the metric is the share of these keys that is still present.
+    pub(super) kept: Option<String>,
+    /// What the workload calls the metric.
+    label: Option<String>,
 }
 
 impl<'a> Subject<'a> {
@@ -41,10 +48,13 @@ impl<'a> Subject<'a> {
             Part::Operation(index) => Some(&phase.load()?.operations.get(index)?.name),
             Part::Space(index) => Some(&plan.keys.spaces.get(index)?.name),
         };
+        let selector = Selector::of(plan, metric)?;
         Some(Self {
-            selector: Selector::of(plan, metric)?,
+            selector,
             metric: Some(metric),
-            part: name.map_or_else(String::new, |name| format!(" of {}", quoted(name))),
+            part: name.map_or_else(String::new, |name| part_of(plan, name)),
+            part_name: name.map_or("", String::as_str),
+            label: label_of(plan, selector),
             ..Self::of_phase(plan, &phase.name, measure)
         })
     }
@@ -57,30 +67,46 @@ impl<'a> Subject<'a> {
             noun: noun(measure),
             part: String::new(),
             place: in_phase(plan, phase),
+            part_name: "",
+            kept: None,
+            label: label_of(plan, Scope::phase(phase).metric(measure)),
         }
     }
 
     pub(crate) fn of_space(plan: &Plan, phase: &'a str, space: &'a str) -> Self {
         let index = plan.keys.spaces.iter().position(|one| one.name == space);
+        let selector = Scope::phase(phase)
+            .space(space)
+            .metric(PhaseMeasure::HitRatio);
         Self {
-            selector: Scope::phase(phase)
-                .space(space)
-                .metric(PhaseMeasure::HitRatio),
+            selector,
+            label: label_of(plan, selector),
+            part_name: space,
             metric: index.and_then(|index| {
                 metric_of(plan, phase, Part::Space(index), PhaseMeasure::HitRatio)
             }),
-            part: format!(" of {}", quoted(space)),
+            part: part_of(plan, space),
             ..Self::of_phase(plan, phase, PhaseMeasure::HitRatio)
         }
     }
 
-    pub(crate) fn of_run(plan: &Plan, measure: RunMeasure) -> Self {
+    pub(crate) fn of_run(plan: &'a Plan, measure: RunMeasure) -> Self {
         let groups = plan.survival.group_names();
+        let keys = |group: usize| match groups.get(group).copied() {
+            Some("all") | None => "keys".to_owned(),
+            Some(name) => plan
+                .labels
+                .keys
+                .get(name)
+                .cloned()
+                .unwrap_or_else(|| format!("{} keys", quoted(name))),
+        };
+        let (kept, group) = match measure {
+            RunMeasure::GroupSurvival(group) => (Some(keys(group)), groups.get(group).copied()),
+            _ => (None, None),
+        };
         let noun = match measure {
-            RunMeasure::GroupSurvival(group) => match groups.get(group).copied() {
-                Some("all") | None => "share of all keys still present".to_owned(),
-                Some(name) => format!("share of {} keys still present", quoted(name)),
-            },
+            RunMeasure::GroupSurvival(group) => format!("surviving share of the {}", keys(group)),
             RunMeasure::LostWrites => "number of lost writes".to_owned(),
             RunMeasure::EvictedKeys => "number of evicted keys".to_owned(),
             other => other.title(&groups),
@@ -92,30 +118,39 @@ impl<'a> Subject<'a> {
             noun,
             part: String::new(),
             place: String::new(),
+            part_name: group.unwrap_or_default(),
+            kept,
+            label: label_of(plan, Selector::Run(measure)),
         }
     }
 
     pub(crate) fn title(&self) -> String {
-        format!("{}{}{}", self.noun, self.part, self.place)
+        self.label
+            .clone()
+            .unwrap_or_else(|| format!("{}{}{}", self.noun, self.part, self.place))
+    }
+
+    /// Such as ` for “sessions”`; empty if the metric is about all requests.
+    pub(super) fn whom(&self) -> String {
+        self.part
+            .strip_prefix(" of")
+            .map_or_else(String::new, |part| format!(" for{part}"))
     }
 
     /// Returns the head of this metric in a table.
     pub(super) fn series(&self) -> Series {
-        let bare = |text: &str| text.replace(['\u{201c}', '\u{201d}'], "");
         let name = match self.selector {
+            _ if self.label.is_some() => self.title(),
             Selector::Requests(_, PhaseMeasure::LatencyPercentile(at)) => format!("p{at}"),
             Selector::Requests(_, PhaseMeasure::Throughput) => self.noun.clone(),
             Selector::Requests(_, measure) => measure.title().replace('_', " "),
-            Selector::Run(RunMeasure::GroupSurvival(_)) => {
-                bare(self.noun.trim_start_matches("share of "))
-                    .replace("keys still present", "kept")
-            }
+            Selector::Run(RunMeasure::GroupSurvival(_)) => format!("{} kept", self.part_name),
             Selector::Run(_) => self.noun.trim_start_matches("number of ").to_owned(),
         };
         Series {
             name,
             phase: self.phase.unwrap_or_default().to_owned(),
-            part: bare(self.part.trim_start_matches(" of ")),
+            part: self.phase.map_or("", |_| self.part_name).to_owned(),
             metric: self.metric,
             is_extra: false,
             values: Vec::new(),
@@ -132,19 +167,6 @@ impl<'a> Subject<'a> {
 
     pub(crate) fn is_speed(&self) -> bool {
         self.selector.definition().kind == metric::FigureKind::Speed
-    }
-
-    /// Groups of keys compete for memory, so that more of one group is not better.
-    pub(crate) fn better(&self) -> Better {
-        match self.selector {
-            Selector::Run(RunMeasure::GroupSurvival(_)) => Better::Neither,
-            other => other.definition().better,
-        }
-    }
-
-    /// Whether the errors of a variant make this metric look better than it is.
-    pub(crate) fn is_flattered(&self, variant: &VariantRecord) -> bool {
-        chance::is_flattered(self.selector, variant)
     }
 
     /// Whether the metric counts failures, or says how clients got over them.
@@ -191,11 +213,20 @@ impl<'a> Subject<'a> {
 
     /// Whether the metric differs between two variants by more than chance, and by enough to be seen in a sentence.
     pub(crate) fn differs(&self, one: &VariantRecord, other: &VariantRecord) -> bool {
-        chance::of_variants(self.selector, [one, other]).is_some_and(|(values, evidence)| {
-            self.format(values[0]) != self.format(values[1])
-                && difference::of(self.better(), values, 0.0, evidence).is_clear()
-        })
+        ranking::differs(self.selector, one, other)
     }
+}
+
+fn part_of(plan: &Plan, name: &str) -> String {
+    plan.labels.keys.get(name).map_or_else(
+        || format!(" of {}", quoted(name)),
+        |label| format!(" of the {label}"),
+    )
+}
+
+fn label_of(plan: &Plan, metric: Selector<'_>) -> Option<String> {
+    let labels = &plan.labels.metrics;
+    (!labels.is_empty()).then(|| labels.get(&metric.name(plan)).cloned())?
 }
 
 pub(super) fn metric_of(

@@ -5,8 +5,7 @@ use super::draft::Draft;
 use super::ranking::{self, contenders, tells_apart};
 use super::run::{Run, Variant};
 use super::subject::Subject;
-use super::words::{list, quoted};
-use super::{loads, sizes};
+use super::words::list;
 use crate::sampled_lru::{differs_from_lru, directive};
 use cachebench_model::plan::compared::Dimension;
 use cachebench_model::plan::metric::RunMeasure;
@@ -38,51 +37,15 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
         return;
     };
     let ranked = ranking::rank(run, group, draft);
-    draft.say(keeps_most(run, group).or(ranked));
+    draft.say(ranked);
     groups.iter().for_each(|one| draft.cite(run, one));
-    draft.say(
-        run.variants
-            .iter()
-            .find_map(|one| of_memcached(run, *one))
-            .filter(|_| run.matrix.varies(Dimension::TARGET)),
-    );
-    if let Some(reason) = like_chance(run, group) {
-        return draft.say(reason);
+    let trade_off = ranking::trade_off(run, &groups, draft);
+    match like_chance(run, group) {
+        Some(reason) => draft.say(reason),
+        None => draft.say(trade_off),
     }
-    let most = contenders(run, group).first().map(|one| one.variant);
-    let most = most.filter(|_| groups.len() > 1);
-    draft.add(most.and_then(|one| Some(format!("With {}, {} remained.", one.label, shares(one)?))));
-}
-
-/// Names the only variant that clearly keeps most of a group. The table has the shares of the others.
-fn keeps_most(run: &Run<'_>, group: &Subject<'_>) -> Option<String> {
-    let Selector::Run(RunMeasure::GroupSurvival(index)) = group.selector else {
-        return None;
-    };
-    let entries = contenders(run, group);
-    let [best] = ranking::leaders(group, &entries) else {
-        return None;
-    };
-    let has_equal_room = entries
-        .iter()
-        .all(|entry| sizes::room(entry.variant) == sizes::room(best.variant))
-        || !(run.matrix.varies("capacity") || run.matrix.varies("maxmemory") || run.is_simulated());
-    let is_fair = run.is_fair()
-        && has_equal_room
-        && !loads::vary(run)
-        && !group.is_flattered(best.variant.record)
-        && !ranking::is_optimal(best.variant);
-    let keys = match best.variant.figures.survival.get(index)?.name.as_str() {
-        "all" => "keys".to_owned(),
-        name => format!("{} keys", quoted(name)),
-    };
-    (is_fair && entries.len() > 1).then(|| {
-        format!(
-            "{} kept the most {keys}: {}.",
-            best.variant.label,
-            group.format(best.value)
-        )
-    })
+    let of_memcached = run.variants.iter().find_map(|one| of_memcached(run, *one));
+    draft.say(of_memcached.filter(|_| run.matrix.varies(Dimension::TARGET)));
 }
 
 /// Explains why sampled LRU keeps a group about as well as random eviction, if its deviations from exact LRU can account for that.
@@ -128,11 +91,7 @@ fn of_memcached(run: &Run<'_>, variant: Variant<'_>) -> Option<String> {
     if !plan.is_on_memcached() || changes_queues || !samples.any(|sample| sample.evicted_keys > 0) {
         return None;
     }
-    Some(format!(
-        "With {}, {} remained, because memcached by default protects a key only after its second read.",
-        variant.label,
-        shares(variant)?
-    ))
+    Some("By default, memcached protects a key only after its second read.".to_owned())
 }
 
 fn evicted_nothing(run: &Run<'_>) -> Option<String> {
@@ -147,8 +106,12 @@ fn evicted_nothing(run: &Run<'_>) -> Option<String> {
 /// Gives the survival rates of a workload that compares nothing.
 pub(super) fn of_single(run: &Run<'_>, draft: &mut Draft) -> Option<String> {
     groups(run).iter().for_each(|one| draft.cite(run, one));
-    let shares = shares(*run.variants.first()?)?;
-    Some(format!("Still present at the end: {shares}."))
+    let shares = groups(run).into_iter().filter_map(|group| {
+        let share = ranking::values(run, &group).first()?.value;
+        Some(format!("{} of the {}", format::percent(share), group.kept?))
+    });
+    let shares = Vec::from_iter(shares);
+    (!shares.is_empty()).then(|| format!("The cache kept {}.", list(&shares)))
 }
 
 /// Gives the survival rates that are below 100%, for an answer about something else.
@@ -163,16 +126,4 @@ pub(super) fn losses(run: &Run<'_>, draft: &mut Draft) -> Option<String> {
         true => ranking::list(run, &group, draft),
         false => of_single(run, draft),
     }
-}
-
-fn shares(variant: Variant<'_>) -> Option<String> {
-    let shares = variant.figures.survival.iter().filter_map(|group| {
-        let share = format::percent(group.present?.mean);
-        Some(match group.name.as_str() {
-            "all" => format!("{share} of all keys"),
-            name => format!("{share} of the {} keys", quoted(name)),
-        })
-    });
-    let shares: Vec<String> = shares.collect();
-    (!shares.is_empty()).then(|| list(&shares))
 }

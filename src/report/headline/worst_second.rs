@@ -84,7 +84,7 @@ pub(super) fn reversal(run: &Run<'_>, draft: &mut Draft) -> Option<String> {
         entries
     });
     // A tie in the totals hides a difference in the peaks just as well.
-    let ahead = labels(leaders(&total, &by_total));
+    let ahead = labels(leaders(run, &total, &by_total));
     let highest = by_peak
         .iter()
         .rfind(|entry| ahead.contains(&entry.variant.label))?;

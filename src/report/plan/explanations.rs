@@ -28,7 +28,7 @@ fn with_orders<T>(
             order => Cell::from(format!("at best {}", layout(order))),
         })
         .column(Column::figures("keys need").if_room(), |row| {
-            Cell::or_missing(of(row).1.map(format::redis_memory))
+            Cell::or_missing(of(row).1.map(format::bytes))
         })
         .column(Column::figures("hit ratio").if_room(), |row| {
             words::hit_ratio(of(row).0.hit_ratio.value)
@@ -160,7 +160,7 @@ pub(super) fn patterns(details: &Details) -> Section {
         )
         .column(
             "memory",
-            both(|figures| figures.memory_bytes, format::redis_memory),
+            both(|figures| figures.memory_bytes, format::bytes),
         )
         .column_if(
             has_hit_ratios,

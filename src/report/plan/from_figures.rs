@@ -42,7 +42,7 @@ pub fn describe(plan: &FromFigures) -> Document {
 
 fn answer(plan: &FromFigures) -> String {
     let traffic = format!("{} traffic", words::traffic_factor(plan.traffic_factor));
-    let safe = format::redis_memory(plan.safe_bytes as f64);
+    let safe = format::bytes(plan.safe_bytes as f64);
     let Some(order) = &plan.order else {
         return match plan.database_limit_per_s {
             _ if plan.today.flaw == Some(Flaw::ImpossibleMemory) => format!(
@@ -80,7 +80,7 @@ fn answer(plan: &FromFigures) -> String {
     let today = match plan.today.maxmemory_bytes {
         Some(bytes) if bytes >= plan.safe_bytes => format!(
             " Today's `maxmemory` of {} is enough too.",
-            format::redis_memory(bytes as f64)
+            format::bytes(bytes as f64)
         ),
         _ => String::new(),
     };
@@ -110,8 +110,8 @@ fn tiles(plan: &FromFigures) -> Vec<Tile> {
         ),
         tile(
             "safe memory",
-            format::redis_memory(plan.safe_bytes as f64),
-            format!("{} today", format::redis_memory(today.used_bytes as f64)),
+            format::bytes(plan.safe_bytes as f64),
+            format!("{} today", format::bytes(today.used_bytes as f64)),
         ),
         tile(
             "database, at most",
@@ -132,7 +132,7 @@ fn tiles(plan: &FromFigures) -> Vec<Tile> {
                     "{} Mbit/s",
                     format::estimated_count(order.busiest_master_mbit_per_s)
                 ),
-                "for a master, if a value has 1 KB",
+                "for a master, if a value has 1 KiB",
             ),
         });
         tiles.extend(order.price_per_month.map(|price| {

@@ -27,7 +27,7 @@ pub fn write(mismatch: &Mismatch, folder: &Path, pngs: Pngs) -> Result<Vec<PathB
 fn describe(mismatch: &Mismatch, plots: &[Plot]) -> Document {
     let cause = mismatch.cause.map(|(name, quantity, figure)| {
         let shown = match quantity {
-            Quantity::Bytes => format::redis_memory,
+            Quantity::Bytes => format::bytes,
             Quantity::PerSecond => explanations::small_rate,
         };
         (name, shown(figure.server), shown(figure.model))

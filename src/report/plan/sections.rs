@@ -15,7 +15,10 @@ use cachebench_sizing::details::Details;
 use cachebench_sizing::words;
 
 const CAPTION: &str = "The hit ratio is the share of reads that find their key in the cache. The database gets a query for each \
-    refill. An interval such as 91.2 to 94.4 contains the true value nine times in ten. 1 GB is 1024³ bytes.";
+    refill. An interval such as 91.2 to 94.4 contains the true value nine times in ten.";
+
+/// No database notices fewer queries than this.
+const NEGLIGIBLE_PER_S: f64 = 0.01;
 
 pub fn describe(answer: &Answer, details: &Details, plots: &[Plot]) -> Document {
     let factor = words::traffic_factor(answer.question.traffic_factor);
@@ -34,6 +37,7 @@ pub fn describe(answer: &Answer, details: &Details, plots: &[Plot]) -> Document 
         title: detail(&title),
         name: title,
         answer: with_strong_order(answer, details),
+        risk: node_loss_risk(answer, details).map(|risk| Notice::caution("risk", &risk)),
         sections: vec![
             figures(tiles(answer, details)),
             Section::notices(notes),
@@ -128,14 +132,10 @@ fn requests(answer: &Answer) -> Tile {
 fn tiles(answer: &Answer, details: &Details) -> Vec<Tile> {
     let order = &answer.order;
     let [low, high] = [order.database_per_s.low, order.database_per_s.high].map(count);
-    let limit = match answer.question.goal {
-        Goal::DatabaseLimitPerS(limit) => {
-            format!("{low} to {high}; the limit is {}", format::limit(limit))
-        }
-        Goal::NearBestHitRatio(_) => format!("{low} to {high}"),
-    };
-    let recovery = recovery_s(answer).map(|time| format!(", for {}", duration(time)));
-    let recovery = format!("to the database{}", recovery.unwrap_or_default());
+    let range = (low != high).then(|| format::range(&low, &high));
+    let limit =
+        database_limit(answer).map(|limit| format!("the limit is {}", format::limit(limit)));
+    let limit = Vec::from_iter(range.into_iter().chain(limit)).join("; ");
     let price = order.price_per_month.map(|_| {
         tile(
             "price per month",
@@ -147,15 +147,17 @@ fn tiles(answer: &Answer, details: &Details) -> Vec<Tile> {
         tile(
             "hit ratio",
             words::hit_ratio(order.hit_ratio.value),
-            interval(order),
+            interval(order).unwrap_or_default(),
         ),
-        tile("database", rate(order.database_per_s.value), limit),
+        tile("database", database_load(order.database_per_s.value), limit),
     ];
-    let lost = tile(
-        "if a node is lost",
-        rate(answer.node_loss.peak_per_s),
-        recovery,
-    );
+    let lost = node_loss_risk(answer, details).is_none().then(|| {
+        tile(
+            "if a node is lost",
+            database_load(answer.node_loss.peak_per_s),
+            format!("to the database{}", until_recovered(answer)),
+        )
+    });
     let purpose = match answer.question.goal {
         _ if details.lacks_reads => "the sale",
         Goal::DatabaseLimitPerS(_) => "the database limit",
@@ -171,16 +173,16 @@ fn tiles(answer: &Answer, details: &Details) -> Vec<Tile> {
         }
         tile(
             "keys need",
-            format::redis_memory(bytes),
+            format::bytes(bytes),
             format!(
                 "for {purpose}; {} fit",
-                format::redis_memory(order.cache_bytes as f64)
+                format::bytes(order.cache_bytes as f64)
             ),
         )
     });
     let mut tiles = vec![requests(answer)];
     if !details.lacks_reads {
-        tiles.extend(others.into_iter().chain(start::tile(details)).chain([lost]));
+        tiles.extend(others.into_iter().chain(start::tile(details)).chain(lost));
     }
     tiles.extend(memory.into_iter().chain([network(order)]).chain(price));
     tiles
@@ -190,13 +192,52 @@ pub(super) fn rate(per_s: f64) -> String {
     format!("{}/s", count(per_s))
 }
 
-/// The formulas never give exactly 0.
-fn count(per_s: f64) -> String {
-    format::estimated_count(if per_s < 0.001 { 0.0 } else { per_s })
+/// Like [`rate`], for a figure that stands alone.
+pub(super) fn database_load(per_s: f64) -> String {
+    if per_s < NEGLIGIBLE_PER_S {
+        "almost none".to_owned()
+    } else {
+        rate(per_s)
+    }
 }
 
-fn interval(order: &Order) -> String {
-    words::percent_interval(order.hit_ratio.low, order.hit_ratio.high)
+fn database_limit(answer: &Answer) -> Option<f64> {
+    match answer.question.goal {
+        Goal::DatabaseLimitPerS(limit) => Some(limit),
+        Goal::NearBestHitRatio(_) => None,
+    }
+}
+
+fn until_recovered(answer: &Answer) -> String {
+    recovery_s(answer)
+        .map(|time| format!(", for {}", duration(time)))
+        .unwrap_or_default()
+}
+
+/// Says so if nodes that keep the database's limit break it as soon as one of them is lost.
+fn node_loss_risk(answer: &Answer, details: &Details) -> Option<String> {
+    let (limit, peak) = (database_limit(answer)?, answer.node_loss.peak_per_s);
+    (peak > limit && answer.order.satisfies_goal && !details.lacks_reads && !details.is_guess).then(
+        || {
+            format!(
+                "If a node is lost, the database gets {} requests/s{}; its limit is {}.",
+                count(peak),
+                until_recovered(answer),
+                format::limit(limit)
+            )
+        },
+    )
+}
+
+/// The formulas never give exactly 0.
+fn count(per_s: f64) -> String {
+    format::estimated_count(if per_s < NEGLIGIBLE_PER_S { 0.0 } else { per_s })
+}
+
+/// The interval of the hit ratio, unless it is too narrow to show.
+fn interval(order: &Order) -> Option<String> {
+    let (low, high) = (order.hit_ratio.low, order.hit_ratio.high);
+    (words::hit_ratio(low) != words::hit_ratio(high)).then(|| words::percent_interval(low, high))
 }
 
 /// Describes the goal and the data from which the answer was computed.
@@ -222,7 +263,7 @@ fn basis(answer: &Answer, details: &Details) -> String {
         } else {
             ""
         },
-        format::redis_memory(basis.mean_key_bytes),
+        format::bytes(basis.mean_key_bytes),
         details.server_name.unwrap_or(question.server.name()),
     )
 }
@@ -289,9 +330,12 @@ fn orders(answer: &Answer, details: &Details) -> Section {
         .column(name, |order| either(words::order(order), layout(order)))
         .column_if(!details.lacks_reads, "hit ratio", |order| {
             let text = Text::from(words::hit_ratio(order.hit_ratio.value));
-            Cell::from(text + brief(format!(" ({})", interval(order)))).note(Some(interval(order)))
+            let ends = interval(order).map(|ends| format!(" ({ends})"));
+            Cell::from(text + brief(ends.unwrap_or_default())).note(interval(order))
         })
-        .column("database", |order| rate(order.database_per_s.value))
+        .column("database", |order| {
+            database_load(order.database_per_s.value)
+        })
         .column_if(has_prices, detail("price ") + "per month", |order| {
             words::price(answer, order)
         })
@@ -305,14 +349,14 @@ fn orders(answer: &Answer, details: &Details) -> Section {
         .on_screen(1)
 }
 
-/// Returns the numbers of masters and replicas, and the type or else the size of the nodes: `3 + 3 of 26 GB`.
+/// Returns the numbers of masters and replicas, and the type or else the size of the nodes: `3 + 3 of 26 GiB`.
 pub(super) fn layout(order: &Order) -> String {
     let replicas = match order.replicas {
         0 => String::new(),
         replicas => format!(" + {replicas}"),
     };
     let size = match order.node_type.as_str() {
-        "" => format::redis_memory(order.node_bytes as f64),
+        "" => format::bytes(order.node_bytes as f64),
         name => name.to_owned(),
     };
     format!("{}{replicas} of {size}", order.masters)
@@ -331,11 +375,11 @@ fn assumptions(answer: &Answer) -> Section {
     Section::new("Assumptions").with(table)
 }
 
-/// Returns the memory that a node needs if an assumption has a given value: `38 GB at 30%`.
+/// Returns the memory that a node needs if an assumption has a given value: `38 GiB at 30%`.
 fn needed(assumption: &Assumption, case: &AssumptionCase) -> String {
     let value = assumption.kind.value(case.value);
     match case.node_bytes {
-        Some(bytes) => format!("{} at {value}", format::redis_memory(bytes as f64)),
+        Some(bytes) => format!("{} at {value}", format::bytes(bytes as f64)),
         // Only the middle of the interval is computed for other assumptions.
         None => format!("perhaps never enough at {value}"),
     }

@@ -12,7 +12,7 @@ use cachebench_sizing::words;
 /// The database load counts as normal if it is at most this number of times the load before the loss of a node.
 const RECOVERED: f64 = 1.25;
 
-/// Returns the verdict with the nodes, such as: "Enough for 6x traffic: 3 masters + 3 replicas of 26 GB with allkeys-lfu.", and what
+/// Returns the verdict with the nodes, such as: "Enough for 6x traffic: 3 masters + 3 replicas of 26 GiB with allkeys-lfu.", and what
 /// could change it.
 #[must_use]
 pub fn sentence(answer: &Answer) -> String {
@@ -158,7 +158,7 @@ fn todays_server(answer: &Answer, details: &Details) -> Option<String> {
     let today = details.todays_server.as_ref()?;
     let server = match today.maxmemory_bytes {
         0 => "server".to_owned(),
-        bytes => format!("server ({})", format::redis_memory(bytes as f64)),
+        bytes => format!("server ({})", format::bytes(bytes as f64)),
     };
     let result = match answer.question.goal {
         _ if today.holds_keys && details.lacks_reads => "all keys fit".to_owned(),
@@ -314,7 +314,7 @@ fn if_visitors(case: &VisitorCase, answer: &Answer) -> String {
     } else if is_same_layout {
         format!(
             "If {share} do, use nodes of {}.",
-            format::redis_memory(order.node_bytes as f64)
+            format::bytes(order.node_bytes as f64)
         )
     } else {
         format!("If {share} do, use {}.", words::order(order))
@@ -355,7 +355,7 @@ fn if_wrong(assumption: &Assumption, order: &Order) -> String {
         }
         Some(bytes) => format!(
             "Each node needs {} {condition}.",
-            format::redis_memory(bytes as f64)
+            format::bytes(bytes as f64)
         ),
     }
 }

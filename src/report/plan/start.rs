@@ -185,7 +185,7 @@ pub(super) fn tile(details: &Details) -> Option<Tile> {
     };
     Some(Tile {
         name: "at the start".to_owned(),
-        value: rate(peak_per_s),
+        value: super::sections::database_load(peak_per_s),
         note,
         is_bad: !start.overloads.is_empty(),
     })

@@ -22,8 +22,8 @@ fn whole_page(answer: &Answer) -> String {
 fn the_sentence_says_what_to_order_and_why() {
     assert_eq!(
         sentence(&fixture::answer()),
-        "Enough for 6x traffic: 3 masters + 3 replicas of cache.r26 (26 GB) with allkeys-lfu. Least certain: how many keys belong to one \
-         visitor each. If 30% do, use nodes of 40 GB."
+        "Enough for 6x traffic: 3 masters + 3 replicas of cache.r26 (26 GiB) with allkeys-lfu. Least certain: how many keys belong to one \
+         visitor each. If 30% do, use nodes of 40 GiB."
     );
 }
 
@@ -40,7 +40,7 @@ fn the_sentence_names_the_order_for_keys_of_visitors() {
     }
     assert_eq!(
         end(|answer| case(answer).masters = 4),
-        "If 30% do, use 4 masters + 3 replicas of cache.r40 (40 GB)."
+        "If 30% do, use 4 masters + 3 replicas of cache.r40 (40 GiB)."
     );
     assert_eq!(
         end(|answer| case(answer).node_bytes = 26 << 30),
@@ -70,7 +70,7 @@ fn the_sentence_names_any_other_assumption() {
     };
     assert_eq!(
         end(AssumptionKind::TrafficFactor, Some(35)),
-        "the amount of traffic. Each node needs 35 GB if the traffic is 8x."
+        "the amount of traffic. Each node needs 35 GiB if the traffic is 8x."
     );
     assert_eq!(
         end(AssumptionKind::Prediction, None),
@@ -78,7 +78,7 @@ fn the_sentence_names_any_other_assumption() {
     );
     assert_eq!(
         end(AssumptionKind::KeyBytes, Some(26)),
-        "how much memory a key needs. This size is enough even if a key needs 1.27 KB."
+        "how much memory a key needs. This size is enough even if a key needs 1.27 KiB."
     );
 }
 
@@ -111,7 +111,7 @@ fn the_sentence_admits_that_no_order_is_enough() {
     let mut answer = fixture::answer();
     (answer.order.satisfies_goal, answer.order.replicas) = (false, 0);
     answer.assumptions.clear();
-    let nodes = "3 masters of cache.r26 (26 GB) with allkeys-lfu";
+    let nodes = "3 masters of cache.r26 (26 GiB) with allkeys-lfu";
     assert_eq!(
         sentence(&answer),
         format!(

@@ -309,7 +309,7 @@ impl Fitted {
             (given - own).abs() > rounding + FIGURE_ERROR_MAX * given.max(own)
         };
         let memory = room.map_or("with unlimited memory".to_owned(), |bytes| {
-            format!("with {} for keys", format::redis_memory(bytes))
+            format!("with {} for keys", format::bytes(bytes))
         });
         let count = format::estimated_count;
         let mut found = Vec::new();
@@ -346,8 +346,8 @@ impl Fitted {
         }) {
             found.push(format!(
                 "its keys need {}, not {}",
-                format::redis_memory(model.bytes),
-                format::redis_memory(used as f64)
+                format::bytes(model.bytes),
+                format::bytes(used as f64)
             ));
         }
         found

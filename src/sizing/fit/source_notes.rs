@@ -234,7 +234,7 @@ fn other_sizes(reader: &Reader<'_>) -> Vec<String> {
         Some(format!(
             "The keys `{}` get {origin}: {} on average.",
             one.name,
-            format::redis_memory(one.shape.memory_bytes)
+            format::bytes(one.shape.memory_bytes)
         ))
     });
     notes.collect()
@@ -373,7 +373,7 @@ fn unsampled(fitted: &Fitted, found_bytes: u64) -> Option<String> {
     (fitted.unsampled_bytes > 0.0).then(|| {
         format!(
             "The sampled keys do not explain {} of the server's memory. The model attributes it to a few large keys that do not \
-             grow; to find them, {}.", format::redis_memory(fitted.unsampled_bytes), Advice::FindLargeKeys.text(fitted.server_kind)
+             grow; to find them, {}.", format::bytes(fitted.unsampled_bytes), Advice::FindLargeKeys.text(fitted.server_kind)
         )
     })
 }

@@ -27,8 +27,8 @@ const REUSE_MIN: f64 = 1.12;
 pub enum Disagreement {
     #[error(
         "the keys need {}, but `maxmemory` is given as {}; give the sum of `maxmemory` on all masters, as `{}` shows it",
-        format::redis_memory(*keys_bytes),
-        format::redis_memory(*limit_bytes),
+        format::bytes(*keys_bytes),
+        format::bytes(*limit_bytes),
         server_kind.counters()
     )]
     AboveLimit {

@@ -82,8 +82,8 @@ fn never_evicted(situation: &Situation<'_>, outcome: &Outcome) -> Option<String>
         return Some(format!(
             "With `noeviction`, a full server rejects writes, so the recommended size holds all keys until the end of the sale: \
              {}, of which {} are for their peak.{}",
-            format::redis_memory(forecast.least_bytes),
-            format::redis_memory(forecast.peak_bytes),
+            format::bytes(forecast.least_bytes),
+            format::bytes(forecast.peak_bytes),
             match situation.fitted.basis.source {
                 SourceKind::KeySample =>
                     " A sample does not show collections that keep gaining members; if there are any, add a log.",
@@ -96,7 +96,7 @@ fn never_evicted(situation: &Situation<'_>, outcome: &Outcome) -> Option<String>
         "The keys {names} have no TTL, so `{}` never evicts them. They need {} at the end of the sale, and only the rest of the \
          memory is a cache.",
         policy.0,
-        format::redis_memory(forecast.protected_bytes)
+        format::bytes(forecast.protected_bytes)
     ))
 }
 
@@ -116,7 +116,7 @@ fn appended(situation: &Situation<'_>, outcome: &Outcome) -> Option<String> {
         return Some(format!(
             "The log appends to the keys {names} and never trims them, so the plan includes {} for their growth during a sale of \
              {}. Add memory for any growth before the sale. If they are trimmed at other times, less is enough.",
-            format::redis_memory(forecast.appended_bytes.iter().sum()),
+            format::bytes(forecast.appended_bytes.iter().sum()),
             format::long_seconds(outcome.scenario().lasts_s)
         ));
     }
@@ -146,8 +146,8 @@ fn kept(situation: &Situation<'_>, outcome: &Outcome) -> Option<String> {
         "`{}` can evict the keys {names}, so they are safe only if the cache has {} for all keys. They need {} themselves; \
          if you move them to a separate server with `noeviction`, the cache can be smaller.",
         outcome.scenario().policy.0,
-        format::redis_memory(forecast.least_bytes),
-        format::redis_memory(
+        format::bytes(forecast.least_bytes),
+        format::bytes(
             (0..fitted.patterns.len())
                 .filter(|place| is_exposed(*place))
                 .map(bytes)
@@ -166,8 +166,8 @@ fn unseen_growth(situation: &Situation<'_>, outcome: &Outcome) -> Option<String>
              for longer than the sale, or give these keys a TTL (`--ttl`).",
             format::seconds(situation.fitted.age_s.round()),
             format::seconds(outcome.scenario().lasts_s),
-            format::redis_memory(forecast.least_at_best_bytes),
-            format::redis_memory(forecast.least_bytes)
+            format::bytes(forecast.least_at_best_bytes),
+            format::bytes(forecast.least_bytes)
         )
     })
 }
@@ -198,7 +198,7 @@ fn evicted_early(situation: &Situation<'_>, outcome: &Outcome) -> Option<String>
         "With this size, the keys {names} are evicted after about {} without a request, long before their TTL. To keep them, add \
          `--keep`; all keys need {}.",
         format::long_seconds(idle_s.round()),
-        format::redis_memory(outcome.sale.curve.last().bytes)
+        format::bytes(outcome.sale.curve.last().bytes)
     ))
 }
 
@@ -314,7 +314,7 @@ fn unsatisfied(situation: &Situation<'_>, outcome: &Outcome) -> String {
         _ => format!(
             "None of the available sizes has the {} for keys that the goal needs. Add larger nodes to the price list (`--nodes \
              nodes.csv`).",
-            format::redis_memory(outcome.needed_bytes.unwrap_or(sale.least_bytes))
+            format::bytes(outcome.needed_bytes.unwrap_or(sale.least_bytes))
         ),
     }
 }

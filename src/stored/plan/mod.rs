@@ -20,9 +20,9 @@ use crate::ExpectationExt as _;
 use cachebench_model::plan::clean_up::CleanUp;
 use cachebench_model::plan::following::Following;
 use cachebench_model::plan::{
-    Action, ClusterPipeline, Deployment, Event, NumberedFormat, Phase, PhaseOptions, PhaseValues,
-    Plan, Preparation, RateSource, Servers, SpawnCommand, SurvivalCsv, TraceColumns, TraceFormat,
-    ValueOptions,
+    Action, ClusterPipeline, Deployment, Event, Labels, NumberedFormat, Phase, PhaseOptions,
+    PhaseValues, Plan, Preparation, RateSource, Servers, SpawnCommand, SurvivalCsv, TraceColumns,
+    TraceFormat, ValueOptions,
 };
 use notes::{json_note, note, word_note};
 
@@ -65,6 +65,9 @@ struct Later {
     /// Whether the check of survival was declined or left out, and whether an option asks for fates.
     #[serde(default, skip_serializing_if = "Following::is_default")]
     following: Following,
+    /// The words with which answers speak of the parts of the workload.
+    #[serde(default, skip_serializing_if = "Labels::is_empty")]
+    labels: Labels,
 }
 
 impl Later {
@@ -76,6 +79,7 @@ impl Later {
             phase_values: of_each_phase(plan, |options| options.values.clone()),
             handled_phases: all().filter_map(handled::HandledPhase::if_needed).collect(),
             stop_if: plan.stop_if.clone(),
+            labels: plan.labels.clone(),
             automatic_warm_ups: all()
                 .filter_map(|(index, phase)| phase.lasts_until_steady.then_some(index))
                 .collect(),
@@ -222,7 +226,7 @@ fn stored_single(plan: &Plan) -> frozen::Plan {
         rate_source, servers, allows_evict, allows_overwrite, is_on_replica, chosen_prefix, clean_up, scaling, key_traffic,
         existing_keys, value_options, has_traces_with_replies, key_statistics, survival_csv, answer, ignored_settings, warnings,
         unknown_settings, found_keys: _, compared: _, stop_if: _, allows_scripts: _, allows_modules: _,
-        outside_files: _, has_early_elements: _, spawn_command: _, following: _,
+        outside_files: _, has_early_elements: _, spawn_command: _, following: _, labels: _,
     } = plan.clone();
     let later = Later::of(plan);
     let survival = plan.written_survival();
@@ -302,6 +306,7 @@ fn single(stored: frozen::Plan) -> Plan {
         allows_modules,
         spawn_command,
         following,
+        labels,
     } = Later::take(&mut notes);
     let events = events
         .into_iter()
@@ -314,6 +319,7 @@ fn single(stored: frozen::Plan) -> Plan {
     let mut plan = Plan {
         name, question, seed, nominal_rate, timeouts, threads, client, application, directives, capacity, capacity_tolerance, keys,
         values, settle, read_back, survival, variants, repeat, stop_if, allows_scripts, allows_modules, spawn_command, following,
+        labels,
         target: (&target).into(),
         phases: phases.iter().map(Into::into).collect(),
         events: events.collect(),

@@ -115,6 +115,7 @@ pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
         key_statistics: workload.key_statistics.value(),
         survival_csv: survival::csv(workload),
         answer: Vec::new(),
+        labels: answer::labels(workload, cx),
         compared: None,
         ignored_settings: Vec::new(),
         warnings: Vec::new(),
@@ -157,6 +158,7 @@ fn complete(
     survival::complete_groups(plan, workload);
     plan.expect = expectations::expectations(workload, plan, cx);
     answer::keep(plan, workload, cx);
+    answer::warn_of_unused_labels(plan, cx);
     plan.stop_if = expectations::stop_conditions(workload, plan, cx);
     survival::decide(plan, workload, cx);
     read_back::decide(plan, workload, cx);

@@ -286,7 +286,7 @@ fn evictions_by_the_owner_are_told_first() {
     let answer = text
         .find("applications' keys may be among them")
         .expect(&text);
-    assert!(answer < text.find("Hit ratio").expect(&text), "{text}");
+    assert!(answer < text.find("The hit ratio").expect(&text), "{text}");
     let evicted = cachebench::stats::format::count(server.info("evicted_keys"));
     assert!(
         text.contains(&format!("evicted {evicted} keys during the run")),

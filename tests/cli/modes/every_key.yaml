@@ -179,3 +179,4 @@ workload:
             one_of:
               - { embedded: { page_time: 1ms, connections?: 1 } }
               - { postgres: { url: postgres://SERVER/shop, query: SELECT $1, update: SELECT $1, allow: [update] } }
+    - labels?: { phases?: { main: at noon }, keys?: { a: carts }, variants?: { allkeys-lru: LRU }, metrics?: { main.hit_ratio: share of hits } }

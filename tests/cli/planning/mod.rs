@@ -399,7 +399,7 @@ fn figures_that_contradict_a_dump_get_no_order() {
     refused(
         &place,
         &format!("all.rdb {}", rest.replace("800kb", "200kb")),
-        &["`maxmemory` is given as 200 KB"],
+        &["`maxmemory` is given as 200 KiB"],
     );
     refused(
         &place,

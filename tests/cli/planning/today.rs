@@ -121,8 +121,8 @@ fn a_plan_says_whether_todays_server_is_enough() {
     let (shop, place) = captured();
     let load = 600.0 * true_miss_ratio(&shop, ROOM);
     for (limit, verdict) in [
-        (1.4 * load, "because today's server (781 KB) is enough: "),
-        (0.6 * load, "Today's server (781 KB) is not enough: "),
+        (1.4 * load, "because today's server (781 KiB) is enough: "),
+        (0.6 * load, "Today's server (781 KiB) is not enough: "),
     ] {
         let options = format!(
             "keys.json today.monitor --traffic 2x --growth *=same --database-limit {limit:.0}/s"

@@ -24,6 +24,11 @@ fn text_of_release(release: &str, name: &str) -> String {
     fs::read_to_string(of_release(release, name)).expect("a fixture")
 }
 
+/// Removes the `labels` of a stored plan. They only word an answer, so the examples may gain some.
+fn remove_labels(plan: &mut Value) {
+    plan.as_object_mut().expect("a plan").remove("labels");
+}
+
 fn fixture(name: &str) -> PathBuf {
     of_release("22f2b95", name)
 }

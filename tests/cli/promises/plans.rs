@@ -43,6 +43,7 @@ fn plan_of(words: &[&str]) -> Value {
 
 /// Warnings may be reworded, and the order of directives has no meaning.
 fn checksum(mut plan: Value) -> u64 {
+    super::remove_labels(&mut plan);
     if let Some(notes) = plan["notes"].as_array_mut() {
         let is_setting = |note: &str| note.starts_with("the workload sets");
         notes.retain(|note| note.as_str().is_some_and(is_setting));

@@ -38,8 +38,10 @@ fn a_workload_gives_the_stored_plan_that_it_gave() {
         let ending = Ending::of(check.args(["check", &file, "--output-format", "json"]));
         ending.must_be(0, &[]);
         let plan = &ending.stdout[ending.stdout.find("\"plan\": ").unwrap() + 8..];
-        let mut plans = serde_json::Deserializer::from_str(plan).into_iter::<Plan>();
-        let plan = plans.next().unwrap().unwrap();
+        let mut plans = serde_json::Deserializer::from_str(plan).into_iter::<Value>();
+        let mut plan = plans.next().unwrap().unwrap();
+        super::remove_labels(&mut plan);
+        let plan: Plan = serde_json::from_str(&plan.to_string()).unwrap();
         assert_eq!(serde_json::to_string(&plan).unwrap(), stored, "{file}");
     }
 }

@@ -95,7 +95,7 @@ const ONE_KEY: Decision = No(
 );
 
 pub(super) const TITLES: Setting = row(
-    "`name`, `question`, `answer`, `warm_up`",
+    "`name`, `question`, `answer`, `labels`, `warm_up`",
     At::Target,
     [Yes, Yes, As("a warm-up counts only with the keys that it stores"), Yes, Yes, Yes, Yes]);
 pub(super) const SEED: Setting = row("`seed`", At::Target, [Yes, Yes, Yes, Yes, Yes, Yes, Yes]);

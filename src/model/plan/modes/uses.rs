@@ -41,7 +41,7 @@ struct Uses {
 pub(super) fn of(plan: &Plan) -> Vec<Use> {
     #[rustfmt::skip]
     let Plan {
-        name, question, answer, seed, target, servers, is_on_replica, nominal_rate, rate_source, timeouts, allows_evict, allows_overwrite,
+        name, question, labels, answer, seed, target, servers, is_on_replica, nominal_rate, rate_source, timeouts, allows_evict, allows_overwrite,
         allows_scripts, allows_modules, spawn_command,
         chosen_prefix, clean_up, threads, client, application, directives, capacity, capacity_tolerance, scaling, keys, existing_keys,
         found_keys, values, value_options, key_traffic, settle, phases, events, read_back, survival: Survival { probe, groups },
@@ -50,7 +50,7 @@ pub(super) fn of(plan: &Plan) -> Vec<Use> {
         has_traces_with_replies: _, ignored_settings: _, warnings: _, unknown_settings: _, outside_files: _, has_early_elements: _,
     } = plan;
     let mut uses = Uses::default();
-    uses.always(&row::TITLES, (name, question, answer));
+    uses.always(&row::TITLES, (name, question, labels, answer));
     uses.always(&row::SEED, seed);
     uses.always(
         &row::TARGET,
