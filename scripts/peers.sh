@@ -15,6 +15,7 @@
 #   prometheus, prometheus-redis-exporter        packages of the system, for the tests of plans from monitoring
 #   sidekiq                                      a package of the system, for the tests of gates for applications
 #   dockerd                                      a package of the system, if no Docker engine runs and the user is root
+#   target/peers/bin/redis6-server               Redis 6.2 from conda-forge, whose scripts report errors in another way
 #   target/peers/bin/python-redis                a Python interpreter with redis-py
 #   target/peers/bin/node-ioredis                Node.js with ioredis, if Node.js and npm are installed
 #   target/peers/bin/python-applications         a Python interpreter with Django, RQ and Celery
@@ -277,6 +278,7 @@ conda_server valkey valkey-server=9.1 valkey-server valkey-server valkey-benchma
 conda_server redis8 redis-server=8.8 redis8-server redis-server
 python_tools
 if $with_integrations; then
+    conda_server redis6 redis-server=6.2 redis6-server redis-server
     docker_engine
     postgresql
     redis_py

@@ -37,6 +37,8 @@ use std::ffi::OsString;
 use clap::{CommandFactory as _, Parser, Subcommand};
 
 use cachebench_files::own_files;
+use cachebench_simulator::watchdog;
+use cachebench_support::input::BadInput;
 pub use exit_code::Exit;
 use options::{guessed_options, help, password, short_help, wrong_arguments};
 use report::stale_files;
@@ -128,14 +130,9 @@ pub fn main(args: impl IntoIterator<Item = OsString>) -> Exit {
     bug_report::ask_on_panic();
     password::remember(&args);
     own_files::command::begin(terminal::warning);
+    watchdog::ON_STUCK.get_or_init(|| |why| end_process(Err(BadInput(why).into())));
     match parse(program_name::with_subcommand(args.clone())) {
-        Ok(arguments) => {
-            let result = dispatch(arguments.command);
-            stale_files::tell(&own_files::command::end());
-            terminal::warnings(cachebench_targets::take_unrestored());
-            terminal::warnings(cachebench_targets::take_unstopped());
-            end(result)
-        }
+        Ok(arguments) => end(dispatch(arguments.command)),
         Err(mut usage) => {
             let line = program_name::with_subcommand(args.clone());
             guessed_options::advise(&mut usage, &line, Arguments::command);
@@ -199,8 +196,16 @@ fn dispatch(command: Command) -> anyhow::Result<Exit> {
     }
 }
 
-/// Prints the error of a subcommand, if there is one, and returns the exit code.
+/// Ends a subcommand whose other threads cannot be stopped.
+fn end_process(outcome: anyhow::Result<Exit>) -> ! {
+    std::process::exit(end(outcome) as i32)
+}
+
+/// Prints what a subcommand has left behind and its error, if there is one, and returns the exit code.
 fn end(outcome: anyhow::Result<Exit>) -> Exit {
+    stale_files::tell(&own_files::command::end());
+    terminal::warnings(cachebench_targets::take_unrestored());
+    terminal::warnings(cachebench_targets::take_unstopped());
     match outcome {
         Ok(exit) => exit,
         // A closed pipe, as with `| head`, is not an error.

@@ -8,6 +8,7 @@ use cachebench_support::threads::locked;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
+use super::AccessWireExt as _;
 use super::connect::open_unguarded;
 use super::info_fields::InfoFields;
 use super::resp::value::{FromReply as _, Value};
@@ -15,6 +16,13 @@ use super::server_address::Access;
 
 /// The time between two fresh connections. It is the most that cachebench adds to such an outage.
 const PROBE_INTERVAL: Duration = Duration::from_millis(100);
+
+/// From this silence on, a worker checks whether the address leads to another server. A busy machine causes shorter ones.
+pub(crate) const SUSPICIOUS: Duration = Duration::from_millis(250);
+
+/// Memcached cannot hold requests back. So if it serves a fresh connection, a silence of this length means that the old ones lead
+/// nowhere. TCP needs less to repair three lost packets in a row.
+const MEMCACHED_SILENCE: Duration = Duration::from_millis(1500);
 
 /// The `run_id` of the server that the address has led to last; empty if it tells none.
 pub type RunId = Arc<Mutex<String>>;
@@ -30,15 +38,18 @@ impl KnownServer {
     /// Returns `None` if the address cannot move, or if the server cannot be told from another one.
     pub(crate) fn of(access: &Access, shared: &RunId) -> Option<Self> {
         let run_id = locked(shared).clone();
-        (access.cluster.is_none() && !access.is_ours && !run_id.is_empty()).then(|| Self {
+        let is_known = !run_id.is_empty() || access.wire().is_memcached();
+        (access.cluster.is_none() && !access.is_ours && is_known).then(|| Self {
             access: access.clone(),
             run_id,
             for_later_phases: Arc::clone(shared),
         })
     }
 
-    /// Tries fresh connections while `is_silent`. Returns whether one has reached another server, which is then the known one.
-    pub(crate) async fn has_moved(&mut self, is_silent: impl Fn() -> bool) -> bool {
+    /// Tries fresh connections while the `silence` is suspicious. Returns whether one has reached another server, which is then the
+    /// known one.
+    pub(crate) async fn has_moved(&mut self, silence: impl Fn() -> Duration) -> bool {
+        let is_silent = || silence() >= SUSPICIOUS;
         // A connection to the dead machine waits, so the next one must not wait for it.
         let mut attempts = JoinSet::new();
         while is_silent() {
@@ -53,6 +64,11 @@ impl KnownServer {
                 let Ok(Ok(Some(server))) = answer else {
                     continue;
                 };
+                if self.access.wire().is_memcached() {
+                    // A server that was frozen answers the old connections now.
+                    sleep(PROBE_INTERVAL).await;
+                    return silence() >= MEMCACHED_SILENCE;
+                }
                 if server.run_id == self.run_id {
                     // It holds the requests back, as during CLIENT PAUSE, or they are on their way.
                     sleep(5 * PROBE_INTERVAL).await;
@@ -82,7 +98,10 @@ async fn identify(mut access: Access) -> Option<Identity> {
     let reply = stream.ask_once(b"*1\r\n$4\r\nINFO\r\n").await?;
     let info = InfoFields::parse(&String::from_reply(Value::parse(&reply).ok()?)?);
     Some(Identity {
-        run_id: info.get("run_id")?.to_owned(),
+        run_id: info
+            .get("run_id")
+            .or(access.wire().is_memcached().then_some(""))?
+            .to_owned(),
         has_blocked_clients: info
             .get("blocked_clients")
             .is_some_and(|count| count != "0"),

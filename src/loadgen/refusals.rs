@@ -2,7 +2,8 @@
 
 use super::counts::Counts;
 use super::outages::{Demand, KeyAccess, OutageWatch};
-use cachebench_model::recording::outages::{Symptom, refuses_writes};
+use cachebench_model::error_reply::{self, refuses_all, refuses_writes};
+use cachebench_model::recording::outages::Symptom;
 
 /// This many general errors in a row are no chance if fewer than one in as many requests failed before.
 const GENERAL_ERRORS_MIN: u64 = 10;
@@ -18,13 +19,11 @@ pub(crate) enum Refusal {
 }
 
 impl Refusal {
-    /// `code` is the first word of an error. Returns `None` if the server has served the request.
+    /// Returns `None` if the server has served the request.
     pub(crate) fn of(code: &[u8]) -> Option<Self> {
         Some(match code {
             _ if refuses_writes(code) => Self::NotReady(Symptom::RefusedWrites),
-            b"BUSY" | b"CLUSTERDOWN" | b"LOADING" | b"MASTERDOWN" => {
-                Self::NotReady(Symptom::Errors)
-            }
+            _ if refuses_all(code) => Self::NotReady(Symptom::Errors),
             b"node_lost" | b"node_unreachable" | b"request_timeout" => {
                 Self::NotReady(Symptom::Unreachable)
             }
@@ -42,7 +41,7 @@ pub(crate) fn symptom_of(replies: &[u8], commands: u8) -> Option<Symptom> {
     // The commands of a transaction before EXEC have replies of one line.
     let mut lines = replies.split(|byte| *byte == b'\n').take(commands.into());
     let error = lines.find_map(|line| line.strip_prefix(b"-"))?;
-    match Refusal::of(error.split(u8::is_ascii_whitespace).next()?)? {
+    match Refusal::of(error_reply::code(error))? {
         Refusal::NotReady(symptom) => Some(symptom),
         Refusal::General | Refusal::Aborted => None,
     }

@@ -78,12 +78,12 @@ pub fn read_cells(
     let take = |_: &Vec<&[u8]>, answer: Answer<'_>| {
         let held = match (
             answer.reply,
-            answer.error.split(|byte| *byte == b' ').next(),
+            cachebench_model::error_reply::code(answer.error),
         ) {
             (Reply::Value, _) => Held::Content(Content::of(answer.text)),
             (Reply::Nil | Reply::Zero, _) => Held::Content(Content::Absent),
-            (Reply::Error, Some(b"WRONGTYPE")) => Held::OtherType,
-            (Reply::Error, Some(b"ERR" | b"NOPERM")) => Held::Refused,
+            (Reply::Error, b"WRONGTYPE") => Held::OtherType,
+            (Reply::Error, b"ERR" | b"NOPERM") => Held::Refused,
             (Reply::Error, _) => return None,
         };
         Some((held, Instant::now()))

@@ -24,7 +24,7 @@ use super::cpu_time::ThreadUsage;
 use super::error::LoadError;
 use super::job::Job;
 use super::key_history::KeyHistory;
-use super::moved_address::{KnownServer, RunId};
+use super::moved_address::{KnownServer, RunId, SUSPICIOUS};
 use super::outdated::Outdated;
 use super::polling::Polling;
 use super::progress::PhaseProgress;
@@ -55,8 +55,6 @@ const BACKOFF: u64 = 0x0bac_0ff0;
 const PROBE: Duration = Duration::from_millis(50);
 /// The time between two looks for silent servers.
 const SILENCE_LOOK: Duration = Duration::from_millis(25);
-/// From this silence on, a worker checks whether the address leads to another server. A busy machine causes shorter ones.
-const SUSPICIOUS: Duration = Duration::from_millis(250);
 /// Minimum time that the pacer waits while all pipelines are full. For a shorter time, [`PreciseSleep`] would poll the clock.
 const FULL_WAIT_NS: u64 = 2_000_000;
 
@@ -319,12 +317,12 @@ async fn beat(shared: Rc<Shared>) {
 /// Notes silent servers, and follows an address that has moved meanwhile.
 async fn watch_silence(shared: Rc<Shared>, access: Access, run_id: RunId) {
     let mut known = KnownServer::of(&access, &run_id);
-    let is_suspicious = || shared.state.borrow_mut().look_for_silence() >= SUSPICIOUS;
+    let silence = || shared.state.borrow_mut().look_for_silence();
     loop {
         sleep(SILENCE_LOOK).await;
-        if is_suspicious()
+        if silence() >= SUSPICIOUS
             && let Some(known) = &mut known
-            && known.has_moved(is_suspicious).await
+            && known.has_moved(silence).await
         {
             silent_servers::note(&access.peer);
             shared.with(State::drop_all);

@@ -1,6 +1,7 @@
 //! Plans and results as data, and the forms in which files store them.
 
 pub mod command_table;
+pub mod error_reply;
 pub mod expired_keys;
 pub mod host;
 mod implied_survival;

@@ -50,7 +50,11 @@ impl TraceReport {
             .unwrap_or_default();
         let reused = profile.reuse.last().map_or(0.0, |(_, share)| *share);
         vec![
-            ("reads and writes", format::count(profile.requests), ""),
+            (
+                "reads and writes",
+                format::count(profile.requests),
+                "without refills after misses",
+            ),
             ("footprint", counted(profile.keys, "key") + &bytes, ""),
             (
                 "reads of known keys",

@@ -86,6 +86,8 @@ pub(super) fn section(
         Kind::LateRequests if crate::headline::has_stalls(&headline.findings) => {
             Weight::AboutOtherFigures
         }
+        // The answer of a run tells of these itself.
+        Kind::FullResyncs => Weight::AboutOtherFigures,
         Kind::BusyMachine if is_told => Weight::AboutOtherFigures,
         _ if follows_from_busy_machine(warning, recording) => Weight::AboutOtherFigures,
         _ => weight(warning, is_about_keys),

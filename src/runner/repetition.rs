@@ -392,6 +392,10 @@ impl Run<'_> {
             full_resyncs,
         } = watch.stop_with_polls();
         state.repetition.full_resyncs = full_resyncs;
+        self.warn(warnings::full_resyncs(
+            &self.label(state.variant),
+            &state.repetition,
+        ));
         state.repetition.samples = watched.samples;
         if state.databases.lock().is_ok_and(|all| all.are_merged()) {
             self.warn(super::evictions::of_merged_databases(&state.repetition));

@@ -6,7 +6,9 @@ use std::time::Duration;
 use super::maxmemory;
 use cachebench_model::plan::memcached_options::{PAGE_BYTES, PAGES_MIN};
 use cachebench_model::plan::{Directive, Load, Plan, Target};
-use cachebench_model::recording::records::{FigureKind, PhaseRecord, Sample, SurvivalRecord};
+use cachebench_model::recording::records::{
+    FigureKind, PhaseRecord, Repetition, Sample, SurvivalRecord,
+};
 use cachebench_model::recording::starved::{BUSY, Competitor};
 use cachebench_model::recording::warning::{EVERYTHING, Kind, Warning};
 use cachebench_model::stats::format;
@@ -186,6 +188,23 @@ pub(super) fn of_requests(variant: &str, record: &PhaseRecord) -> Vec<Warning> {
             )
         })
         .collect()
+}
+
+/// The master forks for each full resync, and the replica serves no current data meanwhile. After an event, that is expected.
+pub(super) fn full_resyncs(variant: &str, repetition: &Repetition) -> Option<Warning> {
+    let count = repetition
+        .full_resyncs
+        .filter(|count| *count > 0 && repetition.events.is_empty())?;
+    let text = format!(
+        "replicas needed {}. Unless one was started meanwhile, they cannot keep up with the writes; check \
+         `client-output-buffer-limit` and `repl-backlog-size`",
+        counted(count, "full resync")
+    );
+    Some(
+        Warning::new(Kind::FullResyncs, text)
+            .at(variant, None)
+            .spoiling(&[FigureKind::Speed]),
+    )
 }
 
 fn busy(record: &PhaseRecord) -> Option<String> {

@@ -82,6 +82,7 @@ pub fn for_each_chunk(
     }
     let mut requests = PlanRequests::new(plan, traces, sizes);
     requests.classify(classes);
+    requests.refills = None;
     read_all(&mut requests, accept)
 }
 

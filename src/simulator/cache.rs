@@ -9,6 +9,7 @@ use super::executor::{Change, Holder};
 use super::late_writes::LateWrites;
 use super::lifetimes::{Cycle, Lifetimes};
 use super::memcached::{Room, Slabs};
+use super::refills::ReadBytes;
 use super::request::{AHEAD, Accesses, KEEP, Kind, NEVER, Request};
 use super::server_policy::ServerPolicy;
 use super::setting::{CacheSetting, CacheSize, Policy};
@@ -65,6 +66,8 @@ struct Cache {
     /// The memory that the server needs besides that of its keys and of an empty server, in bytes.
     reserved_bytes: u64,
     late_writes: Option<Box<LateWrites>>,
+    /// Present if the cache executes the rows of a table, whose values are all strings.
+    read_bytes: Option<ReadBytes>,
 }
 
 /// An eviction policy that processes many requests in one call, so that the compiler can inline its functions into the loop.
@@ -193,6 +196,7 @@ impl SimulatedCache {
                 may_be_over: false,
                 reserved_bytes: 0,
                 late_writes: None,
+                read_bytes: None,
             },
         }
     }
@@ -216,7 +220,8 @@ impl SimulatedCache {
     }
 
     /// Prepares the cache to be the [`Holder`] of an executor.
-    pub(super) fn executing(mut self) -> Self {
+    pub(super) fn executing(mut self, has_only_strings: bool) -> Self {
+        self.cache.read_bytes = has_only_strings.then(ReadBytes::default);
         self.cache.evicted = Some(Vec::new());
         self
     }
@@ -421,6 +426,9 @@ impl Cache {
             return;
         }
         self.remove_if_expired(policy, request.key);
+        if let Some(bytes) = &mut self.read_bytes {
+            bytes.note(request, change, &mut self.counts);
+        }
         match change {
             Change::Count { is_hit, requested } => {
                 let is_late = self.is_late(request);

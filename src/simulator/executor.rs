@@ -390,6 +390,7 @@ impl Executor {
                 EventKind::Changed(state) => {
                     let request = Request {
                         bytes: self.bytes(state, steps.keys.name(key)),
+                        value_bytes: u32::try_from(state.length).unwrap_or(u32::MAX),
                         ttl_ms: state.ttl_ms.map_or(NEVER, |left| ttl(Some(left.max(1)))),
                         ..Request::new(when, key, Kind::Write)
                     };

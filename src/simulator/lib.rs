@@ -41,6 +41,7 @@ mod read_ahead;
 pub mod read_trace;
 mod reading;
 mod recorded_steps;
+mod refills;
 pub mod request;
 pub mod scaled_model;
 pub mod scaled_plan;
@@ -61,6 +62,7 @@ mod unmodelled;
 mod value_sizes;
 pub mod variants;
 mod warm_up;
+pub mod watchdog;
 
 pub use accesses::Classify;
 pub use accesses::{for_each_chunk, for_each_use};

@@ -77,7 +77,7 @@ impl LongRun<'_> {
         Some(Measured {
             cache: cache
                 .with_expire_cycle(expire_cycle(self.plan, variant, setting, self.share))
-                .executing(),
+                .executing(false),
             pattern_of: Vec::new(),
             counted: vec![SimulatedPattern::default(); 1 << u8::BITS],
             halfway_ms: u64::MAX,

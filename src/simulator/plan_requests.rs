@@ -8,6 +8,7 @@ use super::key_effects::{KeyEffects, space_ranges};
 use super::key_forms::KeyForms;
 use super::key_sampling::KeySampling;
 use super::read_ahead;
+use super::refills::Refills;
 use super::request::{Accesses, KEEP, Kind, NEVER, Request, ttl};
 use super::timing::{GeneratedClock, Progress, ReplayClock, closed_loop_rate_of};
 use super::trace_keys::TraceKeys;
@@ -40,6 +41,8 @@ pub(super) struct PlanRequests<'a> {
     pub(super) sampling: KeySampling,
     /// `None` if nobody needs the expirations of an unlimited cache.
     pub(super) expiry: Option<Expiry>,
+    /// `None` if refills are wanted as requests of their own.
+    pub(super) refills: Option<Refills>,
     /// Whether any request so far has given its key a TTL.
     pub(super) has_ttl: bool,
     pub(super) sizes: ValueSizes,
@@ -117,6 +120,7 @@ impl<'a> PlanRequests<'a> {
             is_mixed: replays.any(|replays| Some(replays) != first),
             sampling: KeySampling::new(1.0),
             expiry: Some(Expiry::default()),
+            refills: Some(Refills::default()),
             has_ttl: false,
             effects: KeyEffects::of(plan, sizes.server),
             sizes,
@@ -280,6 +284,13 @@ impl<'a> PlanRequests<'a> {
             };
             let is_end = trace.for_each(&mut conversion)?.is_continue();
             self.numbers.complete(chunk);
+            // Most published traces have only reads, and save the time for this.
+            if let Some(refills) = &mut self.refills
+                && replay.fills
+                && self.sampling.writes > 0
+            {
+                refills.join(chunk);
+            }
             if is_end {
                 replay.clock.progress.left = 0;
             }

@@ -7,6 +7,7 @@ use super::key_sampling::KeySampling;
 use super::lru_curve::LruCurve;
 use super::plan_requests::PlanRequests;
 use super::reading::has_log;
+use super::refills::Refills;
 use super::request::Request;
 use super::value_sizes::ValueSizes;
 use super::variants::count_keys;
@@ -59,13 +60,26 @@ pub fn footprint(plan: &Plan, traces: &Traces, share: f64) -> Result<u64, Simula
 struct Counter {
     /// By the number of the key.
     requests: Vec<u64>,
-    largest_bytes: Vec<u32>,
+    /// The reads of each key, of which only the first two matter.
+    reads: ByKey<u8>,
+    bytes: u64,
+    largest_bytes: ByKey<u32>,
     keys: u64,
-    keys_used_once: u64,
+    read_keys: u64,
+    keys_read_once: u64,
     used_once: Vec<(u64, f64)>,
 }
 
 impl Counter {
+    /// A refill tells the size of a key too, so this sees the requests before they are joined.
+    fn add_size(&mut self, request: &Request) {
+        let largest = self.largest_bytes.get(request.key);
+        if is_use(request) && request.bytes > largest {
+            self.largest_bytes.set(request.key, request.bytes);
+            self.bytes += u64::from(request.bytes - largest);
+        }
+    }
+
     fn add(&mut self, request: &Request) {
         if !is_use(request) {
             return;
@@ -73,30 +87,32 @@ impl Counter {
         let key = request.key as usize;
         if key >= self.requests.len() {
             self.requests.resize(key + 1, 0);
-            self.largest_bytes.resize(key + 1, 0);
         }
-        self.largest_bytes[key] = self.largest_bytes[key].max(request.bytes);
         self.requests[key] += 1;
-        match self.requests[key] {
-            1 => {
-                if self.keys
-                    == self
-                        .used_once
-                        .last()
-                        .map_or(1, |(keys, _)| next_point(*keys))
-                {
-                    self.used_once.push((self.keys, self.used_once_share()));
+        self.keys += u64::from(self.requests[key] == 1);
+        match self.reads.get(request.key) {
+            0 if request.kind.is_read() => {
+                let next = self
+                    .used_once
+                    .last()
+                    .map_or(1, |(keys, _)| next_point(*keys));
+                if self.read_keys == next {
+                    self.used_once.push((next, self.used_once_share()));
                 }
-                self.keys += 1;
-                self.keys_used_once += 1;
+                self.reads.set(request.key, 1);
+                self.read_keys += 1;
+                self.keys_read_once += 1;
             }
-            2 => self.keys_used_once -= 1,
+            1 if request.kind.is_read() => {
+                self.reads.set(request.key, 2);
+                self.keys_read_once -= 1;
+            }
             _ => {}
         }
     }
 
     fn used_once_share(&self) -> f64 {
-        self.keys_used_once as f64 / self.keys as f64
+        self.keys_read_once as f64 / self.read_keys.max(1) as f64
     }
 }
 
@@ -111,9 +127,15 @@ fn median_distance(curve: &LruCurve, keys: u64) -> Option<u64> {
 pub fn of(plan: &Plan, traces: &Traces) -> Result<TraceProfile, SimulateError> {
     let mut counter = Counter::default();
     let mut curve = LruCurve::default();
+    let mut refills = Refills::default();
     for_each_chunk(plan, traces, None, None, &mut |requests| {
-        curve.run(requests);
-        requests.iter().for_each(|request| counter.add(request));
+        requests
+            .iter()
+            .for_each(|request| counter.add_size(request));
+        let mut uses = requests.to_vec();
+        refills.join(&mut uses);
+        curve.run(&uses);
+        uses.iter().for_each(|request| counter.add(request));
     })?;
     let census = key_frequencies(counter.requests.iter().copied()).ok_or_else(|| {
         SimulateError::Trace(
@@ -123,13 +145,14 @@ pub fn of(plan: &Plan, traces: &Traces) -> Result<TraceProfile, SimulateError> {
     counter.requests.sort_unstable_by(|a, b| b.cmp(a));
     let keys = counter.keys;
     let reads = curve.misses(0);
-    counter.used_once.push((keys, counter.used_once_share()));
+    counter
+        .used_once
+        .push((counter.read_keys.max(1), counter.used_once_share()));
     Ok(TraceProfile {
         requests: census.requests,
         reads,
         keys,
-        bytes: Some(counter.largest_bytes.iter().copied().map(u64::from).sum())
-            .filter(|bytes| *bytes > 0),
+        bytes: Some(counter.bytes).filter(|bytes| *bytes > 0),
         used_once_share: counter.used_once_share(),
         zipf_exponent: census.exponent,
         hottest_percent_share: census.hottest_percent_share,

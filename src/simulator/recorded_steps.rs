@@ -345,6 +345,7 @@ impl Conversion<'_> {
     #[inline]
     fn request(&mut self, key: u32, string: StringRequest) -> Request {
         let mut request = Request {
+            value_bytes: u32::try_from(string.length.unwrap_or(0)).unwrap_or(u32::MAX),
             ttl_ms: ttl(string.ttl_ms),
             ..Request::new(self.clock.progress.when(), key, string.kind)
         };

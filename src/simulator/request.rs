@@ -20,7 +20,7 @@ pub struct Request {
     pub key: u32,
     /// The memory that the cache needs for the key with its value, in bytes.
     pub bytes: u32,
-    /// The size of the value that a read asks for, for the byte miss ratio; 0 if it is unknown.
+    /// The size of the value that is read or written, for the byte miss ratio; 0 if it is unknown.
     pub(super) value_bytes: u32,
     /// The TTL of the written key in milliseconds, or one of [`NEVER`] and [`KEEP`].
     pub(super) ttl_ms: u32,

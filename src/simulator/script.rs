@@ -7,6 +7,7 @@ use embedded_server::scripting::Standalone;
 use eviction::SimulatedEviction;
 
 use super::by_key::ByKey;
+use super::watchdog::Watchdog;
 use cachebench_model::limits;
 use cachebench_support::input::read_text;
 
@@ -45,8 +46,9 @@ impl Script {
             code,
             failure: OnceLock::new(),
         };
-        let mut lua =
-            Standalone::load(&script.code, &NAMES, 0).map_err(|why| format!("{path}, {why}"))?;
+        let mut lua = Watchdog::new(path.to_owned())
+            .during(1, || Standalone::load(&script.code, &NAMES, 0))
+            .map_err(|why| format!("{path}, {why}"))?;
         if let Some(missing) =
             (0..Function::Init as usize).find(|function| lua.line_of(*function).is_none())
         {
@@ -63,19 +65,23 @@ impl Script {
         let mut policy = Scripted {
             script: self,
             lua: None,
-            has_miss: false,
+            lines: [None; NAMES.len()],
+            watchdog: Watchdog::new(self.path.clone()),
             is_present: ByKey::default(),
             keys: 0,
             next_size: 1,
         };
-        match Standalone::load(&self.code, &NAMES, seed) {
-            Ok(lua) => policy.lua = Some(lua),
+        match policy
+            .watchdog
+            .during(1, || Standalone::load(&self.code, &NAMES, seed))
+        {
+            Ok(mut lua) => {
+                policy.lines = std::array::from_fn(|function| lua.line_of(function));
+                policy.lua = Some(lua);
+            }
             Err(why) => policy.fail(&why),
         }
-        policy.has_miss = policy.line_of(Function::Miss).is_some();
-        if policy.line_of(Function::Init).is_some() {
-            policy.call(Function::Init, None, Some(room));
-        }
+        policy.call(Function::Init, None, Some(room));
         policy
     }
 }
@@ -84,17 +90,15 @@ struct Scripted {
     script: &'static Script,
     /// `None` after an error.
     lua: Option<Standalone>,
-    has_miss: bool,
+    /// The first line of each function that the script has.
+    lines: [Option<i32>; NAMES.len()],
+    watchdog: Watchdog,
     is_present: ByKey<bool>,
     keys: u64,
     next_size: u64,
 }
 
 impl Scripted {
-    fn line_of(&mut self, function: Function) -> Option<i32> {
-        self.lua.as_mut()?.line_of(function as usize)
-    }
-
     /// A script gets the keys numbered from 1, as Lua's arrays are.
     fn call(&mut self, function: Function, key: Option<u32>, size: Option<u64>) -> Option<f64> {
         // Each other cache would take its time to find the same endless loop.
@@ -102,17 +106,19 @@ impl Scripted {
             return None;
         }
         let key = key.map(|key| f64::from(key) + 1.0);
+        let size = size.map(|size| size as f64);
+        let line = self.lines[function as usize]?;
+        let lua = self.lua.as_mut()?;
         let result = self
-            .lua
-            .as_mut()?
-            .call(function as usize, key, size.map(|size| size as f64));
+            .watchdog
+            .during(line, || lua.call(function as usize, key, size));
         result.inspect_err(|why| self.fail_in(function, why)).ok()?
     }
 
     /// Lua knows no line after a tail call or without memory, so the function's first one stands in.
     #[cold]
     fn fail_in(&mut self, function: Function, why: &str) {
-        match self.line_of(function) {
+        match self.lines[function as usize] {
             Some(line) if !why.starts_with("line ") => self.fail(&format!("line {line}: {why}")),
             _ => self.fail(why),
         }
@@ -138,9 +144,7 @@ impl SimulatedEviction for Scripted {
 
     fn on_miss(&mut self, key: u32, size: u64) {
         self.next_size = size;
-        if self.has_miss {
-            self.call(Function::Miss, Some(key), Some(size));
-        }
+        self.call(Function::Miss, Some(key), Some(size));
     }
 
     fn insert(&mut self, key: u32) {
@@ -229,6 +233,14 @@ mod tests {
                 "line 2: this call does not end",
             ),
             ("while true do end", "line 3: this call does not end"),
+            (
+                "local function spin() while true do end end xpcall(spin, spin)",
+                "line 3: this call does not end",
+            ),
+            (
+                "xpcall(error, function() while true do end end)",
+                "line 3: this call does not end",
+            ),
             ("return )", "line 3: unexpected symbol"),
         ] {
             let code = format!(

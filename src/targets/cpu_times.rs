@@ -21,6 +21,8 @@ struct NodeTimes {
     process_s: f64,
     /// Of the thread that executes the commands; `None` if the node does not tell.
     main_s: Option<f64>,
+    /// Whether that time includes waiting. Valkey 8.0 to 9.0 polls its I/O threads, and does not tell for how long.
+    polls: bool,
 }
 
 impl NodeTimes {
@@ -28,7 +30,14 @@ impl NodeTimes {
         Self {
             process_s,
             main_s: None,
+            polls: false,
         }
+    }
+
+    fn asked(control: &mut Control, section: &str) -> Option<Self> {
+        Self::reported(&Info::parse(
+            &control.ask::<String>(&["INFO", section]).ok()?,
+        ))
     }
 
     fn reported(info: &Info) -> Option<Self> {
@@ -44,7 +53,14 @@ impl NodeTimes {
             let parts = number("used_cpu_sys_main_thread").zip(number("used_cpu_user_main_thread"));
             parts.map(|(system_s, user_s)| system_s + user_s)
         };
-        Some(Self { process_s, main_s })
+        let polls = info.has_field("io_threaded_poll_processed")
+            && info.count("io_threaded_reads_processed") > 0
+            && !info.has_field("used_active_time_io_thread_1");
+        Some(Self {
+            process_s,
+            main_s,
+            polls,
+        })
     }
 }
 
@@ -65,12 +81,13 @@ impl CpuTimes {
     }
 
     /// The share of `elapsed_s` since `before` in which the busiest main thread has worked. A node that does not tell the time of
-    /// that thread counts as a whole, unless it has clearly used several cores.
+    /// that thread counts as a whole, unless it has clearly used several cores. The share is unknown if a node polls.
     pub fn busy_share(&self, before: &Self, elapsed_s: f64) -> Option<f64> {
         self.since_s(before)?;
         let mut nodes = self.0.values().zip(before.0.values());
         nodes.try_fold(0.0, |busiest: f64, (now, before)| {
             let share = match now.main_s.zip(before.main_s) {
+                _ if now.polls => return None,
                 Some((now_s, before_s)) => (now_s - before_s) / elapsed_s,
                 None => Some((now.process_s - before.process_s) / elapsed_s)
                     .filter(|cores| *cores <= ONE_CORE_MAX)?,
@@ -110,7 +127,12 @@ pub impl RunningTarget {
 
     /// Reads the CPU times from the operating system or, for an external server, from `INFO cpu`.
     fn cpu_times(&mut self) -> CpuTimes {
-        let reported = |control: &mut Control| NodeTimes::reported(&control.cpu_info()?);
+        self.cpu_times_from("cpu")
+    }
+
+    /// `section` is that of INFO.
+    fn cpu_times_from(&mut self, section: &str) -> CpuTimes {
+        let reported = |control: &mut Control| NodeTimes::asked(control, section);
         let single = match &self.kind {
             Kind::Embedded(server) => server.cpu_s().map(NodeTimes::of_process),
             Kind::Spawned(server) if server.processes().is_some() => {
@@ -144,11 +166,16 @@ pub impl RunningTarget {
 
     /// Like [`Self::cpu_times`], but a spawned server is also asked for the time of its main thread.
     fn cpu_times_by_thread(&mut self) -> CpuTimes {
-        let mut times = self.cpu_times();
-        if let (Kind::Spawned(_), Some(node)) = (&self.kind, times.0.values_mut().next()) {
-            node.main_s = node
-                .main_s
-                .or_else(|| NodeTimes::reported(&self.control.cpu_info()?)?.main_s);
+        // Only the statistics tell whether I/O threads are at work, and Redis 6 accepts only one section.
+        let mut times = self.cpu_times_from("default");
+        if let (Kind::Spawned(_), Some(node)) = (&self.kind, times.0.values_mut().next())
+            && node.main_s.is_none()
+            && let Some(reported) = NodeTimes::asked(&mut self.control, "default")
+        {
+            *node = NodeTimes {
+                process_s: node.process_s,
+                ..reported
+            };
         }
         times
     }
@@ -163,7 +190,8 @@ pub impl RunningTarget {
             };
             let process = number(["process_id", "memcached_pid"])?;
             let port = number(["tcp_port", "memcached_settings_tcpport"])?;
-            CpuQuota::of_server(process, port.try_into().ok()?)
+            let uptime_s = number(["uptime_in_seconds", "memcached_uptime"])?;
+            CpuQuota::of_server(process, port.try_into().ok()?, uptime_s.into())
         };
         self.quotas = self.info_by_node().iter().filter_map(quota).collect();
     }
@@ -211,7 +239,17 @@ mod tests {
             ("used_active_time_main_thread", 3),
             ("used_active_time_io_thread_1", 3),
         ];
-        assert_eq!(busy_share(&[&[busy, polling].concat()]), Some(0.2));
+        let valkey = [
+            ("io_threaded_poll_processed", 1),
+            ("io_threaded_reads_processed", 9),
+        ];
+        assert_eq!(busy_share(&[&[busy, valkey, polling].concat()]), Some(0.2));
+        assert_eq!(busy_share(&[&[busy, valkey].concat()]), None);
+        // Redis waits for its I/O threads only while they work.
+        assert_eq!(
+            busy_share(&[&[&busy[..], &valkey[1..]].concat()]),
+            Some(0.9)
+        );
         assert_eq!(
             busy_share(&[&[("used_cpu_user", 31), ("memcached_threads", 4)]]),
             Some(0.75)

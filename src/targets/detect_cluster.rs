@@ -19,6 +19,12 @@ pub enum Topology {
     Cluster,
 }
 
+/// Returns the number of masters in the cluster of `endpoint`.
+pub fn masters(endpoint: &Endpoint, timeouts: &Timeouts) -> Result<u64, TargetError> {
+    let (access, mut control, _) = external::reach(endpoint, timeouts, &StopFlag::new())?;
+    Ok(cluster::masters(&access.peer, &mut control)?.len() as u64)
+}
+
 /// Asks the server at `endpoint` about its topology, without changing anything on it.
 pub fn topology(
     endpoint: &Endpoint,

@@ -5,6 +5,7 @@ use std::thread::{self, JoinHandle};
 use std::time::Duration;
 
 use cachebench_loadgen::{LoadError, StopFlag};
+use cachebench_model::error_reply;
 use cachebench_workload::permission::WITHOUT_CONFIG;
 
 /// The text for the reply in [`TargetError::Command`] if the server closed the connection.
@@ -121,7 +122,7 @@ impl TargetError {
     #[must_use]
     pub fn code(&self) -> Option<&str> {
         match self {
-            Self::Command { reply, .. } => reply.split(' ').next(),
+            Self::Command { reply, .. } => str::from_utf8(error_reply::code(reply.as_bytes())).ok(),
             _ => None,
         }
     }

@@ -699,7 +699,9 @@ pub impl RunningTarget {
             }
             Target::Spawn { program } => {
                 let program = Program::new(program, &plan.spawn_command);
-                let (server, control) = Spawned::start(&program, directives, timeout)?;
+                let password = plan.spawns_with_password.then(spawned::password);
+                let directives = [directives, password.as_slice()].concat();
+                let (server, control) = Spawned::start(&program, &directives, timeout)?;
                 let access = server.access().clone().ours();
                 (Kind::Spawned(Box::new(server)), access, control)
             }

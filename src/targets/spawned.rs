@@ -17,6 +17,8 @@ use super::memcached::command_line;
 use super::program::{Program, with_absolute_path};
 use cachebench_loadgen::Access;
 use cachebench_loadgen::AccessWireExt as _;
+use cachebench_loadgen::server_address::LoginCommand;
+use cachebench_model::DirectiveExt as _;
 use cachebench_model::plan::{Directive, Wire, memcached_options};
 use cachebench_support::child_process::{Process, wait_for_exit};
 use cachebench_support::system::{ProcessTree, temporary_folder};
@@ -39,6 +41,11 @@ static UNSTOPPED: Mutex<Vec<String>> = Mutex::new(Vec::new());
 /// Returns a warning for each server that could not be stopped since the last call.
 pub fn take_unstopped() -> Vec<String> {
     std::mem::take(&mut locked(&UNSTOPPED))
+}
+
+/// It protects nothing, and is only there so that a test can measure AUTH.
+pub(super) fn password() -> Directive {
+    Directive::new("requirepass", "cachebench-spawned")
 }
 
 /// A server started by cachebench.
@@ -79,6 +86,12 @@ impl Spawned {
             };
             let mut server = Self::launch(program, (port, timeout), &configuration, &[], &[])?;
             server.access = server.access.clone().with_wire(wire);
+            if directives.contains(&password()) {
+                server
+                    .access
+                    .login_commands
+                    .push(LoginCommand::required(&["AUTH", &password().value]));
+            }
             match server.wait() {
                 Ok(control) => return Ok((server, control)),
                 Err(_) if attempt < ATTEMPTS && server.lacks_port() => attempt += 1,

@@ -1,7 +1,7 @@
 //! The requests of a phase whose clients each repeat a fixed cycle of operations.
 //!
-//! A worker does not know in advance which connection will be free, so it lets its clients take turns: each one contributes a whole
-//! cycle, which goes to the connections that have room. The requests therefore depend only on the seed.
+//! A worker does not know in advance which connection will be free, so it lets its clients take turns: each one contributes enough
+//! whole cycles for its pipeline, which go to the connections that have room. The requests therefore depend only on the seed.
 
 use std::ops::Range;
 
@@ -112,7 +112,10 @@ impl CycleRequests {
             client: clients - 1,
             left_in_turn: 0,
             turn: 0,
-            whole_turn: length.clamp(1, LONGEST_TURN),
+            // Shorter turns would fill a pipeline with the copies of one key that all clients send.
+            whole_turn: u64::from(load.pipeline)
+                .next_multiple_of(length.clamp(1, LONGEST_TURN))
+                .clamp(1, LONGEST_TURN),
             left_in_phase: load.until.count().map_or(0, |count| count / all_clients),
             place: (0, 0),
             place_before: (0, 0),
@@ -279,5 +282,27 @@ mod tests {
                 assert_eq!(drawn, expected, "{clients} clients, {cycle:?}");
             }
         }
+    }
+
+    #[test]
+    fn a_pipeline_has_the_keys_of_one_client() {
+        let cycle = Cycle {
+            steps: vec![(0, 1)],
+            separate: Vec::new(),
+            splits_keys: false,
+            has_same_keys: true,
+        };
+        let load = Load {
+            clients: 2,
+            pipeline: 3,
+            until: PhaseEnd::Count(12),
+            ..Load::of(vec![Operation::get()], 0..100)
+        };
+        let mut requests =
+            CycleRequests::new(&cycle, &load, (0, 1), |worker| Stream::new(1, 0, 0, worker));
+        let keys: Vec<_> = (0..12)
+            .map(|_| (requests.operation(), requests.key()).1)
+            .collect();
+        assert_eq!(keys, [0, 1, 2, 0, 1, 2, 3, 4, 5, 3, 4, 5]);
     }
 }

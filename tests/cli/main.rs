@@ -74,6 +74,7 @@ mod studies;
 mod tool;
 mod topology;
 mod trace_as_workload;
+mod trace_formats;
 mod trace_gates;
 mod tutorial;
 mod unsaved;

@@ -240,3 +240,18 @@ exec redis-server "$@"
         "{said}"
     );
 }
+
+#[test]
+fn a_test_of_redis_that_reconnects_sends_auth() {
+    if crate::common::program_or_skip("redis-server", "a test of AUTH").is_none() {
+        return;
+    }
+    // The script fails unless the server has counted AUTH commands.
+    let place = Place::with(
+        r#"clientconfig:
+  tool: memtier_benchmark
+  arguments: -c 1 -t 1 -n 20 --reconnect-interval 1 --command "EVAL \"return assert(redis.call('INFO', 'commandstats'):find('cmdstat_auth'))\" 0"
+"#,
+    );
+    place.must_end(0, "gate workload.yaml --objective errors==0 --out out");
+}

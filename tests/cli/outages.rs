@@ -9,7 +9,8 @@ use std::thread;
 
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::common::{Kind, Server, wait_while_running};
+use crate::common::memcached::Memcached;
+use crate::common::{Kind, Server, program_or_skip, wait_while_running};
 use crate::tool::{Ending, Place};
 
 const STEADY: &str = "keys: 50
@@ -120,6 +121,71 @@ fn full_resyncs_are_named_in_the_answer() {
         &Ending::from(run.wait_with_output().unwrap()),
         "1 full resync",
     );
+}
+
+#[test]
+fn a_replica_that_is_dropped_again_and_again_leaves_a_gate_inconclusive() {
+    if program_or_skip("redis-server", "a dropped replica").is_none() {
+        return;
+    }
+    let place = Place::with(
+        "target: { spawn: { program: redis-server, sentinels: 0, replicas: 1, client-output-buffer-limit: replica 128kb 0 0,
+                            repl-backlog-size: 16kb } }
+keys: { count: 4, type: hash, elements: 100 }
+values: 3kb
+phases: [ mix: { operations: set, keys: uniform, rate: 4/s, for: 4s } ]",
+    );
+    let ending = place.must_end(
+        4,
+        "gate workload.yaml --objective errors==0 --strict --out out",
+    );
+    must_say(&ending, "full resync");
+}
+
+#[test]
+fn memcached_recovers_when_a_balancer_has_forgotten_its_connections() {
+    let Some(server) = Memcached::start("") else {
+        return;
+    };
+    // A connection passes data only while the balancer that has accepted it is the current one.
+    let current = Arc::new(AtomicUsize::new(0));
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let url = format!("memcached://{}", listener.local_addr().unwrap());
+    let balancer = Arc::clone(&current);
+    let port = server.port;
+    thread::spawn(move || {
+        for client in listener.incoming().flatten() {
+            let own = balancer.load(SeqCst);
+            let server = TcpStream::connect(("127.0.0.1", port)).unwrap();
+            for ends in [[&client, &server], [&server, &client]] {
+                let [mut from, mut to] = ends.map(|stream| stream.try_clone().unwrap());
+                let balancer = Arc::clone(&balancer);
+                thread::spawn(move || {
+                    let mut buffer = [0; 4096];
+                    while let Ok(length @ 1..) = from.read(&mut buffer) {
+                        if balancer.load(SeqCst) == own && to.write_all(&buffer[..length]).is_err()
+                        {
+                            break;
+                        }
+                    }
+                });
+            }
+        }
+    });
+    let place = Place::with(
+        "keys: 50\nthreads: 1\nclean_up: never\ntimeouts: { request: 1h }\nphases: [ read: { keys: uniform, clients: 2, rate: 200/s, for: 1h } ]",
+    );
+    let mut run = place.run().args(["--target", &url]).spawn().unwrap();
+    wait_while_running(&mut run, "the load has begun", || {
+        server.stat("cmd_get") > 150
+    });
+    current.store(1, SeqCst);
+    let before = server.stat("cmd_get");
+    wait_while_running(&mut run, "the load goes on", || {
+        server.stat("cmd_get") > before + 100
+    });
+    run.kill().unwrap();
+    run.wait().unwrap();
 }
 
 #[test]

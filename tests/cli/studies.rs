@@ -1,8 +1,12 @@
 //! Policy studies: several traces, parameters, scripts, and the report of a trace.
 
 use std::fs;
+use std::process::Stdio;
 
-use crate::tool::Place;
+use rustix::process::{Pid, Signal, kill_process};
+
+use crate::common::wait_while_running;
+use crate::tool::{Ending, Place};
 
 /// A loop over 100 blocks in ARC's format, and a trace of cache2k that reads each of 50 keys twice in a row.
 fn with_traces(workload: &str) -> Place {
@@ -70,5 +74,46 @@ fn a_loop_is_explained_and_its_tied_winners_are_named() {
     assert!(
         said.starts_with("w-tinylfu and w-tinylfu:window=1% had the highest hit ratio"),
         "{said}"
+    );
+}
+
+#[test]
+fn an_interrupted_study_keeps_its_finished_traces() {
+    let cores = std::thread::available_parallelism().unwrap().get();
+    if cores < 2 {
+        return println!("SKIPPED: an interrupted study: it needs two cores");
+    }
+    let place = with_traces("");
+    let keys: String = (0..1_000_000).map(|key| format!("k{key}\n")).collect();
+    fs::write(place.folder().join("long.txt"), keys).unwrap();
+    let policy = "local first, last, queue = 0, 0, {}
+        function insert(key) last = last + 1; queue[last] = key; if key > 100 then for _ = 1, 1e6 do end end end
+        function evict() first = first + 1; return queue[first] end
+        function access() end
+        remove = access";
+    fs::write(place.folder().join("slow.lua"), policy).unwrap();
+    // With so many caches, two traces are simulated at once. So when the warning about the last one appears, the first is finished.
+    fs::write(place.folder().join("last.csv"), "key,colour\na,red\n").unwrap();
+    let log = fs::File::create(place.folder().join("log")).unwrap();
+    let sizes: Vec<_> = (0..cores).map(|index| (10 + index).to_string()).collect();
+    let mut study = place.command(&format!(
+        "simulate loop.lis long.txt last.csv --capacity {} --policy ./slow.lua --out out",
+        sizes.join(",")
+    ));
+    let mut study = study.stdout(Stdio::piped()).stderr(log).spawn().unwrap();
+    wait_while_running(&mut study, "the last trace has begun", || {
+        place.text("log").contains("colour")
+    });
+    kill_process(Pid::from_child(&study), Signal::INT).unwrap();
+    Ending::from(study.wait_with_output().unwrap()).must_be(130, &[]);
+    let table = place.text("out/study.csv");
+    assert!(
+        table.contains("loop.lis,slow.lua") && !table.contains("long.txt"),
+        "{table}"
+    );
+    assert!(
+        place
+            .text("out/report.html")
+            .contains("interrupted before this trace was finished")
     );
 }

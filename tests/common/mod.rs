@@ -127,10 +127,20 @@ impl Server {
     }
 
     pub(crate) fn start_redis8_behind(launcher: &[&str]) -> Option<Self> {
-        let program = program_or_skip("redis8-server", "Redis 8")?;
-        let started = (0..5).find_map(|_| Self::try_start(launcher, Kind::Redis, &program, &[]));
+        Self::start_version("redis8-server", launcher, &[])
+    }
+
+    /// Starts a version of Redis that `scripts/peers.sh` installs under this `name`.
+    pub(crate) fn start_version(
+        name: &'static str,
+        launcher: &[&str],
+        directives: &[&str],
+    ) -> Option<Self> {
+        let program = program_or_skip(name, "another version of Redis")?;
+        let started =
+            (0..5).find_map(|_| Self::try_start(launcher, Kind::Redis, &program, directives));
         let mut server = started.unwrap_or_else(|| panic!("{} does not start", program.display()));
-        server.name = "redis8-server";
+        server.name = name;
         Some(server)
     }
 

@@ -35,6 +35,9 @@ pub(super) const KILLED: &CStr = c"Script killed by user with SCRIPT KILL...";
 
 const ENDLESS: &CStr = c"this call does not end; look for an endless loop";
 
+/// One instruction can call a library function that takes long, so a script whose instructions are limited also ends after this time.
+const LIMITED_NS_MAX: u64 = 10_000_000_000;
+
 /// A function that scripts can call. Its arguments are on the Lua stack. It pushes its results and returns their
 /// number.
 pub(super) type Native = fn(&mut Stack, &mut Host<'_>) -> Result<usize, Raised>;
@@ -213,6 +216,7 @@ impl State {
 
     /// Makes scripts end with an error after about this many more instructions.
     pub(super) fn limit_instructions(&mut self, instructions: u32) {
+        self.shared().since.set(None);
         self.shared()
             .checks_left
             .set(Some(instructions / INSTRUCTIONS as u32));
@@ -291,13 +295,15 @@ unsafe extern "C-unwind" fn check(state: *mut lua::lua_State, _: *mut lua::lua_D
         let mut shared = ptr::null_mut();
         lua::lua_getallocf(state, &raw mut shared);
         let shared = &*shared.cast::<Shared>();
+        let since = shared.since.get().unwrap_or_else(Stopwatch::start);
+        shared.since.set(Some(since));
         match shared.checks_left.get() {
-            Some(0) => shared.killed.set(Some(ENDLESS)),
+            Some(left) if left == 0 || since.elapsed_ns() > LIMITED_NS_MAX => {
+                shared.killed.set(Some(ENDLESS))
+            }
             left => shared.checks_left.set(left.map(|left| left - 1)),
         }
         if shared.killed.get().is_none() {
-            let since = shared.since.get().unwrap_or_else(Stopwatch::start);
-            shared.since.set(Some(since));
             let yielder = shared.yielder.get();
             if let Some(yielder) =
                 yielder.filter(|_| since.elapsed_ns() >= shared.time_limit_ns.get())

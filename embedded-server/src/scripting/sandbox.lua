@@ -46,7 +46,7 @@ end
 
 for _, name in ipairs({
   "assert", "error", "gcinfo", "getmetatable", "ipairs", "rawequal", "select", "tonumber", "tostring", "type", "unpack",
-  "xpcall", "_VERSION",
+  "_VERSION",
 }) do
   globals[name] = _G[name]
 end
@@ -64,6 +64,22 @@ end
 
 function globals.pcall(...)
   return unwrapped(pcall(...))
+end
+
+-- The error that ends a script comes from a hook. Lua calls no hooks in the handler of such an error, so nothing could end the handler.
+-- The hook watches each line from that error on, which tells it from others.
+local xpcall, gethook, select = xpcall, debug.gethook, select
+function globals.xpcall(...)
+  local run, handler = ...
+  if type(handler) ~= "function" then
+    return xpcall(...)
+  end
+  return xpcall(run, function(caught)
+    if select(2, gethook()) == "l" then
+      return caught
+    end
+    return handler(caught)
+  end)
 end
 
 -- All scripts share the garbage collector, so they must not change its settings.

@@ -407,13 +407,19 @@ fn of_traces(arguments: &Arguments, first: &Path) -> anyhow::Result<Exit> {
     let mut files = test_runs::paths(first, arguments.trace.more());
     let mut seen = BTreeSet::new();
     files.retain(|file| seen.insert(file.clone()));
-    let mut study = caches.study(&files, &arguments.trace, &|reading, file| {
+    let prepare = |reading: &TraceArgs, file: &Path| {
         let mut plan = reading
             .resolve(file, &arguments.options, arguments.deferred())?
             .plan;
         let server = arguments.counted_server(&mut plan)?;
         Ok((plan, server))
-    })?;
+    };
+    caches.study(&files, &arguments.trace, &prepare, &|study| {
+        publish_study(arguments, study)
+    })
+}
+
+fn publish_study(arguments: &Arguments, mut study: report::study::Study) -> anyhow::Result<Exit> {
     let plots = [study.plot()];
     let report = study.describe(&plots);
     let folder = runs::folder(arguments.out.as_deref(), "study");

@@ -3,11 +3,13 @@
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;
+use std::time::Duration;
 
 use crate::command_line::source::trace_args::TraceArgs;
-use crate::command_line::terminal;
 use crate::command_line::terminal::long_step::LongStep;
+use crate::command_line::{Exit, end_process, signals, terminal};
 use cachebench_model::plan::Plan;
 use cachebench_model::recording::records::{Reads, Recording};
 use cachebench_model::server_memory::ServerMemory;
@@ -21,6 +23,9 @@ use cachebench_traces::{Traces, check_traces};
 /// One of each family: by age, by recency, by frequency, with early eviction of new keys, and by reuse distance.
 const USUAL_POLICIES: [&str; 6] = ["fifo", "lru", "lfu-exact", "sieve", "s3-fifo", "lirs"];
 const USUAL_SIZES: [Size; 2] = [Size::OfKeys(0.01), Size::OfKeys(0.1)];
+
+/// How long an interrupt can wait until it is noticed.
+const TICK: Duration = Duration::from_millis(100);
 
 /// The caches that each trace gets.
 pub(crate) struct Caches {
@@ -212,12 +217,14 @@ impl Caches {
         (cores.div_ceil(self.policies.len() * self.sizes.len()) + 1).min(cores)
     }
 
+    /// Lets `publish` write and print the study. After Ctrl-C, it has the traces that were finished.
     pub(crate) fn study(
         &self,
         files: &[PathBuf],
         reading: &TraceArgs,
         prepare: Prepare<'_>,
-    ) -> Result<Study, BadInput> {
+        publish: &dyn Fn(Study) -> anyhow::Result<Exit>,
+    ) -> anyhow::Result<Exit> {
         let of_file = |file: &Path| -> anyhow::Result<Simulated> {
             let reading = reading.alone(file);
             let (plan, server) = prepare(&reading, file)?;
@@ -225,35 +232,63 @@ impl Caches {
         };
         let step = LongStep::begin(&format!("simulating {} traces", files.len()), false);
         let outcomes = files.iter().map(|_| OnceLock::new()).collect::<Vec<_>>();
-        let [next, done] = [0; 2].map(AtomicUsize::new);
-        let work = || {
+        let next = AtomicUsize::new(0);
+        let interrupt = signals::on_signals();
+        let (ended, ends) = mpsc::channel();
+        let work = |ended: mpsc::Sender<()>| {
             while self.failed_script().is_none()
                 && let Some((file, outcome)) =
                     files.iter().zip(&outcomes).nth(next.fetch_add(1, Relaxed))
             {
                 outcome.get_or_init(|| of_file(file));
-                step.reached((done.fetch_add(1, Relaxed) + 1) as f64 / files.len() as f64);
+                ended.send(()).unwrap_or_default();
             }
         };
-        thread::scope(|scope| (0..self.traces_at_once()).for_each(|_| drop(scope.spawn(work))));
+        thread::scope(|scope| {
+            for ended in std::iter::repeat_n(ended, self.traces_at_once()) {
+                scope.spawn(|| work(ended));
+            }
+            while !interrupt.is_stopped()
+                && ends.recv_timeout(TICK) != Err(RecvTimeoutError::Disconnected)
+            {
+                let done = outcomes.iter().filter_map(OnceLock::get).count();
+                step.reached(done as f64 / files.len() as f64);
+            }
+            drop(step);
+            let is_interrupted = interrupt.is_stopped();
+            let published = self
+                .collect(files, &outcomes)
+                .map_err(Into::into)
+                .and_then(publish);
+            if is_interrupted {
+                // One trace can take hours, and the end of this scope would wait for it.
+                published.inspect_err(terminal::error).ok();
+                end_process(Ok(Exit::Interrupted));
+            }
+            published
+        })
+    }
+
+    fn collect(
+        &self,
+        files: &[PathBuf],
+        outcomes: &[OnceLock<anyhow::Result<Simulated>>],
+    ) -> Result<Study, BadInput> {
         if let Some(why) = self.failed_script() {
             return Err(BadInput(why.to_owned()));
         }
         let mut all = Simulated::default();
         let mut failed = Vec::new();
-        for (file, outcome) in files
-            .iter()
-            .zip(outcomes.into_iter().filter_map(OnceLock::into_inner))
-        {
+        for (file, outcome) in files.iter().zip(outcomes) {
             let trace = file.display().to_string();
             let without_name = |text: &str| {
                 text.strip_prefix(&format!("{trace}: "))
                     .unwrap_or(text)
                     .to_owned()
             };
-            match outcome {
-                Ok(simulated) => {
-                    all.rows.extend(simulated.rows);
+            match outcome.get() {
+                Some(Ok(simulated)) => {
+                    all.rows.extend_from_slice(&simulated.rows);
                     all.warnings.extend(
                         simulated
                             .warnings
@@ -261,8 +296,12 @@ impl Caches {
                             .map(|warning| format!("{trace}: {}", without_name(warning))),
                     );
                 }
-                Err(error) => failed.push(FailedTrace {
-                    error: without_name(&terminal::with_causes(&error)),
+                Some(Err(error)) => failed.push(FailedTrace {
+                    error: without_name(&terminal::with_causes(error)),
+                    trace,
+                }),
+                None => failed.push(FailedTrace {
+                    error: "the study was interrupted before this trace was finished".to_owned(),
                     trace,
                 }),
             }

@@ -37,7 +37,7 @@ pub(crate) struct ReadingArgs {
     #[arg(long, value_name = "UNIT")]
     time_unit: Option<TimeNotation>,
     /// What to do when a read in the trace misses [default: learn for a log of commands and for a table with writes after its
-    /// misses, otherwise set]
+    /// misses, otherwise set. On a server, the formats twitter, kvcache and lcs always default to set]
     #[arg(long, value_enum, value_name = "ACTION")]
     on_miss: Option<OnMiss>,
     /// Finding out how a trace is read already surveys it, so the command goes on with these.
@@ -161,9 +161,14 @@ impl TraceArgs {
         options: &Options,
         deferred: &[Setting],
     ) -> anyhow::Result<Resolved> {
-        let source = self
-            .reading
-            .source(trace, &self.more, Replaying::Simulator)?;
+        let mut reading = self.reading.clone();
+        let mut paths = options.values(Setting::Path).iter();
+        let sets_ttl = options.has(Setting::Ttl) || paths.any(|path| path.contains(".ttl"));
+        // With `learn`, a table would give the TTLs itself.
+        if sets_ttl && !matches!(reading.format(trace), Ok(TraceFormat::Monitor)) {
+            reading.on_miss.get_or_insert(OnMiss::Set);
+        }
+        let source = reading.source(trace, &self.more, Replaying::Simulator)?;
         let mut changes = source.changes(options, true);
         changes.defer(deferred);
         for edit in &changes.edits {
@@ -255,7 +260,7 @@ impl ReadingArgs {
         };
         let on_miss = self
             .on_miss
-            .unwrap_or_else(|| usual_on_miss(&recorded, &self.traces));
+            .unwrap_or_else(|| usual_on_miss(&recorded, &self.traces, replaying));
         let trace = TraceSource {
             name: (replaying == Replaying::Simulator).then(|| name.to_owned()),
             files: recorded.files,
@@ -335,7 +340,7 @@ impl ReadingArgs {
     }
 }
 
-fn usual_on_miss(recorded: &RecordedTrace, traces: &Traces) -> OnMiss {
+fn usual_on_miss(recorded: &RecordedTrace, traces: &Traces, replaying: Replaying) -> OnMiss {
     /// The number of rows that are searched for writes after misses.
     const ROWS: u64 = 1 << 16;
     // An error is reported when the trace is replayed.
@@ -344,8 +349,9 @@ fn usual_on_miss(recorded: &RecordedTrace, traces: &Traces) -> OnMiss {
             .analyse(recorded, ROWS, None)
             .is_ok_and(|table| table.has_refills())
     };
-    let is_table =
-        matches!(recorded.format, TraceFormat::Csv(_)) && recorded.why_unlearnable().is_none();
+    // Gates on servers have baselines of the other formats with `set`, which must stay comparable.
+    let is_table = recorded.why_unlearnable().is_none()
+        && (replaying == Replaying::Simulator || matches!(recorded.format, TraceFormat::Csv(_)));
     match recorded.format == TraceFormat::Monitor || is_table && has_refills() {
         true => OnMiss::Learn,
         false => OnMiss::Set,

@@ -6,6 +6,8 @@
 //! are complete bulk strings, `+OK` or small integers. These are handled by a fast path that takes a few nanoseconds
 //! and reads numbers eight bytes at a time.
 
+use cachebench_model::error_reply;
+
 /// The meaning of a reply, as far as the load generator distinguishes it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Reply {
@@ -308,7 +310,7 @@ impl Scanner {
 impl ErrorText {
     fn of(text: &[u8]) -> Self {
         let mut kept = Self::default();
-        for (place, byte) in kept.bytes.iter_mut().zip(text) {
+        for (place, byte) in kept.bytes.iter_mut().zip(error_reply::normalized(text)) {
             *place = *byte;
             kept.length += 1;
         }

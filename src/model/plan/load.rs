@@ -385,7 +385,10 @@ impl RecordedTrace {
     /// Says why nothing can be learned from it, if that is so.
     pub fn why_unlearnable(&self) -> Option<&'static str> {
         match &self.format {
-            TraceFormat::Monitor | TraceFormat::Twitter | TraceFormat::Kvcache => None,
+            TraceFormat::Monitor
+            | TraceFormat::Twitter
+            | TraceFormat::Kvcache
+            | TraceFormat::Lcs => None,
             TraceFormat::Csv(columns) if columns.operation.is_some() => None,
             _ => Some(
                 "`learn` needs a log of commands, or a table with a column `operation`; write `set` or `nothing` instead",

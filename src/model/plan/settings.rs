@@ -106,6 +106,8 @@ pub struct Plan {
     pub value_options: ValueOptions,
     /// Whether all traces have turned out to be from `cachebench record`, which have the sizes of all values.
     pub has_traces_with_replies: bool,
+    /// Whether a single spawned server gets a password, so that each new connection sends AUTH.
+    pub spawns_with_password: bool,
     pub key_statistics: bool,
     pub survival_csv: SurvivalCsv,
     /// The metrics that the workload names as its answer, each with its name as written. The first one decides.
@@ -147,7 +149,7 @@ impl Plan {
             key_traffic, existing_keys, value_options, unknown_settings,
             // Differences in these are of other kinds, and each variant is compared by its own plan.
             seed: _, client: _, target: _, servers: _, is_on_replica: _, directives: _, nominal_rate: _, rate_source: _,
-            variants: _, compared: _, spawn_command: _,
+            variants: _, compared: _, spawn_command: _, spawns_with_password: _,
             // Their effect is in the keys and the phases.
             scaling: _, chosen_prefix: _, found_keys: _, has_traces_with_replies: _, outside_files: _, has_early_elements: _,
             // Only what the workload has written counts.
@@ -217,7 +219,7 @@ impl Plan {
             name: _, question: _, labels: _, seed: _, nominal_rate: _, rate_source: _, timeouts: _, client: _, application: _, directives: _,
             capacity: _, capacity_tolerance: _, keys: _, values: _, settle: _, events: _, read_back: _, survival: _, following: _, variants: _,
             repeat: _, expect: _, stop_if: _, servers: _, allows_evict: _, allows_overwrite: _, chosen_prefix: _, clean_up: _, scaling: _,
-            allows_scripts: _, allows_modules: _, spawn_command: _,
+            allows_scripts: _, allows_modules: _, spawn_command: _, spawns_with_password: _,
             key_traffic: _, existing_keys: _, has_traces_with_replies: _, key_statistics: _, survival_csv: _, answer: _,
             ignored_settings: _, warnings: _, unknown_settings: _, has_early_elements: _,
         } = &mut self;
@@ -245,7 +247,7 @@ impl Plan {
             name: _, question: _, labels: _, seed: _, nominal_rate: _, rate_source: _, timeouts: _, threads: _, client: _, capacity: _,
             capacity_tolerance: _, keys: _, values: _, settle: _, events: _, read_back: _, survival: _, following: _, repeat: _, expect: _, stop_if: _,
             servers: _, allows_evict: _, allows_overwrite: _, is_on_replica: _, chosen_prefix: _, clean_up: _, scaling: _,
-            allows_scripts: _, allows_modules: _,
+            allows_scripts: _, allows_modules: _, spawns_with_password: _,
             key_traffic: _, existing_keys: _, value_options: _, has_traces_with_replies: _, key_statistics: _, survival_csv: _,
             answer: _, ignored_settings: _, warnings: _, unknown_settings: _, has_early_elements: _,
         } = &mut self;

@@ -516,6 +516,7 @@ fn flood_plan(variants: &[VariantRecord]) -> Plan {
         allows_modules: false,
         is_on_replica: false,
         has_traces_with_replies: false,
+        spawns_with_password: false,
         key_statistics: true,
         chosen_prefix: String::new(),
         scaling: None,

@@ -19,11 +19,6 @@ pub const REFUSALS_APART_S: f64 = 1.0;
 /// How long clients may take to notice a timeout and to get a reply on a new connection.
 const RECONNECT_S: f64 = 0.5;
 
-/// Whether the error with this `code` says that the server is not ready for any write.
-pub fn refuses_writes(code: &[u8]) -> bool {
-    matches!(code, b"READONLY" | b"NOREPLICAS" | b"MISCONF")
-}
-
 /// What the clients of a repetition have seen of outages.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Outages {

@@ -5,9 +5,10 @@ use std::borrow::Cow;
 
 use super::outages::{
     Affected, Episode, Outage, OutageKind, Outages, REFUSALS_APART_S, ShardOutage, Symptom,
-    Unobserved, refuses_writes,
+    Unobserved,
 };
 use super::records::{EventRecord, Interval, PhaseRecord, RecoveryRecord, Repetition};
+use crate::error_reply::refuses_writes;
 
 impl Repetition {
     pub fn outages(&self) -> Cow<'_, Outages> {

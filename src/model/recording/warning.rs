@@ -56,6 +56,7 @@ pub enum Kind {
     EvictedOthers,
     FlushAllowed,
     ForeignDeletions,
+    FullResyncs,
     HeldBack,
     IdlePages,
     Incident,

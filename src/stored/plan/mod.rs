@@ -226,7 +226,7 @@ fn stored_single(plan: &Plan) -> frozen::Plan {
         rate_source, servers, allows_evict, allows_overwrite, is_on_replica, chosen_prefix, clean_up, scaling, key_traffic,
         existing_keys, value_options, has_traces_with_replies, key_statistics, survival_csv, answer, ignored_settings, warnings,
         unknown_settings, found_keys: _, compared: _, stop_if: _, allows_scripts: _, allows_modules: _,
-        outside_files: _, has_early_elements: _, spawn_command: _, following: _, labels: _,
+        outside_files: _, has_early_elements: _, spawn_command: _, following: _, labels: _, spawns_with_password: _,
     } = plan.clone();
     let later = Later::of(plan);
     let survival = plan.written_survival();
@@ -327,6 +327,7 @@ fn single(stored: frozen::Plan) -> Plan {
         rate_source: RateSource::Assumed, servers: Servers::Plain, allows_evict: false, allows_overwrite: false, is_on_replica: false,
         chosen_prefix: String::new(), clean_up: CleanUp::Always, scaling: None, key_traffic: None, existing_keys: None,
         found_keys: None, value_options: ValueOptions::default(), has_traces_with_replies: false, key_statistics: true,
+        spawns_with_password: false,
         survival_csv: SurvivalCsv::Plain, answer: Vec::new(), compared: None, ignored_settings: Vec::new(), warnings: Vec::new(),
         unknown_settings: Vec::new(), expect: Vec::new(), outside_files: Vec::new(), has_early_elements: false,
     };

@@ -18,13 +18,14 @@ impl CpuQuota {
         Self::lowest(Path::new("/sys/fs/cgroup"), &own_groups)
     }
 
-    /// Returns the quota of a server that says it is `process` and listens on `port`, if it runs on this machine. One that this
-    /// process has too is left out, because it stops the load as well.
-    pub fn of_server(process: u32, port: u16) -> Option<Self> {
+    /// Returns the quota of a server that says it is `process`, listens on `port` and has this uptime, if it runs on this machine. One
+    /// that this process has too is left out, because it stops the load as well.
+    pub fn of_server(process: u32, port: u16, uptime_s: u64) -> Option<Self> {
+        let process = super::os::find_server(process, port, uptime_s)?;
         let groups = fs::read_to_string(format!("/proc/{process}/cgroup")).ok()?;
         let quota = Self::lowest(Path::new("/sys/fs/cgroup"), &groups)?;
         let is_shared = Self::of_process().is_some_and(|own| own == quota);
-        (!is_shared && super::os::is_listening(process, port)).then_some(quota)
+        (!is_shared).then_some(quota)
     }
 
     fn lowest(root: &Path, own_groups: &str) -> Option<Self> {

@@ -20,8 +20,8 @@ use tokio::io::unix::AsyncFd;
 use super::{TcpFigures, arm_processors};
 pub use processes::bind_threads;
 pub(super) use processes::{
-    ended_children_cpu_time, is_listening, listeners, members, prepare_child,
-    private_bytes_of_fork, process_cpu_time, resident_bytes, scheduler_files,
+    ended_children_cpu_time, find_server, listeners, members, prepare_child, private_bytes_of_fork,
+    process_cpu_time, resident_bytes, scheduler_files,
 };
 
 /// Returns the numbers of the cores on which the calling thread may run.

@@ -24,6 +24,7 @@ impl Stat {
     const PARENT: usize = 4;
     const GROUP: usize = 5;
     const FLAGS: usize = 9;
+    const START_TICKS: usize = 22;
     const CHILDREN_TICKS: [usize; 2] = [16, 17];
 
     /// `None` if the process has ended.
@@ -101,9 +102,12 @@ fn search(tree: ProcessTree) -> Vec<u32> {
             && Stat::of(*process)
                 .is_some_and(|stat| stat.field(Stat::GROUP) == group || has_mark(*process))
     };
+    processes().filter(is_member).collect()
+}
+
+fn processes() -> impl Iterator<Item = u32> {
     let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
-    let processes = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
-    processes.filter(is_member).collect()
+    entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok())
 }
 
 pub(in crate::system) fn resident_bytes(process: u32) -> Option<u64> {
@@ -141,28 +145,43 @@ pub(in crate::system) fn process_cpu_time(process: u32) -> Option<Duration> {
     ))
 }
 
-/// Returns those of the `processes` that listen on a TCP `port`.
-pub(in crate::system) fn listeners(processes: Vec<u32>, port: u16) -> Vec<u32> {
-    listeners_in("/proc/net", processes, port)
+/// Finds the process of a server that calls itself `own_id`, and listens on `port` in its network namespace. In a container, that is
+/// not its id on the host (pid_namespaces(7)). Each container can have the same id and port, so the age of the process must fit the
+/// server's uptime too. Unlike the open files of a process, all this is visible to other users.
+pub(in crate::system) fn find_server(own_id: u32, port: u16, uptime_s: u64) -> Option<u32> {
+    /// An uptime is rounded, and the script of a container may run for a while before it becomes the server.
+    const OLDER_S: std::ops::Range<f64> = -3.0..60.0;
+    let booted_s = rustix::time::clock_gettime(rustix::time::ClockId::Boottime).tv_sec as f64;
+    let misfit = |process: u32| {
+        let status = fs::read_to_string(format!("/proc/{process}/status")).ok()?;
+        let ids = status.lines().find_map(|line| line.strip_prefix("NSpid:"));
+        let id = ids.and_then(|ids| ids.split_whitespace().last()?.parse().ok());
+        (id.unwrap_or(process) == own_id).then_some(())?;
+        listening_socket(&format!("/proc/{process}/net"), port)?;
+        let started_s =
+            Stat::of(process)?.field(Stat::START_TICKS) / rustix::param::clock_ticks_per_second();
+        let older_s = booted_s - started_s as f64 - uptime_s as f64;
+        OLDER_S
+            .contains(&older_s)
+            .then_some((older_s.abs() as u64, process))
+    };
+    Some(processes().filter_map(misfit).min()?.1)
 }
 
-/// Whether `process` listens on a TCP `port` of its own network namespace, which may be that of a container.
-pub(in crate::system) fn is_listening(process: u32, port: u16) -> bool {
-    !listeners_in(&format!("/proc/{process}/net"), vec![process], port).is_empty()
-}
-
-fn listeners_in(network: &str, mut processes: Vec<u32>, port: u16) -> Vec<u32> {
+/// Returns the name that the socket on a TCP `port` has among the open files of a process.
+fn listening_socket(network: &str, port: u16) -> Option<PathBuf> {
     let tables = [format!("{network}/tcp"), format!("{network}/tcp6")]
         .into_iter()
         .filter_map(|path| File::open(path).ok());
     let mut lines =
         tables.flat_map(|table| io::BufReader::new(table).lines().map_while(Result::ok));
-    let socket = lines
-        .find(|line| listening_port(line) == Some(port))
-        .and_then(|line| {
-            let inode = line.split_whitespace().nth(9)?;
-            Some(PathBuf::from(format!("socket:[{inode}]")))
-        });
+    let line = lines.find(|line| listening_port(line) == Some(port))?;
+    Some(format!("socket:[{}]", line.split_whitespace().nth(9)?).into())
+}
+
+/// Returns those of the `processes` that listen on a TCP `port`.
+pub(in crate::system) fn listeners(mut processes: Vec<u32>, port: u16) -> Vec<u32> {
+    let socket = listening_socket("/proc/net", port);
     processes.retain(|process| {
         let files = fs::read_dir(format!("/proc/{process}/fd"))
             .into_iter()
@@ -216,4 +235,23 @@ pub fn bind_threads(processes: &[u32], first: usize) {
 pub(in crate::system) fn scheduler_files(process: u32) -> Vec<File> {
     let files = threads(process).filter_map(|thread| File::open(thread.join("schedstat")).ok());
     files.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_server_is_found_by_its_id_its_port_and_its_age() {
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let port = listener.local_addr().unwrap().port();
+        let own = std::process::id();
+        let now_s = rustix::time::clock_gettime(rustix::time::ClockId::Boottime).tv_sec as u64;
+        let age_s = now_s
+            - Stat::of(own).unwrap().field(Stat::START_TICKS)
+                / rustix::param::clock_ticks_per_second();
+        assert_eq!(find_server(own, port, age_s), Some(own));
+        assert_eq!(find_server(own, port, age_s + 3600), None);
+        assert_eq!(find_server(u32::MAX, port, age_s), None);
+    }
 }

@@ -25,8 +25,9 @@ pub(super) fn tcp_figures(_: RawFd) -> Option<TcpFigures> {
     None
 }
 
-pub(super) fn is_listening(process: u32, port: u16) -> bool {
-    !listeners(vec![process], port).is_empty()
+/// Returns no process, because only those of Linux have a CPU quota.
+pub(super) fn find_server(_: u32, _: u16, _: u64) -> Option<u32> {
+    None
 }
 
 /// Returns no cores, because macOS does not bind threads to them.

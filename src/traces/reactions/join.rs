@@ -14,7 +14,7 @@ pub(super) const AT_ONCE_NS: u64 = 100_000_000;
 /// A server executes the reads of a pipeline within this time. A key hardly ever vanishes between two lookups that are so close.
 const PIPELINE_NS: u64 = 1_000_000;
 /// A write answers a lookup within this time.
-pub(super) const WAIT_NS: u64 = 5_000_000_000;
+pub const WAIT_NS: u64 = 5_000_000_000;
 /// The time for a connection that has missed the key, and has read no other key of its pattern since.
 const LONG_WAIT_NS: u64 = 60_000_000_000;
 /// No search goes over more uses, so that the time for learning grows only with the length of the log.

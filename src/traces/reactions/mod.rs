@@ -37,6 +37,7 @@ pub(crate) mod test_log;
 mod touches;
 mod uses;
 
+pub use join::WAIT_NS;
 pub use outcomes::{Cue, Look, Outcomes, Verdict};
 pub(crate) use recorded::Recorded;
 pub use sample::Sample;

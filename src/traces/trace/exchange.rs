@@ -63,8 +63,8 @@ const ERROR_CODES: &str = "ERR WRONGTYPE NOSCRIPT MOVED ASK OOM NOAUTH WRONGPASS
 impl ErrorCode {
     /// The code of the error that begins with `text`, or `OTHER` if servers have no such code.
     pub fn of(text: &[u8]) -> Self {
-        let word = text.split(|byte| *byte == b' ').next();
-        let known = (ERROR_CODES.split(' ')).find(|code| Some(code.as_bytes()) == word);
+        let word = cachebench_model::error_reply::code(text);
+        let known = (ERROR_CODES.split(' ')).find(|code| code.as_bytes() == word);
         Self(known.unwrap_or("OTHER"))
     }
 

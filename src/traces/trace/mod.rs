@@ -431,36 +431,29 @@ where
     /// Like [`next`](Self::next), with what a log of commands knows about the request.
     fn next_exchange(&mut self) -> Result<Option<(Request<'_>, Exchange<'_>)>, TraceError> {
         self.read += 1;
-        fn alone(request: Option<Request<'_>>) -> Option<(Request<'_>, Exchange<'_>)> {
-            request.map(|request| (request, Exchange::default()))
-        }
-        let next = match &mut self.records {
-            Records::OracleGeneral(records) => records.next().map(alone),
-            Records::Lcs(records) => records.next().map(alone),
-            Records::Numbered(records) => records.next().map(alone),
-            Records::Columns(records) => records.next().map(|row| match (row, &mut self.spelled) {
-                (
-                    Some(Request {
-                        at_ns,
-                        action: Action::Access(access),
-                        ..
-                    }),
-                    Some(spelled),
-                ) => {
+        let located = |fault| located(&self.file, self.read, fault);
+        let row = match &mut self.records {
+            Records::OracleGeneral(records) => records.next(),
+            Records::Lcs(records) => records.next(),
+            Records::Numbered(records) => records.next(),
+            Records::Columns(records) => records.next(),
+            Records::Ids(records) => records.next(),
+            Records::Monitor(records) => return records.next_exchange().map_err(located),
+            Records::Recorded(records) => return records.next_exchange().map_err(located),
+        };
+        Ok(row
+            .map_err(located)?
+            .map(|row| match (row.action, &mut self.spelled) {
+                (Action::Access(access), Some(spelled)) => {
                     let key = match access.key {
                         Key::Name(name) => name.to_vec(),
                         Key::Id(id) => id.to_string().into(),
                     };
                     let (words, exchange) = spelled.of(access.kind, key, access.size, access.ttl_s);
-                    Some((Request::of(at_ns, Action::Command(words)), exchange))
+                    (Request::of(row.at_ns, Action::Command(words)), exchange)
                 }
-                _ => alone(row),
-            }),
-            Records::Ids(records) => records.next().map(alone),
-            Records::Monitor(records) => records.next_exchange(),
-            Records::Recorded(records) => records.next_exchange(),
-        };
-        next.map_err(|fault| located(&self.file, self.read, fault))
+                _ => (row, Exchange::default()),
+            }))
     }
 }
 

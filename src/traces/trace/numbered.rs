@@ -6,6 +6,7 @@ use super::decompress::{Bytes, Lines, fill};
 use super::text::text;
 use super::{Access, Action, Fault, Key, Kind, Reader, Request};
 use cachebench_model::plan::NumberedFormat;
+use cachebench_support::input::is_utf16;
 
 /// No disk reads more blocks at once, and a short line must not stand for billions of requests.
 const BLOCKS_MAX: u64 = 1 << 20;
@@ -23,11 +24,14 @@ pub(super) fn blocks(line: &[u8]) -> Option<Range<u64>> {
     (fields.count() == 2 && count <= BLOCKS_MAX).then_some(first..first.checked_add(count)?)
 }
 
-/// cache2k numbers its keys from 0, so the first ones are small. In a file of wider numbers, every second word would be 0.
+/// cache2k numbers its keys from 0, so the first ones are small. In a file of wider numbers, every second word would be 0. The traces of
+/// its database put the type of an object into the highest byte, before such a small number.
 pub(super) fn is_cache2k(begin: &[u8]) -> bool {
     let (words, rest) = begin.as_chunks::<4>();
+    let are_plain = words.iter().all(|word| word.starts_with(&[0, 0]));
+    let are_typed = words.iter().all(|word| word[0] > 0 && word[1] < 16);
     rest.is_empty()
-        && words.iter().all(|word| word.starts_with(&[0, 0]))
+        && (are_plain || are_typed && begin.contains(&0) && !is_utf16(begin))
         && words.iter().step_by(2).any(|word| *word != [0; 4])
 }
 

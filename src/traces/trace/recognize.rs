@@ -56,7 +56,7 @@ fn of(file: &str, mut bytes: decompress::Bytes) -> Result<Option<Format>, Fault>
     }
     if binary.contains(&0) && !is_utf16(binary) {
         let what = "the file is binary, but its times and sizes are not those of the format oracle-general; convert it with \
-                    libCacheSim's traceConv, or give its format with --trace-format if you know it";
+                    libCacheSim's traceConv, or give its format, such as --trace-format cache2k for keys of 4 bytes";
         return Err(Fault::malformed(0, what.to_owned()));
     }
     let text = text(Box::new(Cursor::new(begin).chain(bytes)))?;

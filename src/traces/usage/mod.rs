@@ -443,6 +443,21 @@ mod tests {
     }
 
     #[test]
+    fn a_key_with_one_hit_was_read_even_if_its_later_value_was_not() {
+        let mut log = TestLog::default();
+        for command in [
+            "SET page:1 a",
+            "GET page:1",
+            "DEL page:1",
+            "SET page:1 b",
+            "SET page:2 a",
+        ] {
+            log.send(command);
+        }
+        assert_eq!(first_row(&log).unread_keys, 1);
+    }
+
+    #[test]
     fn a_log_gives_the_commands_hits_and_ttls_of_its_pattern() {
         let open = || {
             Trace::of_format("log", LOG.as_bytes(), &TraceFormat::Monitor)

@@ -36,7 +36,8 @@ struct Life {
 /// All lives of the keys with one name.
 #[derive(Debug, Clone, Copy, Default)]
 struct Name {
-    has_unread_value: bool,
+    has_value: bool,
+    is_read: bool,
     lacks_ttl: bool,
     /// Whether the log has shown the key to be absent, or has replaced or removed its TTL.
     has_known_ttl: bool,
@@ -187,6 +188,7 @@ impl<'a> StoredCounter<'a> {
             return;
         }
         stored.hits += 1;
+        self.names[key.name].is_read = true;
         let has_fields = command.lookup().is_some_and(|one| one.no_field.is_some());
         let lacks_field = match command.exchange.reply {
             Some(_) if !is_in_keyspace => has_fields && command.exchange.sizes.contains(&None),
@@ -305,7 +307,8 @@ impl<'a> StoredCounter<'a> {
         stored.rewrites_per_key.add(life.rewrites);
         stored.read_last += u64::from(life.is_read_since_change);
         let name = &mut self.names[key.name];
-        name.has_unread_value |= life.is_value && !life.is_read;
+        name.has_value |= life.is_value;
+        name.is_read |= life.is_read;
         match life.deadline_ms {
             Some(_) if !life.has_lost_ttl => stored.keys_with_ttl += 1,
             _ if is_deleted => stored.deleted_keys += 1,
@@ -333,7 +336,7 @@ impl<'a> StoredCounter<'a> {
                 std::mem::take(&mut self.names[key.name]),
                 &mut self.stored[key.pattern],
             );
-            stored.unread_names += u64::from(name.has_unread_value);
+            stored.unread_names += u64::from(name.has_value && !name.is_read);
             match began_empty || name.has_known_ttl {
                 true => stored.names_without_ttl += u64::from(name.lacks_ttl),
                 false => stored.names_with_unknown_ttl += u64::from(name.lacks_ttl),

@@ -184,6 +184,15 @@ static CHANGES: &[Change] = &[
                 && of_requests(old, new) + of_key_sizes(old, new) > 0.0
         },
     },
+    Change {
+        since: 12,
+        before: "it filled a pipeline of a `cycle` with the requests of several clients, which often had the same key",
+        reach: |_, _| 1.0,
+        concerns: |old, _| {
+            let mut loads = old.recording.plan.loads();
+            loads.any(|load| load.cycle.is_some() && load.pipeline > 1 && load.clients > 1)
+        },
+    },
 ];
 
 /// Whether one SET for each key stores what the workload stores. All releases calibrate such a workload alike.

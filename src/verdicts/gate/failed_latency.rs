@@ -1,13 +1,11 @@
 //! Failed requests meet no limit for latency. A server refuses a request faster than it executes one, and the histograms contain both.
 
+use cachebench_model::error_reply::is_of_write;
 use cachebench_model::plan::Side;
 use cachebench_model::plan::metric::{AnyMetric, Part, PhaseMeasure};
 use cachebench_model::plan::{Comparison, Expectation, Plan};
 use cachebench_model::recording::metric::{Scope, Selector};
 use cachebench_model::recording::records::{PhaseRecord, VariantRecord};
-
-/// The errors with which a server refuses only writes.
-const OF_WRITES: [&str; 4] = ["OOM", "READONLY", "MISCONF", "NOREPLICAS"];
 
 /// The shares of some requests that have failed.
 #[derive(Debug, Clone, Copy)]
@@ -67,8 +65,13 @@ fn shares(plan: &Plan, phase: usize, part: Part, variant: &VariantRecord) -> Opt
         Part::Whole | Part::Space(_) => refused / requests,
         Part::Operation(index) => {
             let operations = &phase.load()?.operations;
-            let of_kind = |kind: &&str| total(&|one| one.errors.get(*kind).copied().unwrap_or(0));
-            let of_writes: f64 = OF_WRITES.iter().map(of_kind).sum();
+            let of_writes = total(&|one| {
+                let kinds = one
+                    .errors
+                    .iter()
+                    .filter(|(kind, _)| is_of_write(kind.as_bytes()));
+                kinds.map(|(_, count)| count).sum()
+            });
             let writing = operations.iter().filter(|one| !one.only_reads());
             let writes = writing.map(|one| {
                 total(&|all| all.operations_by_kind.get(&one.name).copied().unwrap_or(0))

@@ -1,7 +1,7 @@
 //! What a run did not do as written, or could not verify. A count of 0 must not pass for a check that never ran.
 
 use cachebench_model::OperationExt as _;
-use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, Topic};
+use cachebench_model::plan::metric::{AnyMetric, PhaseMeasure, RunMeasure, Topic};
 use cachebench_model::plan::{Effect, Operation, Plan};
 use cachebench_model::recording::records::{Recording, Repetition};
 use cachebench_model::recording::warning::{self, Warning};
@@ -60,6 +60,12 @@ fn voided(warning: &Warning, recording: &Recording) -> Option<String> {
             .repetitions()
             .all(|one| one.events.is_empty())
             .then_some("counters of the server")?,
+        Of::FullResyncs => {
+            let mut named = plan.expect.iter().flat_map(|one| one.metrics());
+            let is_limited =
+                named.any(|one| matches!(one, AnyMetric::Run(RunMeasure::FullResyncs)));
+            (!is_limited && !limits_recovery(plan, |_| true)).then_some("replication")?
+        }
         Of::Incident | Of::ForeignDeletions | Of::LostKeys => "undisturbed server",
         Of::KeyCount | Of::IdlePages | Of::UnequalStarts => "capacity",
         Of::EvictedOthers => "keys of others",

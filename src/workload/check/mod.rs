@@ -112,6 +112,7 @@ pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
         has_early_elements: false,
         value_options: ValueOptions::default(),
         has_traces_with_replies: false,
+        spawns_with_password: false,
         key_statistics: workload.key_statistics.value(),
         survival_csv: survival::csv(workload),
         answer: Vec::new(),

@@ -122,3 +122,14 @@ fn errors_name_the_option() {
         );
     }
 }
+
+#[test]
+fn the_rate_limit_of_memtier_applies_to_each_master() {
+    let place = Place::with("");
+    place.must_end(
+        0,
+        "memtier embedded-cluster --cluster-mode -t 1 -c 2 -n 30 --rate-limiting 100 --out out",
+    );
+    let plan = place.json("out/recording.json")["plan"].to_string();
+    assert!(plan.contains(r#""rate":600.0"#), "{plan}");
+}

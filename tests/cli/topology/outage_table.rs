@@ -45,8 +45,16 @@ impl Fault {
         Self::KillWithinPatience,
     ];
 
-    fn workload(self) -> String {
-        let load = "operations: { get: 70%, set: 30% }, keys: uniform, clients: 6, rate: 200/s";
+    fn workload(self, topology: Topology) -> String {
+        // Before Redis 7, a script hides the code of its error in the text.
+        let write = match topology {
+            Topology::OldAddress => {
+                r#"count: { share: 30%, send: "EVALSHA {script:count.lua} 1 {key}" }"#
+            }
+            _ => "set: 30%",
+        };
+        let load =
+            format!("operations: {{ get: 70%, {write} }}, keys: uniform, clients: 6, rate: 200/s");
         let first = if self == Self::KillAtEndOfPhase {
             format!("mix: {{ name: first, {load}, for: 1500ms }}, ")
         } else {
@@ -69,7 +77,7 @@ fn has_replicas(topology: Topology) -> bool {
 
 fn refuse_writes(target: &Target, topology: Topology) {
     let master = &target.servers[0];
-    if topology == Topology::Address {
+    if topology.has_one_address() {
         // In the planned failover of a hosted service, the address leads to the former master for a while.
         let successor = &target.servers[1];
         successor.ask::<()>("REPLICAOF NO ONE");
@@ -91,7 +99,7 @@ fn strike(target: &mut Target, topology: Topology, fault: Fault, master: usize, 
     } else {
         target.servers[master].kill();
     }
-    if fails_over && topology != Topology::Address {
+    if fails_over && !topology.has_one_address() {
         return;
     }
     sleep(LENGTH);
@@ -117,7 +125,9 @@ fn second_victim(target: &Target, topology: Topology) -> usize {
     match topology {
         Topology::Single => 0,
         Topology::Shards | Topology::Cluster => 1,
-        Topology::Address | Topology::Sentinel => (1..3).find(is_master).unwrap(),
+        Topology::Address | Topology::OldAddress | Topology::Sentinel => {
+            (1..3).find(is_master).unwrap()
+        }
     }
 }
 
@@ -135,10 +145,16 @@ fn check(topology: Topology, fault: Fault) -> Option<()> {
     };
     let judges: Vec<Judge> = (0..shards).map(|shard| Judge::of(&target, shard)).collect();
     let wait_until_served = || judges.iter().for_each(Judge::wait_until_served);
-    let place = Place::with(&fault.workload());
+    let place = Place::with(&fault.workload(topology));
+    std::fs::write(
+        place.folder().join("count.lua"),
+        "return redis.call('INCR', KEYS[1])",
+    )
+    .unwrap();
     let mut run = place
         .run()
         .args(["--target", &target.url, "--output-format", "json"])
+        .args((topology == Topology::OldAddress).then_some("--allow=scripts"))
         .spawn()
         .unwrap();
     wait_while_running(&mut run, "the load has begun", || {
@@ -191,6 +207,11 @@ fn one_server() {
 #[test]
 fn replicas_behind_one_address() {
     check_all_faults(Topology::Address);
+}
+
+#[test]
+fn scripts_on_redis_6_behind_one_address() {
+    check_all_faults(Topology::OldAddress);
 }
 
 #[test]

@@ -21,9 +21,17 @@ pub(super) enum Topology {
     Single,
     /// A master with replicas behind a forwarder, as in a hosted service.
     Address,
+    /// The same with Redis 6.2.
+    OldAddress,
     Shards,
     Sentinel,
     Cluster,
+}
+
+impl Topology {
+    pub(super) fn has_one_address(self) -> bool {
+        matches!(self, Self::Address | Self::OldAddress)
+    }
 }
 
 /// Returns the ports at which a client could now find the shard with this number.
@@ -44,7 +52,11 @@ impl Target {
         let servers = match topology {
             Topology::Single => vec![redis("")?],
             Topology::Shards => (0..3).map(|_| redis("")).collect::<Option<_>>()?,
-            Topology::Address | Topology::Sentinel => master_with_replicas()?,
+            Topology::Address | Topology::Sentinel => master_with_replicas(redis)?,
+            Topology::OldAddress => master_with_replicas(|directives| {
+                let directives: Vec<_> = directives.split_whitespace().collect();
+                Server::start_version("redis6-server", &[], &directives)
+            })?,
             Topology::Cluster => cluster(detection_ms)?,
         };
         let ports: Vec<u16> = servers.iter().map(|server| server.port).collect();
@@ -66,7 +78,7 @@ impl Target {
                     Arc::new(move |shard| vec![ports[shard]]),
                 )
             }
-            Topology::Address => {
+            Topology::Address | Topology::OldAddress => {
                 let port = forward(Arc::clone(&forwarded));
                 (
                     format!("redis://127.0.0.1:{port}"),
@@ -104,7 +116,7 @@ impl Target {
     }
 }
 
-fn master_with_replicas() -> Option<Vec<Server>> {
+fn master_with_replicas(redis: fn(&str) -> Option<Server>) -> Option<Vec<Server>> {
     let master = redis("--repl-diskless-sync-delay 0 --repl-ping-replica-period 1")?;
     let replica = || {
         redis(&format!(

@@ -91,7 +91,7 @@ fn node_redis_is_judged_by_its_code() {
             "short_ttl",
             "`search:*` has a shorter TTL: 3 min instead of 30 min",
         ),
-        ("nonce", "`list:*`: 36 keys are written and never read"),
+        ("nonce", "`list:*`: 36 values are written and never read"),
     ];
     check("node-applications", "site.cjs", &planted);
 }

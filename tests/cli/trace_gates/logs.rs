@@ -103,7 +103,7 @@ fn regressions_are_named() {
         (
             "a 1",
             "a 1; SET audit:# ~9 EX 60",
-            "`audit:*`: 20 keys are written and never read",
+            "`audit:*`: 20 values are written and never read",
         ),
         (
             "SET user:# ~100 EX 600; ",

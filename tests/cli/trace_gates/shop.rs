@@ -98,7 +98,7 @@ fn a_key_that_is_never_reused_fails() {
     gate(
         &[("search:{word}", "search:{word}:{secrets.randbits(40)}")],
         &[
-            "`search:*`: 15 keys are written and never read",
+            "`search:*`: 15 values are written and never read",
             "`search:*`: the hit ratio has fallen from 66.7% to 0%",
         ],
     );

@@ -22,7 +22,9 @@ use super::{OwnArgs, positive, totals};
 use crate::command_line::exit_code::Exit;
 use crate::command_line::{signals, terminal};
 use cachebench_files::own_files;
+use cachebench_model::plan::{Phase, Plan, Rate, Target};
 use cachebench_model::recording::records::Recording;
+use cachebench_targets::detect_cluster;
 use commands::Commands;
 use numbers::{Pattern, Percentiles, Requests, Sizes};
 
@@ -46,6 +48,9 @@ pub(in crate::command_line) struct Arguments {
     /// The same as --target: a URL, embedded, embedded-cluster or spawn:PROGRAM
     #[arg(value_name = "TARGET", value_parser = target, conflicts_with_all = ["target", "uri"])]
     named: Option<String>,
+    /// The masters of the cluster, if they are known without asking a server.
+    #[arg(skip)]
+    masters: Option<u64>,
     /// Host of the server
     #[arg(
         short = 's',
@@ -344,9 +349,18 @@ pub(in crate::command_line) fn run(arguments: &Arguments) -> anyhow::Result<Exit
     if results.show_config {
         terminal::note(&own.resolve(&translation, false)?.text());
     }
-    let Some(plan) = own.prepare(&translation, results.quiet)? else {
+    let has_rate_per_master = arguments.cluster_mode && arguments.load.rate_limiting.is_some();
+    let Some(mut plan) = own.prepare(&translation, results.quiet)? else {
+        if has_rate_per_master {
+            super::warn(
+                "--rate-limiting applies to each master; multiply `rate` in this workload by the number of masters",
+            );
+        }
         return Ok(Exit::Done);
     };
+    if has_rate_per_master {
+        multiply_rates_by_masters(&mut plan)?;
+    }
     // A wrong path shall not cost a run, and a failed run shall not leave the results of an earlier one for scripts to read. The
     // files stay open, because the reader of a named pipe would stop when it is closed.
     let files = [&results.json_out_file, &results.out_file];
@@ -381,6 +395,19 @@ pub(in crate::command_line) fn run(arguments: &Arguments) -> anyhow::Result<Exit
         super::warn(&failure);
     }
     Ok(exit)
+}
+
+fn multiply_rates_by_masters(plan: &mut Plan) -> anyhow::Result<()> {
+    let masters = match &plan.target {
+        Target::Endpoint(endpoint) => detect_cluster::masters(endpoint, &plan.timeouts)?,
+        _ => plan.masters_of(None),
+    };
+    for load in plan.phases.iter_mut().filter_map(Phase::load_mut) {
+        if let Rate::Constant(rate) = &mut load.pace {
+            *rate *= masters as f64;
+        }
+    }
+    Ok(())
 }
 
 fn write(file: &Path, text: &str) -> anyhow::Result<()> {

@@ -264,9 +264,11 @@ fn pace(round: &Round, clients: u64, seconds: Option<u64>, arguments: &Arguments
         .own
         .pipeline(load.pipeline)
         .div_ceil(together.unwrap_or(1));
+    // The limit applies to each connection, and a client has one for each master.
+    let connections = clients.saturating_mul(arguments.masters.unwrap_or(1));
     let rate = load
         .rate_limiting
-        .map(|rate| format!("{}/s", rate.saturating_mul(clients) as f64 * share));
+        .map(|rate| format!("{}/s", rate.saturating_mul(connections) as f64 * share));
     let ttl = arguments.expiry().map(|(first, last)| match first == last {
         true => Yaml::from(format!("{first}s")),
         // Seconds are rounded up, so the first one begins after the second before it.

@@ -8,7 +8,7 @@ use super::steps::Round;
 use super::{Arguments, phases};
 use crate::command_line::one_line::template::{Command, Piece, Templates};
 use cachebench_model::limits;
-use cachebench_model::plan::Plan;
+use cachebench_model::plan::{Plan, Target};
 use cachebench_support::input::BadInput;
 use cachebench_support::words::abridged;
 use cachebench_support::yaml_text::{Map, Yaml};
@@ -28,6 +28,9 @@ const IDEMPOTENT: [&str; 7] = ["set", "setex", "psetex", "mset", "hset", "hmset"
 /// Init commands may fill half of a workload's phases; the preload and the clients need the rest.
 const SETUP_PHASES: usize = limits::PHASES / 2;
 
+const NO_PASSWORD: &str = "in the suite, each new connection sends AUTH; here it does so only if the server has a password. Give one in the \
+                           address, or use a single `spawn:` server, which gets one";
+
 /// The error for a sound test that needs what cachebench does not have.
 #[derive(Debug, thiserror::Error)]
 #[error("cachebench cannot run this test")]
@@ -42,6 +45,7 @@ pub(in crate::command_line) struct Translated {
     warnings: Vec<String>,
     /// The name of its topology, if that has several servers.
     several_servers: Option<String>,
+    reconnects: bool,
 }
 
 impl Translated {
@@ -59,7 +63,14 @@ impl Translated {
             )),
             _ => {}
         }
-        plan.change_all(|own| own.warnings.extend_from_slice(&warnings));
+        plan.change_all(|own| {
+            own.warnings.extend_from_slice(&warnings);
+            // The suite's servers all have a password, which matters only if connections are opened during the measurement.
+            own.spawns_with_password = self.reconnects;
+            if self.reconnects && !matches!(own.target, Target::Spawn { .. }) {
+                own.warnings.push(NO_PASSWORD.to_owned());
+            }
+        });
         Ok(())
     }
 }
@@ -129,14 +140,16 @@ impl Topology {
             .maybe("masters", self.masters)
             .maybe("replicas", self.replicas)
             .maybe("sentinels", is_replicated.then_some(0))
-            .maybe("io-threads", self.io_threads);
+            .maybe("io-threads", self.io_threads)
+            // Redis 6 and 7 need this to read in their I/O threads. Redis 8 and Valkey accept it, and always do so.
+            .maybe("io-threads-do-reads", self.io_threads.map(|_| "yes"));
         // A spawned server saves no snapshots anyway, and a running one would need a permission for the directive.
         let directives = test
             .directives
             .iter()
             .filter(|(name, value)| name != "save" || !value.is_empty());
-        let directives =
-            directives.filter(|(name, _)| name != "io-threads" || self.io_threads.is_none());
+        let directives = directives
+            .filter(|(name, _)| !name.starts_with("io-threads") || self.io_threads.is_none());
         Map::of(
             "spawn",
             directives.fold(server, |server, (name, value)| {
@@ -205,9 +218,14 @@ impl Line {
             return skipped("its client chooses another protocol or database");
         }
         arguments.cluster_mode = topology.masters.is_some();
+        arguments.masters = topology.masters;
         let round = phases::round(&arguments)?;
-        if round.commands().any(|command| command.name() == "hello") {
-            return skipped("it measures HELLO, which changes the state of a connection");
+        let changes_connection = |name: &String| ["hello", "himport"].contains(&name.as_str());
+        if let Some(name) = round.commands().map(Command::name).find(changes_connection) {
+            return skipped(format!(
+                "it measures {}, which changes the state of a connection",
+                name.to_uppercase()
+            ));
         }
         Ok(Self { arguments, round })
     }
@@ -394,6 +412,9 @@ pub(in crate::command_line) fn translate(
     Ok(Translated {
         text: workload.text(),
         warnings,
+        reconnects: clients
+            .iter()
+            .any(|line| line.arguments.load.reconnect_interval.is_some()),
         several_servers: topology
             .masters
             .or(topology.replicas)
@@ -404,7 +425,7 @@ pub(in crate::command_line) fn translate(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use cachebench_model::plan::PhaseEnd;
+    use cachebench_model::plan::{PhaseEnd, Rate};
 
     fn translated(text: &str) -> anyhow::Result<Plan> {
         let test = RedisTest::read(text).unwrap().unwrap();
@@ -423,6 +444,27 @@ mod tests {
             plan.unwrap().loads().next().unwrap().until.count()
         };
         assert_eq!(["SET", "LPUSH"].map(requests), [Some(10), Some(200)]);
+    }
+
+    #[test]
+    fn io_threads_read_too() {
+        let plan = translated("redis-topologies: [ oss-standalone-02-io-threads ]\nclientconfig: { tool: memtier_benchmark }").unwrap();
+        let directives: Vec<_> = plan
+            .directives
+            .iter()
+            .map(|one| (one.name.as_str(), one.value.as_str()))
+            .collect();
+        assert_eq!(
+            directives,
+            [("io-threads", "2"), ("io-threads-do-reads", "yes")]
+        );
+    }
+
+    #[test]
+    fn a_rate_limit_applies_to_each_master() {
+        let text = "redis-topologies: [ oss-cluster-3-primaries ]\nclientconfig: { tool: memtier_benchmark, arguments: -t 1 -c 2 --rate-limiting 100 }";
+        let plan = translated(text).unwrap();
+        assert_eq!(plan.loads().next().unwrap().pace, Rate::Constant(600.0));
     }
 
     #[test]

@@ -317,11 +317,12 @@ fn never_read(pair: &Pair<'_>) -> Option<Change> {
     if more == 0 || pair.is_polled() || is_backlog(pair) || !is_regression {
         return None;
     }
-    let keys = match now.unread_keys {
-        1 => "1 key is".to_owned(),
-        keys => format!("{} are", counted(keys, "key")),
+    // These counts have a key once for each time that it is created, so they are counts of values.
+    let values = match now.unread_keys {
+        1 => "1 value is".to_owned(),
+        values => format!("{} are", counted(values, "value")),
     };
-    let sentence = format!("`{}`: {keys} written and never read", pair.name());
+    let sentence = format!("`{}`: {values} written and never read", pair.name());
     let figures = match pair.before.is_used() {
         true => format!("{} in the baseline", format::count(before.unread_keys)),
         false => "0 in the baseline: the pattern is new".to_owned(),

@@ -29,7 +29,7 @@ pub enum Metric {
     Ttl,
     /// The keys that stay for ever.
     KeysWithoutTtl,
-    /// The keys that are written and never read.
+    /// The values that are written and never read.
     UnreadKeys,
     /// The error replies.
     Errors,

@@ -83,7 +83,7 @@ fn stretched_and_renamed_traces_keep_their_verdicts() {
             "celery",
             "`account:*`: an extra round trip: 43 EXISTS where there were none",
         ),
-        ("node", "`list:*`: 36 keys are written and never read"),
+        ("node", "`list:*`: 36 values are written and never read"),
     ] {
         for (candidate, first) in [("again", None), ("planted", Some(regression))] {
             let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../../tests/fixtures/suites");
