@@ -28,7 +28,7 @@ pub use write::Write;
 const TEXT: &str = include_str!("command_table.txt");
 
 /// A command, or a subcommand such as `config|set`.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Debug, Default, PartialEq, Eq)]
 pub struct Command {
     /// The name of the command in lower case.
     pub name: &'static str,
@@ -377,25 +377,13 @@ impl Command {
         let mut command = Self {
             name,
             arity: arity.parse().ok()?,
-            flags: 0,
             keys,
             first_key: FirstKey::of(keys),
-            effect: None,
-            split: None,
-            in_ms: None,
-            date: None,
-            ttl_option: None,
-            has_subcommands: false,
             lookup: match flags.contains("readonly") && !keys.is_empty() {
                 true => Lookup::of_readonly(),
                 false => Lookup::default(),
             },
-            arguments: ArgumentRoles::default(),
-            growth: None,
-            grows_with_store: false,
-            returns: None,
-            returns_with_get: false,
-            write: None,
+            ..Self::default()
         };
         for word in flags.split(',').chain(added.split_whitespace()) {
             match word.split_once('=') {

@@ -11,7 +11,7 @@ use cachebench_model::stats::format;
 const RUNS_MAX: usize = 9;
 
 /// All numbers are seconds. Plots place the phases differently, so the page gives a moment as a phase and the time within it.
-#[derive(Debug, Clone, Serialize)]
+#[derive(Debug, Clone, Default, Serialize)]
 pub(super) struct TimeScale {
     /// Only plots with the same clock share their moments.
     clock: &'static str,
@@ -45,10 +45,8 @@ impl TimeScale {
             .map(|band| [band.from, band.to - band.from, band.load_before].map(rounded));
         Self {
             clock: "simulated",
-            end: 0.0,
             phases: phases.collect(),
-            started_at: String::new(),
-            runs: Vec::new(),
+            ..Self::default()
         }
     }
 

@@ -117,16 +117,13 @@ impl Counters {
         let server_quotas = self.server_quotas.iter().filter_map(Throttled::since);
         let redirects = now.redirects.zip(self.redirects.as_ref());
         Seen {
-            shared_delay_s: None,
-            cpu_quota: None,
-            states: None,
-            handshakes: None,
             server_quota: server_quotas.max_by(|a, b| a.throttled_s.total_cmp(&b.throttled_s)),
             server_cpu_s: now.cpu.since_s(&self.cpu),
             cpu: Some((self.cpu, now.cpu)),
             cluster: redirects.map(|(after, before)| {
                 cluster(&after.since(before), &now.node_cpu_s, &self.node_cpu_s)
             }),
+            ..Seen::default()
         }
     }
 }

@@ -175,7 +175,7 @@ pub fn calibrate(
 
 /// The search for a `maxmemory` setting. More memory holds more keys, but their number grows in steps, for example when
 /// a hash table doubles, and varies a little. So a trial without improvement does not end the search.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct Search {
     wanted: u64,
     key_bytes: f64,
@@ -195,11 +195,8 @@ impl Search {
         Self {
             wanted,
             key_bytes: key_bytes.max(1.0),
-            trials: 0,
             reach: 1.0,
-            low: None,
-            high: None,
-            best: None,
+            ..Self::default()
         }
     }
 

@@ -15,7 +15,7 @@ pub(crate) struct KeyList<T> {
     free: u32,
 }
 
-impl<T> Default for KeyList<T> {
+impl<T: Default> Default for KeyList<T> {
     fn default() -> Self {
         Self {
             nodes: Nodes::default(),

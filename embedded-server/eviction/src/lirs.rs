@@ -21,6 +21,7 @@ const HIR: usize = 1;
 /// The number of the list of evicted HIR keys.
 const GHOSTS: usize = 2;
 
+#[derive(Default)]
 struct Lirs {
     /// The keys, each with the number of its last access.
     keys: KeyQueues<u64, 3>,
@@ -34,10 +35,8 @@ struct Lirs {
 
 pub(crate) fn create() -> impl SimulatedEviction {
     Lirs {
-        keys: KeyQueues::default(),
-        accesses: 0,
         lir_room: usize::MAX,
-        is_returning: false,
+        ..Lirs::default()
     }
 }
 

@@ -37,14 +37,8 @@ impl<T: Default> Default for Node<T> {
 const BLOCK_NODES: usize = 128;
 
 /// Nodes in small blocks. The blocks never move, so that a server does not stop for copying nodes and needs little unused memory.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Nodes<T>(Vec<Box<[Node<T>; BLOCK_NODES]>>);
-
-impl<T> Default for Nodes<T> {
-    fn default() -> Self {
-        Self(Vec::new())
-    }
-}
 
 impl<T: Copy + Default> Nodes<T> {
     #[inline]

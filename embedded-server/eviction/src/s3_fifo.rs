@@ -25,7 +25,7 @@ const MAIN: usize = 1;
 const GHOSTS: usize = 2;
 
 /// The parameters in which implementations of S3-FIFO differ.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Default)]
 struct Parameters {
     /// Share of the cache's keys that are in the small queue.
     small: f64,
@@ -63,6 +63,7 @@ const QUICK_CACHE: Parameters = Parameters {
     accesses_max: 2,
 };
 
+#[derive(Default)]
 struct S3Fifo {
     parameters: Parameters,
     /// The three queues, with the number of accesses to each key.
@@ -105,10 +106,7 @@ pub(crate) fn create_quick_cache() -> impl SimulatedEviction {
 fn with(parameters: Parameters) -> S3Fifo {
     S3Fifo {
         parameters,
-        keys: KeyQueues::default(),
-        is_returning: false,
-        has_evicted: false,
-        rooms: Rooms::default(),
+        ..S3Fifo::default()
     }
 }
 

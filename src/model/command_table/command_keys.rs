@@ -56,9 +56,10 @@ pub enum KnownArgument<'a> {
 pub struct UnknownKeys;
 
 /// Where the first key of a command is, which decides the node of a cluster that gets the command.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum FirstKey {
     /// The command has no key.
+    #[default]
     None,
     /// The argument with this index. The name of the command has the index 0.
     At(usize),

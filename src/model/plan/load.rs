@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 use std::ffi::OsStr;
 use std::ops::Range;
 use std::path::PathBuf;
+use std::sync::LazyLock;
 use std::time::Duration;
 
 use schemars::JsonSchema;
@@ -119,25 +120,8 @@ impl Phase {
 
     /// A pause has the defaults.
     pub fn options(&self) -> &PhaseOptions {
-        static NONE: PhaseOptions = PhaseOptions {
-            space_ttls: Vec::new(),
-            chosen_by_key: Vec::new(),
-            reconnect_every: None,
-            cluster_pipeline: super::ClusterPipeline::Split,
-            commands: Vec::new(),
-            checks: Vec::new(),
-            preparation: super::Preparation {
-                is_setup: false,
-                keys_after: None,
-            },
-            values: super::PhaseValues {
-                own: None,
-                new_each_write: super::NewEachWrite::Nothing,
-                is_repeated: false,
-            },
-            key_share: None,
-        };
-        self.load().map_or(&NONE, |load| &load.options)
+        static NONE: LazyLock<PhaseOptions> = LazyLock::new(PhaseOptions::default);
+        self.load().map_or_else(|| &*NONE, |load| &load.options)
     }
 
     pub fn is_flood(&self) -> bool {

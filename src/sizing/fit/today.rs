@@ -72,7 +72,7 @@ pub enum Disagreement {
 }
 
 /// Today's traffic.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct Today {
     /// Reads per second while the sources were recorded.
     pub(crate) reads_per_s: f64,
@@ -184,17 +184,14 @@ impl Today {
         let busiest_per_s = given.requests_per_s.unwrap_or(requests_per_s);
         Self {
             reads_per_s,
-            further_misses_per_s: 0.0,
             requests_per_s: busiest_per_s,
             busier: busiest_per_s / requests_per_s,
             is_rate_given: given.requests_per_s.is_some(),
             burst: 1.0,
             miss_burst: 1.0,
             visitors_share: 1.0,
-            job: Job::default(),
-            hit_ratio: None,
             seconds: MEASURED_S,
-            removed_per_s: None,
+            ..Self::default()
         }
     }
 

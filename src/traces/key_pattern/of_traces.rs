@@ -617,6 +617,7 @@ struct Words<'a> {
 }
 
 /// The shapes that are equal up to a place.
+#[derive(Default)]
 struct Siblings<'a> {
     shapes: &'a [Shape],
     place: usize,
@@ -652,13 +653,10 @@ impl<'a> Siblings<'a> {
             shapes,
             place,
             keys: all().map(Shape::most_keys).sum(),
-            words: HashMap::new(),
             ends: ends.clone(),
-            alike: BTreeMap::new(),
             wildcards: all().filter(|shape| shape.word(place) == ANY).collect(),
             is_namespace: named().any(has_identifier),
-            is_replaced: false,
-            owners: HashSet::new(),
+            ..Self::default()
         };
         for shape in named() {
             let word = siblings.words.entry(shape.word(place));

@@ -26,9 +26,10 @@ pub use record::Ending;
 const POLLED_KEYS: usize = 3000;
 
 /// How evictions become known.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Sight {
     /// The cache reports each one.
+    #[default]
     Reported,
     /// They follow from replies, and from polls.
     Inferred,
@@ -105,7 +106,7 @@ struct Inferred {
 }
 
 /// What has become of the keys of a repetition so far.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub struct KeyFates {
     /// How much earlier than its TTL says a key may expire.
     pub ttl_error_us: u64,
@@ -150,7 +151,6 @@ impl KeyFates {
             .iter()
             .map(|phase| has_only_warm_ups || !plan.is_warm_up(&phase.name));
         Self {
-            ttl_error_us: 0,
             sight,
             segments: strides
                 .map(|stride| Segment {
@@ -161,13 +161,8 @@ impl KeyFates {
             places,
             keys,
             patterns,
-            deadlines_ms: Vec::new(),
             is_measured: is_measured.collect(),
-            is_measuring: false,
-            measured_since_us: None,
-            inferred: Inferred::default(),
-            has_too_many_keys: false,
-            writes: 0,
+            ..Self::default()
         }
     }
 

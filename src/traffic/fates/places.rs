@@ -36,7 +36,7 @@ impl Span {
     }
 }
 
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub(super) struct Places {
     pub(super) spans: Vec<Span>,
     /// The number of the workload's keys. Those of traces have the numbers after them.

@@ -7,7 +7,7 @@ use std::ops::Range;
 ///
 /// Worker `w` of `n` gets every `n`th number, so workers do not share any state. After the last number, the sequence
 /// starts again, so that even a very long run writes only keys that can be found and deleted.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub struct Inserts {
     first: u64,
     step: u64,
@@ -33,9 +33,7 @@ impl Inserts {
                 .saturating_sub(first)
                 .div_ceil(workers.max(1))
                 .max(1),
-            taken: 0,
-            settled: 0,
-            answered: VecDeque::new(),
+            ..Self::default()
         }
     }
 

@@ -34,7 +34,7 @@ pub struct StudyRow {
 }
 
 /// One policy at one size, over all traces.
-#[derive(Debug, Serialize, JsonSchema)]
+#[derive(Debug, Default, Serialize, JsonSchema)]
 pub struct Standing {
     /// The size in words.
     pub size: String,
@@ -85,12 +85,8 @@ pub fn standings(results: &[StudyRow]) -> Vec<Standing> {
                 all.push(Standing {
                     size: row.size.clone(),
                     policy: row.policy.clone(),
-                    mean_reduction: 0.0,
-                    worst_reduction: 0.0,
-                    traces_won: 0,
                     is_ranked: is_ranked(row),
-                    traces: Vec::new(),
-                    reductions: Vec::new(),
+                    ..Standing::default()
                 });
                 all.len() - 1
             });

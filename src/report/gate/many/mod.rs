@@ -35,7 +35,7 @@ const TELLING: [AbMetric; 8] = [
 ];
 
 /// The results of `cachebench run` or `gate` for several workloads.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct TestResults {
     /// The name and version of this format: `cachebench.tests/1`.
     schema: String,
@@ -261,12 +261,8 @@ impl TestResults {
             schema: SCHEMA.to_owned(),
             name: name.map_or("tests".into(), |name| name.to_string_lossy().into_owned()),
             shard,
-            subcommand: None,
-            all_tests: Vec::new(),
-            existing_tests: Vec::new(),
-            criteria: BTreeSet::new(),
             is_strict,
-            tests: Vec::new(),
+            ..Self::default()
         }
     }
 
