@@ -167,8 +167,7 @@ pub struct Recorder {
     /// The address, with the port that the system has chosen.
     pub address: Listen,
     start: oneshot::Sender<Proxy>,
-    stop: oneshot::Sender<Option<i32>>,
-    thread: JoinHandle<Option<Summary>>,
+    running: Running,
 }
 
 /// A proxy that records.
@@ -211,8 +210,7 @@ impl Recorder {
         Ok(Self {
             address,
             start,
-            stop,
-            thread,
+            running: Running { stop, thread },
         })
     }
 
@@ -254,10 +252,7 @@ impl Recorder {
         let proxy = Proxy::new(server.upstream.clone(), (journal, writer), notices, started);
         // The thread waits for this, and if it has ended, `finish` says so.
         let _ = self.start.send(proxy);
-        Ok(Running {
-            stop: self.stop,
-            thread: self.thread,
-        })
+        Ok(self.running)
     }
 }
 

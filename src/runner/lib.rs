@@ -43,7 +43,6 @@ mod warm_up;
 mod warnings;
 
 pub use ab_test::TimingExt;
-pub use parts::MeetingExt;
 
 use cachebench_model::host;
 use cachebench_model::plan::modes::Mode;

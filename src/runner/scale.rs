@@ -30,7 +30,7 @@ pub(super) fn to_server(
     interrupt: &StopFlag,
 ) -> Result<(Plan, Vec<String>), RunError> {
     let mut remarks = Vec::new();
-    if !is_wanted(&plan) {
+    if plan.own_plans().iter().all(|own| own.scaling.is_none()) {
         return Ok((plan, remarks));
     }
     observer.on_step("writing keys until the server is full");
@@ -47,10 +47,6 @@ pub(super) fn to_server(
         Err(TargetError::NotAllowed(why)) => Err(RunError::NotAllowed(why)),
         Err(other) => Err(RunError::Target(other.to_string())),
     }
-}
-
-fn is_wanted(plan: &Plan) -> bool {
-    plan.own_plans().iter().any(|own| own.scaling.is_some())
 }
 
 fn scale(

@@ -4,8 +4,6 @@ use cachebench_targets::CpuTimesExt as _;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use hdrhistogram::Histogram;
-
 use crate::shown_errors;
 use cachebench_loadgen::PhaseResult;
 use cachebench_loadgen::cluster::RedirectCounts;
@@ -324,15 +322,14 @@ fn latency_by_kind(measured: &Measured) -> BTreeMap<String, Latency> {
 }
 
 /// Creates the record of a pause. `None` would need an invalid histogram, so it cannot happen in practice.
-pub(super) fn pause(name: &str, started_s: f64, elapsed_s: f64) -> Option<PhaseRecord> {
-    let empty = Histogram::new(1).ok()?;
-    Some(PhaseRecord {
+pub(super) fn pause(name: &str, started_s: f64, elapsed_s: f64) -> PhaseRecord {
+    PhaseRecord {
         name: name.to_owned(),
         started_s,
         elapsed_s,
-        latency: Latency::of(&empty),
+        latency: Latency::none(),
         ..PhaseRecord::default()
-    })
+    }
 }
 
 /// Returns the start of a phase in seconds since the start of the repetition.

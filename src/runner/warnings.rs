@@ -656,7 +656,7 @@ mod tests {
             client_delayed_s: delayed_s,
             lateness: Some(of(lateness_ns)),
             latency: of(latency_ns),
-            ..to_recording::pause("mix", 0.0, 10.0).unwrap()
+            ..to_recording::pause("mix", 0.0, 10.0)
         };
         texts(&record)
     }
@@ -667,7 +667,7 @@ mod tests {
             queued(&PhaseRecord {
                 due: 1000,
                 queued: waited,
-                ..to_recording::pause("mix", 0.0, 10.0).unwrap()
+                ..to_recording::pause("mix", 0.0, 10.0)
             })
         };
         assert_eq!(told(5), None);
@@ -718,7 +718,7 @@ mod tests {
             let record = PhaseRecord {
                 client_threads: 2,
                 client_cpu_s: 1.8 * elapsed_s,
-                ..to_recording::pause("mix", 0.0, elapsed_s).unwrap()
+                ..to_recording::pause("mix", 0.0, elapsed_s)
             };
             texts(&record)
         };
@@ -756,7 +756,7 @@ mod tests {
             late(&PhaseRecord {
                 lateness: Some(of(1_000, 30_000)),
                 latency: of(60_000, tail_ns),
-                ..to_recording::pause("mix", 0.0, 10.0).unwrap()
+                ..to_recording::pause("mix", 0.0, 10.0)
             })
         });
         assert_eq!(told[0], None);

@@ -8,7 +8,6 @@ use crate::command_line::terminal;
 use cachebench_model::plan::Plan;
 use cachebench_model::plan::modes::Mode;
 use cachebench_model::recording::records::Recording;
-use cachebench_runner::MeetingExt as _;
 use cachebench_runner::parts::{
     Invitation, Meeting, PATIENCE, PartsError, Place, from_environment, from_flag,
 };
@@ -80,7 +79,7 @@ impl PartArgs {
             patience,
             workers: threads(plan),
         };
-        let meeting = Meeting::enter(plan, &invitation, interrupt)?;
+        let meeting = cachebench_runner::parts::join(plan, &invitation, interrupt)?;
         if !is_quiet {
             terminal::note(&format!(
                 "This is {}, and all parts are there",

@@ -49,8 +49,12 @@ enum Found {
     SessionOver,
 }
 
-/// Meets the other parts, see [`Meeting::enter`].
-pub(super) fn join(
+/// Meets the other parts of the run of `plan`.
+///
+/// # Errors
+///
+/// When the meeting server cannot be used, a part is missing, or the parts do not fit together.
+pub fn join(
     plan: &Plan,
     invitation: &Invitation<'_>,
     interrupt: &StopFlag,

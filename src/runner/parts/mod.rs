@@ -18,6 +18,8 @@ mod place;
 pub mod released;
 mod server_clock;
 
+pub use join::join;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
@@ -243,25 +245,6 @@ impl Meeting {
     pub fn clock_error(&self) -> Duration {
         let longest = self.members.iter().map(|member| member.round_trip_us).max();
         Duration::from_micros(longest.unwrap_or(0))
-    }
-}
-
-#[easy_ext::ext(MeetingExt)]
-pub impl Meeting
-where
-    Self: Sized,
-{
-    /// Meets the other parts of the run of `plan`.
-    ///
-    /// # Errors
-    ///
-    /// When the meeting server cannot be used, a part is missing, or the parts do not fit together.
-    fn enter(
-        plan: &Plan,
-        invitation: &Invitation<'_>,
-        interrupt: &StopFlag,
-    ) -> Result<Self, PartsError> {
-        join::join(plan, invitation, interrupt)
     }
 }
 

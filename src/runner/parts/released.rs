@@ -6,7 +6,6 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::{Meeting, PartsError, Place};
-use crate::MeetingExt as _;
 use cachebench_loadgen::{KeyHistory, StopFlag};
 use cachebench_stored::plan::frozen::{Endpoint, Plan};
 use cachebench_stored::records::Repetition;
@@ -47,7 +46,7 @@ impl Meeting {
             patience,
             workers,
         };
-        Self::enter(&plan.into(), &own, interrupt)
+        super::join(&plan.into(), &own, interrupt)
     }
 }
 

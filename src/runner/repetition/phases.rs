@@ -135,7 +135,7 @@ impl Run<'_> {
         let began = state.origin.elapsed();
         let result = self.wait(&mut state.server, length);
         let elapsed = state.origin.elapsed().saturating_sub(began);
-        state.repetition.phases.extend(to_recording::pause(
+        state.repetition.phases.push(to_recording::pause(
             name,
             began.as_secs_f64(),
             elapsed.as_secs_f64(),

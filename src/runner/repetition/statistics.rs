@@ -3,7 +3,7 @@
 use crate::Run;
 use cachebench_loadgen::key_statistics::{RequestAnalysis, UNKNOWN_KEYS, has_other_keys};
 use cachebench_loadgen::optimum::{self, NoOptimum};
-use cachebench_model::plan::{Action, Capacity, KeySpace, Load, Operation, Phase, Plan};
+use cachebench_model::plan::{Capacity, KeySpace, Load, Operation, Plan};
 use cachebench_model::recording::records::{Census, Drawn, PhaseRecord, Repetition, Sample};
 use cachebench_traffic::optimum::Budget;
 use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
@@ -225,7 +225,7 @@ pub(super) fn room(plan: &Plan, repetition: &Repetition) -> Option<u64> {
     }
     let asked = match plan.capacity {
         // In a trace, the sizes of values vary, so the number of keys from the calibration does not apply.
-        Capacity::Keys(keys) if !replays(plan) => keys,
+        Capacity::Keys(keys) if !plan.has_trace() => keys,
         Capacity::Keys(_) | Capacity::AsConfigured | Capacity::Bytes(_) => 0,
     };
     let held = repetition.samples.iter().map(|sample| sample.keys);
@@ -238,11 +238,4 @@ fn expired_by(samples: &[Sample], at_s: f64) -> u64 {
     later
         .or(samples.last())
         .map_or(0, |sample| sample.expired_keys)
-}
-
-/// Whether any phase of the plan replays a trace.
-fn replays(plan: &Plan) -> bool {
-    let is_recorded =
-        |phase: &Phase| matches!(&phase.action, Action::Load(load) if load.recorded.is_some());
-    plan.phases.iter().any(is_recorded)
 }
