@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use super::patterns::Groups;
 use cachebench_capture::names;
-use cachebench_model::plan::{self, Load, PhaseEnd, Plan, RecordedTrace, TraceFormat};
+use cachebench_model::plan::{Load, PhaseEnd, Plan, RecordedTrace, TraceFormat};
 use cachebench_model::server_memory::ServerVersion;
 use cachebench_simulator::{LogFindings, for_each_command_use, for_each_use};
 use cachebench_sizing::advice::ServerKind;
@@ -98,10 +98,8 @@ fn first_names(
     };
     let mut beginnings = plan.clone();
     let each = (2 * NAMES_MAX / plan.phases.len().max(1)) as u64;
-    for phase in &mut beginnings.phases {
-        if let plan::Action::Load(load) = &mut phase.action {
-            load.until = PhaseEnd::Count(load.until.count().map_or(each, |count| count.min(each)));
-        }
+    for load in beginnings.loads_mut() {
+        load.until = PhaseEnd::Count(load.until.count().map_or(each, |count| count.min(each)));
     }
     for_each_use(&beginnings, traces, server.memory(), &add, &mut |_| ())
         .map_err(|error| BadInput(error.to_string()))?;

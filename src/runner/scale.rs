@@ -41,12 +41,8 @@ pub(super) fn to_server(
         remarks.extend(remark.transpose()?);
         Ok::<(), TargetError>(())
     });
-    match changed {
-        Ok(()) => Ok((plan, remarks)),
-        Err(_) if interrupt.is_stopped() => Err(RunError::Interrupted),
-        Err(TargetError::NotAllowed(why)) => Err(RunError::NotAllowed(why)),
-        Err(other) => Err(RunError::Target(other.to_string())),
-    }
+    changed.map_err(|error| RunError::unless_interrupted(error, interrupt))?;
+    Ok((plan, remarks))
 }
 
 fn scale(

@@ -263,7 +263,7 @@ fn merge_pairs(slices: Vec<Slice>) -> Vec<Slice> {
     wide
 }
 
-fn add(mine: &mut Vec<u64>, theirs: &[u64]) {
+pub(super) fn add(mine: &mut Vec<u64>, theirs: &[u64]) {
     mine.resize(mine.len().max(theirs.len()), 0);
     for (mine, theirs) in mine.iter_mut().zip(theirs) {
         *mine += theirs;

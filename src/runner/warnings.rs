@@ -450,8 +450,7 @@ impl LruClockCheck<'_> {
     fn directive(&self, name: &str) -> Option<&str> {
         self.directives
             .iter()
-            .rev()
-            .find(|directive| directive.name == name)
+            .rfind(|directive| directive.name == name)
             .map(|directive| directive.value.as_str())
     }
 }

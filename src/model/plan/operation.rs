@@ -104,6 +104,15 @@ impl Argument {
             Self::Fields(_) => false,
         }
     }
+
+    /// The text of an argument without placeholders.
+    fn text(&self) -> Option<&str> {
+        let Self::One(parts) = self else { return None };
+        match parts.as_slice() {
+            [ArgumentPart::Text(text)] => Some(text),
+            _ => None,
+        }
+    }
 }
 
 #[easy_ext::ext(ArgumentPartExt)]
@@ -275,13 +284,7 @@ impl Operation {
     /// The name of the command that the operation sends, such as `GET`.
     #[must_use]
     pub fn command(&self) -> &str {
-        match self.words.first() {
-            Some(Argument::One(parts)) => match parts.as_slice() {
-                [ArgumentPart::Text(text)] => text,
-                _ => "",
-            },
-            _ => "",
-        }
+        self.words.first().and_then(Argument::text).unwrap_or("")
     }
 
     /// Whether the command names keys of the workload without any addition. `user:{key}` is another key.
@@ -310,12 +313,8 @@ impl Operation {
     }
 
     fn has_option(&self, option: &str) -> bool {
-        self.words.iter().any(|word| match word {
-            Argument::One(parts) => {
-                matches!(parts.as_slice(), [ArgumentPart::Text(text)] if text.eq_ignore_ascii_case(option))
-            }
-            _ => false,
-        })
+        let mut texts = self.words.iter().filter_map(Argument::text);
+        texts.any(|text| text.eq_ignore_ascii_case(option))
     }
 
     fn has(&self, flag: Flag) -> bool {
@@ -325,16 +324,8 @@ impl Operation {
     /// Whether the command contains a constant time at which its key expires, as `SET {key} {value} EXAT 1893456000` does.
     #[must_use]
     pub fn expires_at_a_date(&self) -> bool {
-        let is_date = |word: &Argument| match word {
-            Argument::One(parts) => match parts.as_slice() {
-                [ArgumentPart::Text(text)] => ["exat", "pxat", "expireat", "pexpireat"]
-                    .iter()
-                    .any(|option| text.eq_ignore_ascii_case(option)),
-                _ => false,
-            },
-            _ => false,
-        };
-        self.words.iter().any(is_date)
+        let dates = ["exat", "pxat", "expireat", "pexpireat"];
+        dates.iter().any(|date| self.has_option(date))
     }
 
     /// Whether the command is `GET key`, which returns the value exactly as it was written.
@@ -384,12 +375,7 @@ impl Operation {
     /// Whether the command sets the time to live of the phase.
     #[must_use]
     pub fn expires(&self) -> bool {
-        self.words.iter().any(|word| match word {
-            Argument::One(parts) => {
-                parts.contains(&ArgumentPart::TtlMs) || parts.contains(&ArgumentPart::TtlS)
-            }
-            Argument::Keys(_) | Argument::Pairs(_) | Argument::Fields(_) => false,
-        })
+        parts(&self.words).any(|part| matches!(part, ArgumentPart::TtlMs | ArgumentPart::TtlS))
     }
 }
 

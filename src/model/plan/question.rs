@@ -3,6 +3,7 @@
 use super::compared::Dimension;
 use super::metric::{AnyMetric, FigureKind};
 use super::{Directive, Expectation, Load, Plan};
+use cachebench_support::lists::distinct;
 
 #[easy_ext::ext(DirectiveExt)]
 pub impl Directive {
@@ -37,16 +38,10 @@ impl Plan {
 
     /// The named measures of the time until a figure is reached, each with the index of its phase. No list of all measures can have them.
     pub fn timed_goals(&self) -> Vec<(usize, super::metric::PhaseMeasure)> {
-        let mut goals = Vec::new();
-        for named in self.named_metrics() {
-            if let AnyMetric::Phase(phase, _, measure) = named
-                && measure.goal().is_some()
-                && !goals.contains(&(phase, measure))
-            {
-                goals.push((phase, measure));
-            }
-        }
-        goals
+        distinct(self.named_metrics().filter_map(|named| match named {
+            AnyMetric::Phase(phase, _, measure) => measure.goal().map(|_| (phase, measure)),
+            AnyMetric::Run(_) => None,
+        }))
     }
 
     /// Whether the answer or an expectation may depend on latency or throughput. If not, a run may take shortcuts that change only these.

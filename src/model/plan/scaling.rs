@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use super::{Action, Operation, Phase, PhaseEnd, Plan, Ttl};
+use super::{Operation, Phase, PhaseEnd, Plan, Ttl};
 use crate::OperationExt as _;
 
 /// What `capacity` with `scale: true` asks for.
@@ -46,14 +46,10 @@ impl Plan {
     /// Gives the TTL `ttl` to every plain SET in phases without one. Returns whether there was such a SET.
     pub fn add_ttls(&mut self, ttl: Duration) -> bool {
         let (plain, mut has_added) = (Operation::set(false).words, false);
-        for phase in &mut self.phases {
-            if let Action::Load(load) = &mut phase.action
-                && load.ttl == Ttl::None
-            {
-                for set in load.operations.iter_mut().filter(|one| one.words == plain) {
-                    set.expire();
-                    (load.ttl, has_added) = (Ttl::After(ttl), true);
-                }
+        for load in self.loads_mut().filter(|load| load.ttl == Ttl::None) {
+            for set in load.operations.iter_mut().filter(|one| one.words == plain) {
+                set.expire();
+                (load.ttl, has_added) = (Ttl::After(ttl), true);
             }
         }
         has_added

@@ -17,6 +17,7 @@ use crate::plan::Plan;
 use crate::plan::metric::{AnyMetric, Combine, Definition, Part, PhaseMeasure, RunMeasure, Topic};
 use crate::stats::Summary;
 use crate::{SampleExt as _, SurvivalExt as _};
+use cachebench_support::lists::distinct;
 
 /// The requests that a [`PhaseMeasure`] describes. Names instead of indices let it apply to recordings with different plans.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -613,13 +614,9 @@ fn all_deliveries(phase: &PhaseRecord) -> Option<&FanOutRecord> {
 
 /// Returns the names of the phases that sent requests, in the order in which they ran.
 pub fn phase_names<'r>(repetitions: impl IntoIterator<Item = &'r Repetition>) -> Vec<&'r str> {
-    let mut names: Vec<&str> = Vec::new();
-    for phase in Scope::ALL.phases(repetitions) {
-        if (phase.due > 0 || phase.operations > 0) && !names.contains(&phase.name.as_str()) {
-            names.push(&phase.name);
-        }
-    }
-    names
+    let phases = Scope::ALL.phases(repetitions);
+    let loads = phases.filter(|phase| phase.due > 0 || phase.operations > 0);
+    distinct(loads.map(|phase| phase.name.as_str()))
 }
 
 #[cfg(test)]

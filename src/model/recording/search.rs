@@ -153,8 +153,8 @@ pub struct Found {
 impl Found {
     /// What the machine of the load generator has to do with a result below `wanted`; none if it has limited no search of this phase.
     pub fn excuse(variant: &VariantRecord, phase: &str, wanted: f64) -> Option<Excuse> {
-        let phases = variant.repetitions.iter().flat_map(|one| &one.phases);
-        let searches = phases
+        let searches = variant
+            .phases()
             .filter(|one| one.name == phase)
             .filter_map(|one| one.search.as_ref());
         let spoilt = searches.clone().find(|one| one.is_spoilt())?;

@@ -4,6 +4,7 @@ use std::borrow::Cow;
 
 use super::records::{Recording, Server};
 use crate::plan::compared::Dimension;
+use cachebench_support::lists::distinct;
 
 impl Recording {
     pub(super) fn change_servers(&mut self, change: impl Fn(&mut Server)) {
@@ -26,13 +27,9 @@ impl Recording {
 
     /// Lists what `text` says about each server, without repetitions.
     pub fn of_all_servers(&self, text: impl Fn(&Server) -> String) -> String {
-        let mut texts = vec![text(&self.server)];
-        for (_, server) in self.compared_servers() {
-            let text = text(&server);
-            if !texts.contains(&text) {
-                texts.push(text);
-            }
-        }
+        let compared = self.compared_servers();
+        let others = compared.iter().map(|(_, server)| server);
+        let texts = distinct([&self.server].into_iter().chain(others).map(text));
         let has_commas = texts.iter().any(|text| text.contains(", "));
         texts.join(if has_commas { "; " } else { ", " })
     }

@@ -270,9 +270,7 @@ impl PhaseRecord {
 impl Recording {
     /// Lets files and reports have the names of the clients that have caused stalls.
     pub fn show_client_names(&mut self) {
-        let variants = self.variants.iter_mut();
-        let repetitions = variants.flat_map(|variant| &mut variant.repetitions);
-        let phases = repetitions.flat_map(|repetition| &mut repetition.phases);
+        let phases = self.repetitions_mut().flat_map(|one| &mut one.phases);
         for stall in phases.flat_map(PhaseRecord::all_stalls_mut) {
             stall.blame.client = stall.blame.hidden_client.take();
         }

@@ -204,7 +204,7 @@ impl Recording {
     /// The delays that other programs have caused in a phase. Without a lateness, their effect is too vague to count unless it was starved.
     fn delays<'a>(&self, variant: &'a VariantRecord, name: &str) -> Vec<Delay<'a>> {
         let is_local = self.plan.of_label(&variant.label).target.is_local();
-        let phases = variant.repetitions.iter().flat_map(|one| &one.phases);
+        let phases = variant.phases();
         let delays = phases.filter(|one| one.name == name).filter_map(|phase| {
             let waited_s = phase.client_delayed_s / phase.client_threads.max(1) as f64;
             let mut delay = Delay {

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::records::{FigureKind, Recording};
 use super::starved::Competitor;
 use super::warning::{Concern, EVERYTHING, Kind, Place, Warning};
+use cachebench_support::lists::distinct;
 
 /// More names than these are counted instead.
 const NAMES_MAX: usize = 5;
@@ -125,15 +126,8 @@ impl Recording {
             (variant, own.collect::<Vec<_>>())
         });
         for (variant, own) in of_cases.filter(|(_, own)| !own.is_empty()) {
-            let mut phases: Vec<String> = Vec::new();
-            for name in own
-                .iter()
-                .filter_map(|case| Some(format!("`{}`", case.phase.as_ref()?)))
-            {
-                if !phases.contains(&name) {
-                    phases.push(name);
-                }
-            }
+            let phases = own.iter().filter_map(|case| case.phase.as_ref());
+            let phases = distinct(phases.map(|name| format!("`{name}`")));
             let phases = match phases.len() {
                 0 => String::new(),
                 1 => format!("phase {} of ", names(&phases)),

@@ -116,13 +116,7 @@ impl Run<'_> {
             self.observer.on(Event::Connected { server: &described });
             self.server = Some(described);
         }
-        let label = self.label(variant);
-        self.observer.on(Event::RepetitionBegan {
-            variant,
-            label: &label,
-            repetition: number,
-            repetitions: self.plan.repeat,
-        });
+        self.announce(variant, number);
         let origin = self.meet(0)?.unwrap_or_else(Instant::now);
         // Part 1 has deleted the keys of earlier runs by now.
         self.guard(&mut server).map_err(|error| self.stop(error))?;
@@ -360,9 +354,6 @@ fn last_heard(state: &RepetitionState, lost: &LostPart) -> String {
 fn add_taken(mine: &mut Vec<Vec<u64>>, theirs: &[Vec<u64>]) {
     mine.resize(mine.len().max(theirs.len()), Vec::new());
     for (mine, theirs) in mine.iter_mut().zip(theirs) {
-        mine.resize(mine.len().max(theirs.len()), 0);
-        for (mine, theirs) in mine.iter_mut().zip(theirs) {
-            *mine += theirs;
-        }
+        crate::slot_load::add(mine, theirs);
     }
 }

@@ -9,6 +9,7 @@ use super::{Reactions, Shape, State};
 use cachebench_model::plan::Load;
 use cachebench_model::reactions::{Learned, Reaction};
 use cachebench_model::stats::format;
+use cachebench_support::lists::distinct;
 
 /// An assumption about a smaller share of the lookups cannot move the hit ratio by more than the error of a replay.
 const ASSUMED_MAX: f64 = 0.015;
@@ -59,18 +60,16 @@ impl Reactions {
                     .copied(),
             );
             examples.sort_by_key(|one| log.reaction(*one).count());
-            let (lookup, mut commands) = (*examples.get(examples.len() / 2)?, Vec::new());
-            for one in log.reaction(lookup) {
-                let mut name = log.kind(one).command.name.to_ascii_uppercase();
-                if log[one].key != log[lookup].key {
-                    name = format!("{name} {}", log.patterns[log.kind(one).pattern]);
+            let lookup = *examples.get(examples.len() / 2)?;
+            let commands = log.reaction(lookup).map(|one| {
+                let name = log.kind(one).command.name.to_ascii_uppercase();
+                if log[one].key == log[lookup].key {
+                    return name;
                 }
-                if !commands.contains(&name) {
-                    commands.push(name);
-                }
-            }
+                format!("{name} {}", log.patterns[log.kind(one).pattern])
+            });
             Some(Reaction {
-                commands,
+                commands: distinct(commands),
                 share: table.share(state, shape).value(),
             })
         };

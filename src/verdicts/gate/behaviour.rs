@@ -55,11 +55,7 @@ impl Measured<'_> {
 
 /// Names an input of `plan` that can change without a trace in its recording.
 pub fn outside_input(plan: &Plan) -> Option<&'static str> {
-    let mut directives = plan
-        .variants
-        .iter()
-        .flat_map(|variant| &variant.directives)
-        .chain(&plan.directives);
+    let mut directives = plan.all_directives();
     let database = plan
         .application
         .as_ref()

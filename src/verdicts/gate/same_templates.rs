@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use cachebench_model::plan::outside_files::placeholder;
-use cachebench_model::plan::{Load, Phase, Plan, chain, elements, hide_scripts, texts_mut};
+use cachebench_model::plan::{Load, Plan, chain, elements, hide_scripts, texts_mut};
 use serde_json::json;
 
 /// Hides the scripts in `plan` that either of the two plans hides.
@@ -41,12 +41,7 @@ pub(super) fn renew_elements(early: &mut Plan, later: &Plan) {
     if !early.has_early_elements || later.has_early_elements {
         return;
     }
-    for (old, new) in early
-        .phases
-        .iter_mut()
-        .filter_map(Phase::load_mut)
-        .zip(later.loads())
-    {
+    for (old, new) in early.loads_mut().zip(later.loads()) {
         if differ_only_in_elements(old, new) {
             old.operations.clone_from(&new.operations);
             old.options.commands.clone_from(&new.options.commands);
