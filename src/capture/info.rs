@@ -3,6 +3,7 @@
 use super::key_memory;
 use cachebench_sizing::sample::capture::{Activity, MasterMemory};
 use cachebench_targets::InfoExt as _;
+use cachebench_targets::memory_overhead::counted_memory;
 use cachebench_targets::{Info, usable_limit};
 
 /// Returns what a node did between two replies, or nothing if it does not count that or has reset its counters.
@@ -23,7 +24,7 @@ pub(super) fn activity(before: &Info, after: &Info, seconds: f64) -> Option<Acti
         masters: vec![memory(after)],
 
         uptime_s: after.text("uptime_in_seconds").parse().ok(),
-        other_bytes: counted_bytes(after).saturating_sub(keys_bytes),
+        other_bytes: counted_memory(after).saturating_sub(keys_bytes),
         clients: after.text("connected_clients").parse().ok(),
         run_ids: after
             .has_field("run_id")
@@ -54,7 +55,7 @@ pub(super) fn limit_bytes(info: &Info) -> Option<u64> {
 
 pub(super) fn memory(info: &Info) -> MasterMemory {
     MasterMemory {
-        used_bytes: counted_bytes(info),
+        used_bytes: counted_memory(info),
         maxmemory_bytes: limit_bytes(info).unwrap_or(0),
         keys_without_ttl: info.reports_keys().then(|| keys_without_ttl(info)),
         refused_writes: refused_writes(info).unwrap_or(0),
@@ -67,12 +68,6 @@ pub(super) fn refused_writes(info: &Info) -> Option<u64> {
     let counts = ["errorstat_OOM", "oom_rejections", "total_oom_messages"]
         .map(|name| info.text(name).trim_start_matches("count=").parse().ok());
     counts.into_iter().flatten().max()
-}
-
-/// The memory that counts towards `maxmemory`.
-fn counted_bytes(info: &Info) -> u64 {
-    info.count("used_memory")
-        .saturating_sub(info.count("mem_not_counted_for_evict"))
 }
 
 /// Redis and Valkey have different names for this count.

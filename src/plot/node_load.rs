@@ -19,7 +19,7 @@ use super::time_scale::TimeScale;
 use cachebench_model::recording::records::{
     ClusterLoad, ClusterSlice, Recording, Repetition, VariantRecord,
 };
-use cachebench_model::stats::format;
+use cachebench_model::stats::{format, per_second};
 
 /// The colour of the requests to replicas. Those to masters have the colour of the variant.
 const REPLICA: Ink = Ink::Shade(2);
@@ -143,11 +143,7 @@ fn scale(blocks: &[Block<'_>]) -> Option<(f64, String)> {
 
 fn rate(slice: &ClusterSlice, node: usize) -> f64 {
     let requests = slice.requests.get(node).copied().unwrap_or_default();
-    if slice.length_s > 0.0 {
-        requests as f64 / slice.length_s
-    } else {
-        0.0
-    }
+    per_second(requests, slice.length_s)
 }
 
 impl Block<'_> {

@@ -9,6 +9,7 @@ use embedded_server::{Handle, Options, Server};
 use tempfile::TempDir;
 
 use super::RecordError;
+use cachebench_support::system::temporary_folder;
 use cachebench_support::threads::locked;
 use cachebench_traffic::phase::encode::append_command;
 
@@ -118,8 +119,7 @@ impl EmbeddedServer {
         fn failed(error: impl std::error::Error + Send + Sync + 'static) -> RecordError {
             RecordError::Embedded(Box::new(error))
         }
-        let folder = tempfile::Builder::new().prefix("cachebench-").tempdir();
-        let folder = folder.map_err(failed)?;
+        let folder = temporary_folder().map_err(failed)?;
         let mut options = Options::default();
         // With a fixed seed, commands such as SPOP do the same in every recording of a test suite.
         let dir = folder.path().to_string_lossy();

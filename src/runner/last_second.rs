@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 
 use super::Progress;
 use cachebench_loadgen::PhaseProgress;
+use cachebench_model::stats;
 
 /// Length in nanoseconds of the period for which rates are computed.
 const SPAN_NS: u64 = 1_000_000_000;
@@ -39,13 +40,7 @@ fn between(before: &PhaseProgress, now: &PhaseProgress) -> Progress {
     let seconds = |ns: u64| ns as f64 * 1e-9;
     let counts = now.counts.since(&before.counts);
     let passed_s = seconds(now.elapsed_ns.saturating_sub(before.elapsed_ns));
-    let per_second = |count: u64| {
-        if passed_s > 0.0 {
-            count as f64 / passed_s
-        } else {
-            0.0
-        }
-    };
+    let per_second = |count: u64| stats::per_second(count, passed_s);
     let reads = counts.hits + counts.misses;
     let latencies = now.latencies.since(&before.latencies);
     let deliveries = now.deliveries.since(&before.deliveries);

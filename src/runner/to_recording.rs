@@ -19,6 +19,7 @@ use cachebench_model::recording::records::reads_by_space;
 use cachebench_model::recording::records::{
     ClusterRecord, FanOutRecord, Interval, Latency, PhaseRecord,
 };
+use cachebench_model::stats::per_second;
 use cachebench_support::system::CpuQuota;
 use cachebench_targets::cache_states::CacheStates;
 use cachebench_targets::{CpuTimes, RunningTarget, RunningTargetExt as _};
@@ -193,11 +194,7 @@ pub(super) fn phase(
         application: driven.application.clone(),
         applied: None,
         offered_rate: offered_rate(load, driven.due as f64 / elapsed_s.max(SECONDS_PER_NS)),
-        throughput: if elapsed_s > 0.0 {
-            measured.counts.operations as f64 / elapsed_s
-        } else {
-            0.0
-        },
+        throughput: per_second(measured.counts.operations, elapsed_s),
         latency: Latency::of(&measured.latency),
         service_time: measured.service.as_ref().map(Latency::of),
         lateness: measured.lateness.as_ref().map(Latency::of),

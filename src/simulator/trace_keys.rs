@@ -119,7 +119,7 @@ fn hashed(by_id: &[u32], count: u32) -> KeyNumbers {
             *hash = mix(id);
         }
     }
-    let mut numbers = KeyNumbers::new();
+    let mut numbers = KeyNumbers::default();
     hashes.into_iter().for_each(|hash| numbers.add(hash));
     numbers
 }

@@ -63,7 +63,7 @@ impl MemoryOverhead {
 }
 
 /// Returns the memory that the server compares with `maxmemory`, in bytes. Output buffers for replicas do not count.
-pub(super) fn counted_memory(info: &Info) -> u64 {
+pub fn counted_memory(info: &Info) -> u64 {
     info.count("used_memory")
         .saturating_sub(info.count("mem_not_counted_for_evict"))
 }

@@ -19,18 +19,14 @@ pub struct KeyNumbers {
 
 impl Default for KeyNumbers {
     fn default() -> Self {
-        Self::new()
-    }
-}
-
-impl KeyNumbers {
-    pub fn new() -> Self {
         Self {
             places: vec![(0, VACANT); 1 << 16],
             hashes: Vec::new(),
         }
     }
+}
 
+impl KeyNumbers {
     /// Gives the next number to a new key with this hash.
     pub fn add(&mut self, hash: u64) {
         let mask = self.places.len() - 1;
@@ -132,7 +128,7 @@ mod tests {
 
     #[test]
     fn keys_keep_their_numbers_while_the_table_grows() {
-        let (mut numbers, mut expected) = (KeyNumbers::new(), HashMap::new());
+        let (mut numbers, mut expected) = (KeyNumbers::default(), HashMap::new());
         for request in 0..300_000_u64 {
             let key = mix(request % 70_001 * (request % 3 + 1));
             let next = expected.len() as u32;

@@ -9,7 +9,7 @@ use super::warnings;
 use cachebench_model::plan::{
     Action, Application, Capacity, ClusterAction, ClusterPipeline, Contents, Database, Directive,
     Event, ExistingKeys, Expectation, FanOut, FollowUpCondition, KeyClass, KeyDistribution,
-    KeyType, Load, Members, NewEachWrite, Operation, Origin, Phase, PhaseEnd, PhaseOptions, Plan,
+    KeyType, Load, NewEachWrite, Operation, Origin, Phase, PhaseEnd, PhaseOptions, Plan,
     PopularityShare, Rate, RateStep, ReadFrom, RecordedTrace, Scaling, SizeDistribution, Space,
     SpaceTraffic, Speed, Subscription, Target, Template, Threads, Ttl, Values,
 };
@@ -315,10 +315,6 @@ fn key_spaces(plan: &Plan) -> Vec<String> {
 
 /// Describes a key space by the keys that are in use, and by the requests that they get.
 fn space_with_traffic(one: &Space, traffic: &SpaceTraffic) -> String {
-    let in_use = |class: &KeyClass| match class.members {
-        Members::Lasting { .. } => (class.keys.end - class.keys.start) as f64,
-        Members::Passing { alive } => alive,
-    };
     let sum = |of: &dyn Fn(&KeyClass) -> f64| {
         (traffic.classes.iter().map(of).sum::<f64>() * 100.0).round() / 100.0
     };
@@ -340,7 +336,7 @@ fn space_with_traffic(one: &Space, traffic: &SpaceTraffic) -> String {
     format!(
         "{}: {:.0} in use{born}; {contents}{}{sliding}; {} requests/s",
         one.name,
-        sum(&in_use),
+        sum(&KeyClass::living_keys),
         ttl(traffic.ttl),
         sum(&KeyClass::rate)
     )

@@ -6,6 +6,7 @@ use std::io::{self, Write};
 use super::field;
 use cachebench_model::recording::cache_timeline::{CacheInterval, CacheState, CacheTimeline};
 use cachebench_model::recording::records::{Interval, Recording, Repetition, Sample};
+use cachebench_model::stats::per_second;
 
 const HEADER: &str = "cell,repetition,phase,at_s,length_s,operations,throughput_per_s,hits,misses,errors,\
                       p50_s,p99_s,max_s,used_memory_bytes,rss_bytes,keys,evicted_keys,expired_keys,cache_time_s,cache_length_s";
@@ -129,11 +130,7 @@ fn write_row(repetition: &Repetition, interval: &Interval, out: &mut impl Write)
         .phases
         .get(*phase)
         .map_or("", |phase| phase.name.as_str());
-    let throughput = if *length_s > 0.0 {
-        *operations as f64 / length_s
-    } else {
-        0.0
-    };
+    let throughput = per_second(*operations, *length_s);
     write!(
         out,
         "{},{at_s:.6},{length_s:.6},{operations},{throughput:.1},",

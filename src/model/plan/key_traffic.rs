@@ -197,6 +197,14 @@ impl KeyClass {
         (alive * Self::HISTORY).ceil() as u64
     }
 
+    /// The number of keys that are in use at a time.
+    pub fn living_keys(&self) -> f64 {
+        match self.members {
+            Members::Lasting { .. } => (self.keys.end - self.keys.start) as f64,
+            Members::Passing { alive } => alive,
+        }
+    }
+
     /// New keys per second.
     pub fn births(&self) -> f64 {
         self.first.iter().map(|(_, rate)| rate).sum()

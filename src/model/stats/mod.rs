@@ -18,3 +18,12 @@ pub mod welch;
 
 pub use histograms::{percentile_s, pool};
 pub use summary::Summary;
+
+/// The rate of `count` events in `elapsed_s`, or 0 if no time has passed.
+pub fn per_second(count: u64, elapsed_s: f64) -> f64 {
+    if elapsed_s > 0.0 {
+        count as f64 / elapsed_s
+    } else {
+        0.0
+    }
+}

@@ -4,7 +4,7 @@ use crate::context::Context;
 use crate::syntax;
 use crate::traffic_commands::{NamedSpace, TrafficCommands};
 use cachebench_model::limits;
-use cachebench_model::plan::{KeyClass, KeyFill, KeyRequest, Members};
+use cachebench_model::plan::{KeyClass, KeyFill, KeyRequest};
 use cachebench_support::words;
 
 /// On a virtual clock, a fill takes this share of the shortest TTL, so that few keys expire meanwhile. Within that, it takes up to a
@@ -71,7 +71,7 @@ pub(super) fn checked(
             .sum();
         for ((place, class), count) in (first..).zip(classes).zip(counts) {
             match count.get().filter(|(count, _)| count.0 > 0) {
-                Some((_, at)) if living(class) == 0.0 => cx.report(
+                Some((_, at)) if class.living_keys() == 0.0 => cx.report(
                     at,
                     "this class has no `lifetime`, so none of its keys is alive; write 0",
                 ),
@@ -96,13 +96,6 @@ fn length_s(spaces: &[NamedSpace<'_>]) -> f64 {
         .fold(LENGTH_MAX_S, f64::min)
 }
 
-fn living(class: &KeyClass) -> f64 {
-    match class.members {
-        Members::Lasting { .. } => (class.keys.end - class.keys.start) as f64,
-        Members::Passing { alive } => alive,
-    }
-}
-
 /// Keys whose requests restart their TTL rarely expire. So only a share gets a random part of the TTL, with which as many expire per
 /// second as under the traffic.
 fn operations(
@@ -123,7 +116,7 @@ fn operations(
         .filter(restarts)
         .map(|(_, rate)| rate)
         .sum::<f64>()
-        / living(class);
+        / class.living_keys();
     let in_ttl = space
         .data
         .mean_ttl()

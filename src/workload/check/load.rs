@@ -6,7 +6,7 @@ use crate::problem::Span;
 use crate::quantity::{Count, PositiveDuration};
 use cachebench_model::command_table::{Command, Flag};
 use cachebench_model::limits;
-use cachebench_model::plan::{Argument, ArgumentPart, Load, Operation, PhaseEnd, Rate};
+use cachebench_model::plan::{ArgumentPart, Load, Operation, PhaseEnd, Rate, parts};
 use cachebench_support::words;
 
 /// The name of a phase, and its position in the file.
@@ -82,15 +82,11 @@ fn carries_values(operation: &Operation) -> bool {
 
 /// The length of the constant texts in a command.
 fn text_bytes(operation: &Operation) -> u64 {
-    let parts = operation.words.iter().flat_map(|word| match word {
-        Argument::One(parts) => parts.as_slice(),
-        _ => &[],
-    });
     let length = |part: &ArgumentPart| match part {
         ArgumentPart::Text(text) => cachebench_model::plan::text_bytes::bytes(text).len() as u64,
         _ => 0,
     };
-    parts.map(length).sum()
+    parts(&operation.words).map(length).sum()
 }
 
 #[cfg(test)]

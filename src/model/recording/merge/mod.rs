@@ -20,6 +20,7 @@ use super::records::{
 use crate::plan::metric::{AnyMetric, PhaseMeasure, Topic};
 use crate::plan::{Plan, Rate};
 use crate::stats::histograms::pool;
+use crate::stats::per_second;
 
 /// Data in a recording that cannot be decoded, so that it cannot be added to another.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -85,14 +86,6 @@ pub fn add_repetition(
 /// Adds a count. A corrupt recording may contain any number.
 fn add(mine: &mut u64, theirs: u64) {
     *mine = mine.saturating_add(theirs);
-}
-
-fn per_second(count: u64, elapsed_s: f64) -> f64 {
-    if elapsed_s > 0.0 {
-        count as f64 / elapsed_s
-    } else {
-        0.0
-    }
 }
 
 fn add_phase(mine: &mut PhaseRecord, theirs: &PhaseRecord) -> Result<(), Damaged> {
