@@ -171,15 +171,10 @@ impl From<&own::VariantRecord> for VariantRecord {
 
 impl From<&VariantRecord> for own::VariantRecord {
     fn from(other: &VariantRecord) -> Self {
-        let VariantRecord {
-            label,
-            directives,
-            repetitions,
-        } = other;
         Self {
-            label: label.clone(),
-            directives: directives.clone(),
-            repetitions: converted(repetitions),
+            label: other.label.clone(),
+            directives: other.directives.clone(),
+            repetitions: converted(&other.repetitions),
         }
     }
 }
@@ -283,19 +278,8 @@ impl From<&own::Repetition> for Repetition {
 
 impl From<&Repetition> for own::Repetition {
     fn from(other: &Repetition) -> Self {
-        let Repetition {
-            started_s,
-            maxmemory_bytes,
-            capacity_keys,
-            phases,
-            timeline,
-            events,
-            cluster,
-            samples,
-            survival,
-            read_back,
-        } = other;
-        let (mut phases, mut journal): (Vec<own::PhaseRecord>, _) = (converted(phases), None);
+        let (mut phases, mut journal): (Vec<own::PhaseRecord>, _) =
+            (converted(&other.phases), None);
         let mut fates = None;
         for phase in &mut phases {
             phase.reads_by_space.retain(|name, _| {
@@ -309,16 +293,16 @@ impl From<&Repetition> for own::Repetition {
             });
         }
         Self {
-            started_s: *started_s,
-            maxmemory_bytes: *maxmemory_bytes,
-            capacity_keys: *capacity_keys,
+            started_s: other.started_s,
+            maxmemory_bytes: other.maxmemory_bytes,
+            capacity_keys: other.capacity_keys,
             phases,
-            timeline: timeline.clone(),
-            events: events.clone(),
-            cluster: cluster.clone(),
-            samples: samples.clone(),
-            survival: survival.clone(),
-            read_back: read_back.clone(),
+            timeline: other.timeline.clone(),
+            events: other.events.clone(),
+            cluster: other.cluster.clone(),
+            samples: other.samples.clone(),
+            survival: other.survival.clone(),
+            read_back: other.read_back.clone(),
             fates,
             journal,
             has_shared_rss: false,

@@ -34,17 +34,11 @@ impl Meeting {
         invitation: &Invitation<'_>,
         interrupt: &StopFlag,
     ) -> Result<Self, PartsError> {
-        let Invitation {
-            server,
-            place,
-            patience,
-            workers,
-        } = *invitation;
         let own = crate::parts::Invitation {
-            server: &server.into(),
-            place,
-            patience,
-            workers,
+            server: &invitation.server.into(),
+            place: invitation.place,
+            patience: invitation.patience,
+            workers: invitation.workers,
         };
         super::join(&plan.into(), &own, interrupt)
     }

@@ -194,26 +194,20 @@ impl From<&RecordedTrace> for frozen::RecordedTrace {
 
 impl From<&frozen::RecordedTrace> for RecordedTrace {
     fn from(stored: &frozen::RecordedTrace) -> Self {
-        let frozen::RecordedTrace {
-            file,
-            format,
-            speed,
-            prefix,
-            content,
-        } = stored.clone();
+        let file = &stored.file;
         let files = match file.to_str() {
             Some(files) if files.contains(AND) && !file.exists() => {
                 files.split(AND).map(PathBuf::from).collect()
             }
-            _ => vec![file],
+            _ => vec![file.clone()],
         };
         Self {
             learns: false,
             files,
-            format: (&format).into(),
-            speed,
-            prefix,
-            content,
+            format: (&stored.format).into(),
+            speed: stored.speed,
+            prefix: stored.prefix.clone(),
+            content: stored.content.clone(),
         }
     }
 }
@@ -266,19 +260,10 @@ impl From<&TraceColumns> for frozen::TraceColumns {
 
 impl From<&frozen::TraceColumns> for TraceColumns {
     fn from(stored: &frozen::TraceColumns) -> Self {
-        let frozen::TraceColumns {
-            key,
-            mut time,
-            size,
-            operation,
-            ttl,
-            count,
-            time_unit,
-            operations,
-        } = stored.clone();
+        let mut time = stored.time.clone();
         let mut time_unit = UNITS
             .iter()
-            .find(|(_, unit)| Some(*unit) == time_unit)
+            .find(|(_, unit)| Some(*unit) == stored.time_unit)
             .map(|(one, _)| *one);
         let with_suffix =
             |(one, suffix): &(_, &str)| Some((stored.time.as_ref()?.strip_suffix(suffix)?, *one));
@@ -286,14 +271,14 @@ impl From<&frozen::TraceColumns> for TraceColumns {
             (time, time_unit) = (Some(name.to_owned()), Some(notation));
         }
         Self {
-            key,
+            key: stored.key.clone(),
             time,
-            size,
-            operation,
-            ttl,
-            count,
+            size: stored.size.clone(),
+            operation: stored.operation.clone(),
+            ttl: stored.ttl.clone(),
+            count: stored.count.clone(),
             time_unit,
-            operations,
+            operations: stored.operations.clone(),
         }
     }
 }
@@ -327,27 +312,21 @@ impl From<&Expectation> for frozen::Expectation {
 #[easy_ext::ext(ExpectationExt)]
 pub impl frozen::Expectation {
     fn in_plan(&self, plan: &Plan) -> Expectation {
-        let Self {
-            text,
-            variants,
-            left,
-            comparison,
-            right,
-        } = self.clone();
-        let written = [left, right]
+        let operands = [self.left, self.right];
+        let written = operands
             .contains(&IN_TEXT)
-            .then(|| expression::sides_of(&text, plan));
+            .then(|| expression::sides_of(&self.text, plan));
         let sides = written
             .flatten()
-            .unwrap_or([left, right].map(|operand| match operand {
+            .unwrap_or(operands.map(|operand| match operand {
                 Operand::Number(number) => Side::Number(number),
                 Operand::Metric(metric) => Side::Metric(metric.into()),
             }));
         Expectation {
-            text,
-            variants,
+            text: self.text.clone(),
+            variants: self.variants.clone(),
             sides,
-            comparison,
+            comparison: self.comparison,
         }
     }
 }

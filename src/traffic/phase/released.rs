@@ -40,25 +40,16 @@ pub impl<'a> PhaseTraffic<'a> {
         &self,
         load: &'a cachebench_model::plan::Load,
     ) -> crate::phase::phase_traffic::PhaseTraffic<'a> {
-        let Self {
-            load: _,
-            keys,
-            values,
-            seed,
-            repetition,
-            phase,
-            workers,
-        } = *self;
         crate::phase::phase_traffic::PhaseTraffic {
             load,
-            keys,
-            values,
+            keys: self.keys,
+            values: self.values,
             key_traffic: None,
             births: None,
-            seed,
-            repetition,
-            phase,
-            workers,
+            seed: self.seed,
+            repetition: self.repetition,
+            phase: self.phase,
+            workers: self.workers,
         }
     }
 }
