@@ -7,13 +7,17 @@ use crate::policy::{AccessHistory, MetadataKind, PolicyParameters};
 use crate::rng::Rng;
 use crate::sampled::Metadata;
 
+pub(crate) type LruClock = Clock<false>;
+/// The clock of the LRM policies: the metadata of a key is the tick of its last modification.
+pub(crate) type LrmClock = Clock<true>;
+
 #[derive(Clone, Debug)]
-pub(crate) struct LruClock {
+pub(crate) struct Clock<const IS_LRM: bool> {
     resolution_ms: u32,
     now: u32,
 }
 
-impl LruClock {
+impl<const IS_LRM: bool> Clock<IS_LRM> {
     fn with_resolution(resolution_ms: u32) -> Self {
         Self {
             resolution_ms: resolution_ms.max(1),
@@ -26,7 +30,7 @@ impl LruClock {
     }
 }
 
-impl Metadata for LruClock {
+impl<const IS_LRM: bool> Metadata for Clock<IS_LRM> {
     fn new(parameters: &PolicyParameters) -> Self {
         Self::with_resolution(parameters.lru_clock_resolution_ms)
     }
@@ -45,8 +49,12 @@ impl Metadata for LruClock {
         self.now
     }
 
-    fn on_access(&self, _: u32, _: &mut Rng) -> u32 {
-        self.now
+    fn on_access(&self, metadata: u32, _: &mut Rng) -> u32 {
+        if IS_LRM { metadata } else { self.now }
+    }
+
+    fn on_modify(&self, metadata: u32) -> u32 {
+        if IS_LRM { self.now } else { metadata }
     }
 
     fn encode(&self, history: AccessHistory) -> u32 {
