@@ -318,7 +318,7 @@ fn latency_by_kind(measured: &Measured) -> BTreeMap<String, Latency> {
     }
 }
 
-/// Creates the record of a pause. `None` would need an invalid histogram, so it cannot happen in practice.
+/// Creates the record of a pause.
 pub(super) fn pause(name: &str, started_s: f64, elapsed_s: f64) -> PhaseRecord {
     PhaseRecord {
         name: name.to_owned(),

@@ -205,10 +205,7 @@ impl<'a> AbServers<'a> {
             {
                 self.wait(*length, interrupt)?;
                 for one in &mut self.0 {
-                    one.state
-                        .repetition
-                        .phases
-                        .push(to_recording::pause(name, 0.0, 0.0));
+                    (one.state.repetition.phases).push(to_recording::pause(name, 0.0, 0.0));
                 }
             } else {
                 let mut plans = self.0.iter().map(|instance| instance.side.plan);
