@@ -4,8 +4,6 @@ use cachebench_targets::CpuTimesExt as _;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use hdrhistogram::Histogram;
-
 use crate::shown_errors;
 use cachebench_loadgen::PhaseResult;
 use cachebench_loadgen::cluster::RedirectCounts;
@@ -21,6 +19,7 @@ use cachebench_model::recording::records::reads_by_space;
 use cachebench_model::recording::records::{
     ClusterRecord, FanOutRecord, Interval, Latency, PhaseRecord,
 };
+use cachebench_model::stats::per_second;
 use cachebench_support::system::CpuQuota;
 use cachebench_targets::cache_states::CacheStates;
 use cachebench_targets::{CpuTimes, RunningTarget, RunningTargetExt as _};
@@ -117,16 +116,13 @@ impl Counters {
         let server_quotas = self.server_quotas.iter().filter_map(Throttled::since);
         let redirects = now.redirects.zip(self.redirects.as_ref());
         Seen {
-            shared_delay_s: None,
-            cpu_quota: None,
-            states: None,
-            handshakes: None,
             server_quota: server_quotas.max_by(|a, b| a.throttled_s.total_cmp(&b.throttled_s)),
             server_cpu_s: now.cpu.since_s(&self.cpu),
             cpu: Some((self.cpu, now.cpu)),
             cluster: redirects.map(|(after, before)| {
                 cluster(&after.since(before), &now.node_cpu_s, &self.node_cpu_s)
             }),
+            ..Seen::default()
         }
     }
 }
@@ -198,11 +194,7 @@ pub(super) fn phase(
         application: driven.application.clone(),
         applied: None,
         offered_rate: offered_rate(load, driven.due as f64 / elapsed_s.max(SECONDS_PER_NS)),
-        throughput: if elapsed_s > 0.0 {
-            measured.counts.operations as f64 / elapsed_s
-        } else {
-            0.0
-        },
+        throughput: per_second(measured.counts.operations, elapsed_s),
         latency: Latency::of(&measured.latency),
         service_time: measured.service.as_ref().map(Latency::of),
         lateness: measured.lateness.as_ref().map(Latency::of),
@@ -326,16 +318,15 @@ fn latency_by_kind(measured: &Measured) -> BTreeMap<String, Latency> {
     }
 }
 
-/// Creates the record of a pause. `None` would need an invalid histogram, so it cannot happen in practice.
-pub(super) fn pause(name: &str, started_s: f64, elapsed_s: f64) -> Option<PhaseRecord> {
-    let empty = Histogram::new(1).ok()?;
-    Some(PhaseRecord {
+/// Creates the record of a pause.
+pub(super) fn pause(name: &str, started_s: f64, elapsed_s: f64) -> PhaseRecord {
+    PhaseRecord {
         name: name.to_owned(),
         started_s,
         elapsed_s,
-        latency: Latency::of(&empty),
+        latency: Latency::none(),
         ..PhaseRecord::default()
-    })
+    }
 }
 
 /// Returns the start of a phase in seconds since the start of the repetition.

@@ -469,8 +469,7 @@ impl LruClockCheck<'_> {
     fn directive(&self, name: &str) -> Option<&str> {
         self.directives
             .iter()
-            .rev()
-            .find(|directive| directive.name == name)
+            .rfind(|directive| directive.name == name)
             .map(|directive| directive.value.as_str())
     }
 }
@@ -675,7 +674,7 @@ mod tests {
             client_delayed_s: delayed_s,
             lateness: Some(of(lateness_ns)),
             latency: of(latency_ns),
-            ..to_recording::pause("mix", 0.0, 10.0).unwrap()
+            ..to_recording::pause("mix", 0.0, 10.0)
         };
         texts(&record)
     }
@@ -686,7 +685,7 @@ mod tests {
             queued(&PhaseRecord {
                 due: 1000,
                 queued: waited,
-                ..to_recording::pause("mix", 0.0, 10.0).unwrap()
+                ..to_recording::pause("mix", 0.0, 10.0)
             })
         };
         assert_eq!(told(5), None);
@@ -737,7 +736,7 @@ mod tests {
             let record = PhaseRecord {
                 client_threads: 2,
                 client_cpu_s: 1.8 * elapsed_s,
-                ..to_recording::pause("mix", 0.0, elapsed_s).unwrap()
+                ..to_recording::pause("mix", 0.0, elapsed_s)
             };
             texts(&record)
         };
@@ -775,7 +774,7 @@ mod tests {
             late(&PhaseRecord {
                 lateness: Some(of(1_000, 30_000)),
                 latency: of(60_000, tail_ns),
-                ..to_recording::pause("mix", 0.0, 10.0).unwrap()
+                ..to_recording::pause("mix", 0.0, 10.0)
             })
         });
         assert_eq!(told[0], None);

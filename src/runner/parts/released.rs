@@ -6,7 +6,6 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::{Meeting, PartsError, Place};
-use crate::MeetingExt as _;
 use cachebench_loadgen::{KeyHistory, StopFlag};
 use cachebench_stored::plan::frozen::{Endpoint, Plan};
 use cachebench_stored::records::Repetition;
@@ -35,19 +34,13 @@ impl Meeting {
         invitation: &Invitation<'_>,
         interrupt: &StopFlag,
     ) -> Result<Self, PartsError> {
-        let Invitation {
-            server,
-            place,
-            patience,
-            workers,
-        } = *invitation;
         let own = crate::parts::Invitation {
-            server: &server.into(),
-            place,
-            patience,
-            workers,
+            server: &invitation.server.into(),
+            place: invitation.place,
+            patience: invitation.patience,
+            workers: invitation.workers,
         };
-        Self::enter(&plan.into(), &own, interrupt)
+        super::join(&plan.into(), &own, interrupt)
     }
 }
 
