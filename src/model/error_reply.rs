@@ -1,13 +1,14 @@
 //! What the error reply of a server means.
 
-/// Before Redis 7, an error inside a script has the code `ERR` and this beginning, and its own code only further on.
+/// Before Redis 7, an error inside a script has the code `ERR` and this beginning, and its own code only further on. If the script
+/// passes the error of `redis.pcall` on, it begins with the line of the script.
 const OF_OLD_SCRIPT: &[u8] = b"ERR Error running script";
 const SCRIPT_LINE: &[u8] = b"@user_script:";
 
 /// Returns the `text` of an error as Redis 7 would send it, so that it begins with its real code.
 pub fn normalized(mut text: &[u8]) -> &[u8] {
     let whole = text;
-    if !text.starts_with(OF_OLD_SCRIPT) {
+    if !text.starts_with(OF_OLD_SCRIPT) && !text.starts_with(SCRIPT_LINE) {
         return whole;
     }
     while let Some(at) = text
@@ -84,6 +85,10 @@ mod tests {
             );
             assert_eq!(code(text.as_bytes()), expected.as_bytes(), "{end}");
         }
+        assert_eq!(
+            code(b"@user_script: 1: -READONLY You can't write"),
+            b"READONLY"
+        );
         assert_eq!(code(b"LOADING\r"), b"LOADING");
     }
 }

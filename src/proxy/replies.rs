@@ -182,7 +182,7 @@ impl Replies {
                 text_length: 0,
             };
             if matches!(head.kind, b'+' | b'-') {
-                element.add_text(head.text);
+                element.add_text(cachebench_model::error_reply::normalized(head.text));
             }
             self.elements.push(element);
         }

@@ -20,7 +20,7 @@ use super::value_sizes::ValueSizes;
 use super::variants::expire_cycle;
 use super::{CacheSetting, CacheSize, Counts, OnProgress, Policy, Processed, SimulateError, Turn};
 use cachebench_model::ServerMemoryExt as _;
-use cachebench_model::plan::{Operation, Plan, Space, TraceFormat};
+use cachebench_model::plan::{Load, Operation, Plan, Space, TraceFormat};
 use cachebench_model::server_memory::ServerMemory;
 use cachebench_support::threads::locked;
 use cachebench_traces::Traces;
@@ -85,11 +85,6 @@ pub(super) fn caches(
         .loads()
         .all(|load| load.recorded.is_some() && plan_requests::fills(load));
     let has_late_writes = late_writes::can_occur(plan);
-    let has_only_tables = plan.loads().all(|load| {
-        load.recorded
-            .as_ref()
-            .is_some_and(|trace| trace.format != TraceFormat::Monitor)
-    });
     let has_turns = plan.phases.iter().any(|phase| phase.beside);
     let mut caches = Vec::new();
     if lru.len() >= CURVE_MIN
@@ -113,7 +108,7 @@ pub(super) fn caches(
         let cache =
             of_variant(plan, index, setting, sampling.share * key_share(plan))?.with_spaces(spaces);
         let cache = if executes {
-            cache.executing(has_only_tables)
+            cache.executing(plan.loads().all(is_table_with_sizes))
         } else {
             cache
         };
@@ -133,6 +128,11 @@ pub(super) fn caches(
         Some(Simulated::One(index, Box::new(cache.with_fates(fates))))
     }));
     caches
+}
+
+fn is_table_with_sizes(load: &Load) -> bool {
+    let trace = load.recorded.as_deref();
+    trace.is_some_and(|trace| trace.format != TraceFormat::Monitor && !trace.lacks_sizes())
 }
 
 fn of_variant(

@@ -397,9 +397,7 @@ impl trace::Accept for Conversion<'_, '_> {
             && let Some(at_ms) = self.replay.clock.next(request.at_ns)
         {
             let mut one = KeyUse::hashed(access, |name| self.requests.hash_of_name(name));
-            if access.ttl_s.is_none() {
-                one.ttl_ms = one.ttl_ms.and(Some(self.replay.clock.ttl_ms));
-            }
+            one.ttl_ms = self.replay.clock.ttl_of(request.at_ns, access, &one);
             let kind = Kind::of_access(access.kind, &mut one, self.replay.fills);
             self.push(at_ms, one, kind);
         }
@@ -466,7 +464,7 @@ impl Conversion<'_, '_> {
             true => requests.bytes(&one),
             false => 0,
         };
-        let ttl_ms = ttl(one.ttl_ms.map(|ttl_ms| self.replay.clock.shortened(ttl_ms)));
+        let ttl_ms = ttl(one.ttl_ms);
         requests.has_ttl |= !matches!(ttl_ms, NEVER | KEEP);
         let key = match one.key {
             // A sample is taken to save memory, which a table of all ids would not.

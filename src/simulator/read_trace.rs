@@ -318,7 +318,7 @@ mod tests {
             ("set", "lru", false),
             ("get", "allkeys-lru", false),
         ] {
-            let (_file, plan) = replay(&format!("0,a,1,1,1,get,0\n1,a,1,1,1,{operation},0\n"));
+            let (_file, plan) = replay(&format!("0,a,1,1,1,get,0\n1,b,1,1,1,{operation},0\n"));
             let traces = Traces::default();
             let trace = ReadTrace::open(&plan, &traces, &[Policy::named(policy).unwrap()]);
             assert_eq!(trace.unwrap().is_some(), expected, "{operation} {policy}");

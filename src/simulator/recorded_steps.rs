@@ -310,10 +310,7 @@ impl Conversion<'_> {
                 &numbered
             }
         };
-        let ttl_ms = match access.ttl_s {
-            None => one.ttl_ms.and(Some(self.clock.ttl_ms)),
-            Some(_) => one.ttl_ms,
-        };
+        let ttl_ms = self.clock.ttl_of(at_ns, access, &one);
         let length = one.value_bytes.map(|bytes| bytes as usize);
         let Some(key) = self.steps.simulated(0, name) else {
             return;
@@ -324,7 +321,7 @@ impl Conversion<'_> {
                 name_bytes: name.len(),
                 kind,
                 length: length.or_else(|| self.default_length(number(name))),
-                ttl_ms: ttl_ms.map(|ttl_ms| self.clock.shortened(ttl_ms)),
+                ttl_ms,
             },
         );
     }

@@ -5,7 +5,7 @@ use foldhash::HashMap;
 use super::by_key::ByKey;
 use super::counts::Counts;
 use super::executor::Change;
-use super::request::{Accesses, Kind, Request};
+use super::request::{Accesses, Kind, NEVER, Request};
 use cachebench_traces::reactions::WAIT_NS;
 
 /// The misses of one key that wait for their refills.
@@ -22,6 +22,8 @@ struct OpenMisses {
 #[derive(Default)]
 pub(super) struct Refills {
     is_stored: ByKey<bool>,
+    /// The TTL of the last refill of each key. A read that misses only in the simulation gets it too.
+    ttls_ms: ByKey<u32>,
     /// Whether reads have the sizes of their values, so that the size 0 stands for a miss, as in Twitter's traces.
     has_sized_reads: bool,
     open: HashMap<u32, OpenMisses>,
@@ -38,6 +40,9 @@ impl Refills {
             let is_removal = matches!(request.kind, Kind::Delete | Kind::Expire);
             let was_stored = self.is_stored.set(request.key, !is_removal);
             if request.kind.is_read() {
+                if request.ttl_ms == NEVER {
+                    request.ttl_ms = self.ttls_ms.get(request.key);
+                }
                 self.has_sized_reads |= request.value_bytes > 0;
                 if !was_stored || self.has_sized_reads && request.value_bytes == 0 {
                     let open = self.open.entry(request.key).or_default();
@@ -53,6 +58,7 @@ impl Refills {
                 && is_recent(open, request.at_ms)
             {
                 open.count -= 1;
+                self.ttls_ms.set(request.key, request.ttl_ms);
                 if !open.places.is_empty() {
                     for read in open.places.drain(..) {
                         let read = &mut chunk[read];

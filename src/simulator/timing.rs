@@ -4,6 +4,8 @@ use std::time::Duration;
 
 use cachebench_model::plan::{Load, PhaseEnd, Plan, Rate, RecordedTrace, Speed, Ttl};
 use cachebench_traces::Traces;
+use cachebench_traces::key_uses::KeyUse;
+use cachebench_traces::trace::{self, Access};
 use cachebench_traffic::{Arrivals, Stream};
 use cachebench_workload::nominal_rate;
 
@@ -231,6 +233,15 @@ impl ReplayClock {
             _ if !self.shortens_ttls() => ttl_ms,
             _ => ((ttl_ms as f64 / self.speed).round() as u64).max(1),
         }
+    }
+
+    /// The TTL that a row with this time gives its key, if it sets one.
+    #[inline(always)]
+    pub(super) fn ttl_of(&self, at_ns: u64, access: Access<'_>, one: &KeyUse<'_>) -> Option<u64> {
+        let ttl_ms = one
+            .ttl_ms
+            .and(trace::ttl_ms(at_ns, access).or(Some(self.ttl_ms)))?;
+        Some(self.shortened(ttl_ms))
     }
 }
 

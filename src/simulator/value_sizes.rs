@@ -22,6 +22,8 @@ pub(super) struct ValueSizes {
     pub(super) keeps_unknown: bool,
     /// Whether a log writes values, whose sizes its commands tell.
     pub(super) has_writes: bool,
+    /// Whether the plan only replays tables without sizes, whose writes are sent with empty values.
+    lacks_column: bool,
     last: Vec<u32>,
     known: u64,
     known_bytes: u64,
@@ -34,6 +36,11 @@ impl ValueSizes {
             server,
             has_default: plan.values.have_sizes(),
             is_needed,
+            lacks_column: plan.loads().all(|load| {
+                load.recorded
+                    .as_ref()
+                    .is_some_and(|trace| trace.lacks_sizes())
+            }),
             ..Self::default()
         }
     }
@@ -85,6 +92,7 @@ impl ValueSizes {
 
     /// Whether the sizes of caches are in bytes, but no request so far has contained the size of its value.
     pub(super) fn are_missing(&self) -> bool {
-        self.is_needed && self.known == 0 && !self.has_writes && !self.last.is_empty()
+        let has_none = self.known == 0 && !self.has_writes && !self.last.is_empty();
+        self.is_needed && (has_none || self.lacks_column && !self.has_default)
     }
 }

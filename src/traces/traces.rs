@@ -13,7 +13,7 @@ use crate::TraceReplayedExt as _;
 use crate::key_uses::key_uses;
 use crate::reactions::{Reactions, SampledSizes};
 use crate::trace::survey::{SORTED_BYTES_MAX, Survey};
-use crate::trace::{LOGS_MAX, Trace};
+use crate::trace::{Action, Kind, LOGS_MAX, Request, Trace};
 use cachebench_model::plan::{Load, Phase, Plan, RecordedTrace, TraceFormat};
 use cachebench_support::input::{self, is_stdin};
 use cachebench_support::threads::locked;
@@ -60,6 +60,31 @@ impl Traces {
         sample: Option<&SampledSizes>,
     ) -> Result<Reactions, String> {
         Ok(Reactions::learn(self.open(log)?, commands).with_sizes(sample))
+    }
+
+    /// Whether a table has writes after its misses. An error is reported when the trace is replayed.
+    pub fn has_refills(&self, table: &RecordedTrace) -> bool {
+        // So many reads are searched. A bulk load may come before them.
+        let mut reads_left = 1_u32 << 16;
+        let mut rows = 0;
+        let mut has_writes = false;
+        if let Ok(mut trace) = self.open(table) {
+            while reads_left > 0
+                && rows < 4 * LEARNED_MIN
+                && let Ok(Some(Request {
+                    action: Action::Access(access),
+                    ..
+                })) = trace.next()
+            {
+                rows += 1;
+                reads_left -= u32::from(access.kind == Kind::Get);
+                has_writes |= access.kind != Kind::Get;
+            }
+        }
+        has_writes
+            && self
+                .analyse(table, rows, None)
+                .is_ok_and(|found| found.has_refills())
     }
 
     /// Returns the reactions in the log that `load` replays; there are none if it is sent as it was recorded.

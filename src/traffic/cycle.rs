@@ -54,6 +54,15 @@ enum Group {
     Drawn(Keys),
 }
 
+/// Enough whole cycles to fill the `pipeline`. Shorter turns would fill it with the copies of one key that all clients send.
+fn whole_turn(cycle: &Cycle, pipeline: u32) -> u64 {
+    let lengths = cycle.steps.iter().map(|step| step.1);
+    let length = lengths.fold(0, u64::saturating_add).clamp(1, LONGEST_TURN);
+    u64::from(pipeline)
+        .next_multiple_of(length)
+        .clamp(1, LONGEST_TURN)
+}
+
 impl CycleRequests {
     /// Creates the generator of worker `worker` of `workers`. `stream_of` returns the random numbers of a worker.
     pub(crate) fn new(
@@ -97,11 +106,6 @@ impl CycleRequests {
             }
         }
         let clients = cursors.len() / keys.len();
-        let length = cycle
-            .steps
-            .iter()
-            .map(|step| step.1)
-            .fold(0, u64::saturating_add);
         let is_uniform = keys.iter().all(|one| *one.1 == KeyDistribution::Uniform);
         let stream = stream_of(if cycle.has_same_keys { 0 } else { worker });
         Self {
@@ -112,10 +116,7 @@ impl CycleRequests {
             client: clients - 1,
             left_in_turn: 0,
             turn: 0,
-            // Shorter turns would fill a pipeline with the copies of one key that all clients send.
-            whole_turn: u64::from(load.pipeline)
-                .next_multiple_of(length.clamp(1, LONGEST_TURN))
-                .clamp(1, LONGEST_TURN),
+            whole_turn: whole_turn(cycle, load.pipeline),
             left_in_phase: load.until.count().map_or(0, |count| count / all_clients),
             place: (0, 0),
             place_before: (0, 0),

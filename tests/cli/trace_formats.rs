@@ -86,6 +86,46 @@ fn lcs(rows: &[Row]) -> Vec<u8> {
     bytes
 }
 
+/// The files in the formats that hold no writes.
+fn only_reads(rows: &[Row]) -> [(&'static str, Vec<u8>); 5] {
+    let reads = || rows.iter().filter(|row| row.operation == "get");
+    let oracle_general = reads().flat_map(|row| {
+        let key = u64::from(row.key).to_le_bytes();
+        [
+            &row.time_s.to_le_bytes()[..],
+            &key,
+            &VALUE_BYTES.to_le_bytes(),
+            &(-1_i64).to_le_bytes(),
+        ]
+        .concat()
+    });
+    [
+        ("oracleGeneral", oracle_general.collect()),
+        (
+            "ids",
+            reads()
+                .flat_map(|row| format!("k{}\n", row.key).into_bytes())
+                .collect(),
+        ),
+        (
+            "lis",
+            reads()
+                .flat_map(|row| format!("{} 1 0 0\n", row.key).into_bytes())
+                .collect(),
+        ),
+        (
+            "cache2k",
+            reads().flat_map(|row| row.key.to_be_bytes()).collect(),
+        ),
+        (
+            "cache2k_database",
+            reads()
+                .flat_map(|row| (0x88 << 24 | row.key << 9).to_be_bytes())
+                .collect(),
+        ),
+    ]
+}
+
 /// Writes the trace with this seed in each format, and returns the names of the files.
 fn write(place: &Place, seed: u64) -> Vec<String> {
     let rows = draw(seed);
@@ -127,42 +167,7 @@ fn write(place: &Place, seed: u64) -> Vec<String> {
         ("lcs", lcs(&rows)),
     ];
     if !has_changes(seed) {
-        let reads = || rows.iter().filter(|row| row.operation == "get");
-        let oracle_general = reads().flat_map(|row| {
-            let key = u64::from(row.key).to_le_bytes();
-            [
-                &row.time_s.to_le_bytes()[..],
-                &key,
-                &VALUE_BYTES.to_le_bytes(),
-                &(-1_i64).to_le_bytes(),
-            ]
-            .concat()
-        });
-        files.extend([
-            ("oracleGeneral", oracle_general.collect()),
-            (
-                "ids",
-                reads()
-                    .flat_map(|row| format!("k{}\n", row.key).into_bytes())
-                    .collect(),
-            ),
-            (
-                "lis",
-                reads()
-                    .flat_map(|row| format!("{} 1 0 0\n", row.key).into_bytes())
-                    .collect(),
-            ),
-            (
-                "cache2k",
-                reads().flat_map(|row| row.key.to_be_bytes()).collect(),
-            ),
-            (
-                "cache2k_database",
-                reads()
-                    .flat_map(|row| (0x88 << 24 | row.key << 9).to_be_bytes())
-                    .collect(),
-            ),
-        ]);
+        files.extend(only_reads(&rows));
     }
     let save = |(format, bytes): (&str, Vec<u8>)| {
         let name = format!("{seed}.{format}");
@@ -206,10 +211,7 @@ fn check_reports(traces: u64) {
     let place = Place::with("");
     for seed in 0..traces {
         let profile = |file: &String| {
-            let said = place.must_end(
-                0,
-                &format!("report {file} --out out --no-png --output-format json"),
-            );
+            let said = place.must_end(0, &format!("report {file} --out out --output-format json"));
             let mut report: serde_json::Value = serde_json::from_str(&said.stdout).unwrap();
             // The names of the keys count too, and not all formats have sizes.
             report["profile"]["bytes"].take();
@@ -240,4 +242,23 @@ fn fifty_drawn_traces_mean_the_same_in_every_format() {
     check_study(TRACES, "");
     check_study(TRACES, "--on-miss set");
     check_reports(TRACES);
+}
+
+#[test]
+fn a_key_is_gone_in_the_second_of_its_deadline() {
+    let place = Place::with("");
+    let rows = (0..40).map(|turn| {
+        let time_s = turn / 10 * 60;
+        let key = turn % 10;
+        format!("{time_s},k{key},2,0,1,get,0\n{time_s},k{key},2,9,1,set,60\n{time_s},k{key},2,9,1,get,0\n")
+    });
+    fs::write(place.folder().join("t.csv"), rows.collect::<String>()).unwrap();
+    for on_miss in ["learn", "set"] {
+        let line = format!(
+            "simulate t.csv --capacity 99 --policy lru --on-miss {on_miss} --out out --output-format json"
+        );
+        let output: serde_json::Value =
+            serde_json::from_str(&place.must_end(0, &line).stdout).unwrap();
+        assert_eq!(output["caches"][0]["misses"], 40, "{on_miss}");
+    }
 }

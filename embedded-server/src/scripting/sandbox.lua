@@ -71,7 +71,9 @@ end
 local xpcall, gethook, select = xpcall, debug.gethook, select
 function globals.xpcall(...)
   local run, handler = ...
-  if type(handler) ~= "function" then
+  if select("#", ...) < 2 then
+    error("bad argument #2 to 'xpcall' (value expected)", 2)
+  elseif type(handler) ~= "function" then
     return xpcall(...)
   end
   return xpcall(run, function(caught)

@@ -164,8 +164,13 @@ impl TraceArgs {
         let mut reading = self.reading.clone();
         let mut paths = options.values(Setting::Path).iter();
         let sets_ttl = options.has(Setting::Ttl) || paths.any(|path| path.contains(".ttl"));
-        // With `learn`, a table would give the TTLs itself.
-        if sets_ttl && !matches!(reading.format(trace), Ok(TraceFormat::Monitor)) {
+        // `learn` refuses a TTL, which these formats have always accepted.
+        if sets_ttl
+            && matches!(
+                reading.format(trace),
+                Ok(TraceFormat::Twitter | TraceFormat::Kvcache | TraceFormat::Lcs)
+            )
+        {
             reading.on_miss.get_or_insert(OnMiss::Set);
         }
         let source = reading.source(trace, &self.more, Replaying::Simulator)?;
@@ -341,18 +346,10 @@ impl ReadingArgs {
 }
 
 fn usual_on_miss(recorded: &RecordedTrace, traces: &Traces, replaying: Replaying) -> OnMiss {
-    /// The number of rows that are searched for writes after misses.
-    const ROWS: u64 = 1 << 16;
-    // An error is reported when the trace is replayed.
-    let has_refills = || {
-        traces
-            .analyse(recorded, ROWS, None)
-            .is_ok_and(|table| table.has_refills())
-    };
     // Gates on servers have baselines of the other formats with `set`, which must stay comparable.
     let is_table = recorded.why_unlearnable().is_none()
         && (replaying == Replaying::Simulator || matches!(recorded.format, TraceFormat::Csv(_)));
-    match recorded.format == TraceFormat::Monitor || is_table && has_refills() {
+    match recorded.format == TraceFormat::Monitor || is_table && traces.has_refills(recorded) {
         true => OnMiss::Learn,
         false => OnMiss::Set,
     }

@@ -32,6 +32,11 @@ pub(crate) fn first(bytes: &[u8]) -> Option<First> {
     first_by(bytes, &Router::HashSlots)
 }
 
+/// Returns the hash slot of an encoded request, if it has a key.
+pub fn slot(request: &[u8]) -> Option<u16> {
+    first(request)?.slot
+}
+
 /// Like [`first`], with the slots of `router`.
 pub(super) fn first_by(bytes: &[u8], router: &Router) -> Option<First> {
     let (words, mut at) = header(bytes, 0, b'*')?;

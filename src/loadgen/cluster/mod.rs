@@ -13,7 +13,7 @@
 
 mod client_library;
 mod cluster_connection;
-pub(crate) mod key_of_request;
+pub mod key_of_request;
 mod master_outage;
 mod node_connection;
 mod redirect;

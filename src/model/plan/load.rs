@@ -366,6 +366,11 @@ impl RecordedTrace {
         self.format == TraceFormat::Monitor || self.learns
     }
 
+    /// Whether it is a table without a column of sizes.
+    pub fn lacks_sizes(&self) -> bool {
+        matches!(&self.format, TraceFormat::Csv(columns) if columns.size.is_none())
+    }
+
     /// Says why nothing can be learned from it, if that is so.
     pub fn why_unlearnable(&self) -> Option<&'static str> {
         match &self.format {

@@ -98,6 +98,14 @@ pub struct Access<'a> {
     pub ttl_s: Option<u32>,
 }
 
+/// Returns the recorded TTL of a row with this time. Many traces have whole seconds, like the clock of memcached, so a key is gone in
+/// the second of its deadline. Redis keeps a key until its deadline has passed, so there the TTL must be a millisecond shorter.
+#[inline(always)]
+pub fn ttl_ms(at_ns: u64, access: Access<'_>) -> Option<u64> {
+    let ttl_ms = u64::from(access.ttl_s?) * 1000;
+    Some(ttl_ms.saturating_sub(at_ns.is_multiple_of(1_000_000_000).into()))
+}
+
 /// A key in a trace.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Key<'a> {
@@ -449,7 +457,8 @@ where
                         Key::Name(name) => name.to_vec(),
                         Key::Id(id) => id.to_string().into(),
                     };
-                    let (words, exchange) = spelled.of(access.kind, key, access.size, access.ttl_s);
+                    let (words, exchange) =
+                        spelled.of(access.kind, key, access.size, ttl_ms(row.at_ns, access));
                     (Request::of(row.at_ns, Action::Command(words)), exchange)
                 }
                 _ => (row, Exchange::default()),

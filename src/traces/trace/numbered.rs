@@ -6,7 +6,6 @@ use super::decompress::{Bytes, Lines, fill};
 use super::text::text;
 use super::{Access, Action, Fault, Key, Kind, Reader, Request};
 use cachebench_model::plan::NumberedFormat;
-use cachebench_support::input::is_utf16;
 
 /// No disk reads more blocks at once, and a short line must not stand for billions of requests.
 const BLOCKS_MAX: u64 = 1 << 20;
@@ -25,13 +24,16 @@ pub(super) fn blocks(line: &[u8]) -> Option<Range<u64>> {
 }
 
 /// cache2k numbers its keys from 0, so the first ones are small. In a file of wider numbers, every second word would be 0. The traces of
-/// its database put the type of an object into the highest byte, before such a small number.
+/// its database put the type of an object into the highest five bits, before such a small number.
 pub(super) fn is_cache2k(begin: &[u8]) -> bool {
     let (words, rest) = begin.as_chunks::<4>();
     let are_plain = words.iter().all(|word| word.starts_with(&[0, 0]));
-    let are_typed = words.iter().all(|word| word[0] > 0 && word[1] < 16);
+    let are_typed = words.iter().all(|word| word[0] % 8 == 0 && word[1] < 16);
     rest.is_empty()
-        && (are_plain || are_typed && begin.contains(&0) && !is_utf16(begin))
+        && (are_plain
+            || are_typed
+                && begin.contains(&0)
+                && words.iter().filter(|word| word[0] > 0).count() * 2 > words.len())
         && words.iter().step_by(2).any(|word| *word != [0; 4])
 }
 

@@ -17,7 +17,7 @@ impl Spelled {
         kind: Kind,
         key: Vec<u8>,
         size: Option<u32>,
-        ttl_s: Option<u32>,
+        ttl_ms: Option<u64>,
     ) -> (&[Vec<u8>], Exchange<'_>) {
         let (name, options): (_, &[&str]) = match kind {
             Kind::Get => ("GET", &[]),
@@ -28,17 +28,17 @@ impl Spelled {
             Kind::Update => ("SET", &["XX", "KEEPTTL"]),
             Kind::Delete => ("DEL", &[]),
             Kind::Incr => ("INCR", &[]),
-            Kind::Expire => ("EXPIRE", &[]),
+            Kind::Expire => ("PEXPIRE", &[]),
         };
-        let ttl = || ttl_s.unwrap_or(0).to_string().into_bytes();
+        let ttl = || ttl_ms.unwrap_or(0).to_string().into_bytes();
         self.words = vec![name.into(), key];
         self.words
             .extend((name == "SET").then(|| vec![b'1'; size.unwrap_or(0) as usize]));
         self.words
             .extend(options.iter().map(|option| option.as_bytes().to_vec()));
         match kind {
-            Kind::Set | Kind::Add | Kind::Replace if ttl_s > Some(0) => {
-                self.words.extend([b"EX".into(), ttl()])
+            Kind::Set | Kind::Add | Kind::Replace if ttl_ms > Some(0) => {
+                self.words.extend([b"PX".into(), ttl()])
             }
             Kind::Expire => self.words.push(ttl()),
             _ => {}

@@ -36,6 +36,8 @@ pub(super) fn of_run(recording: &Recording) -> Vec<Gap> {
 fn voided(warning: &Warning, recording: &Recording) -> Option<String> {
     use warning::Kind as Of;
     let plan = &recording.plan;
+    let limits =
+        |is_it: fn(AnyMetric) -> bool| plan.expect.iter().flat_map(|one| one.metrics()).any(is_it);
     let name = match warning.kind {
         Of::MissedEvent if warning.subject.is_empty() => "events",
         Of::MissedEvent => return Some(event(&warning.subject)),
@@ -43,15 +45,15 @@ fn voided(warning: &Warning, recording: &Recording) -> Option<String> {
             let replays = plan.loads().any(|load| load.recorded.is_some());
             (replays || plan.operations().any(|one| one.is_write())).then_some("read_back.lost")?
         }
-        Of::CommandsLeftOut => {
-            let mut named = plan.expect.iter().flat_map(|one| one.metrics());
-            let is_allowed =
-                named.any(|one| matches!(one, AnyMetric::Phase(_, _, PhaseMeasure::LeftOut)));
-            (!is_allowed).then_some("left_out")?
+        Of::CommandsLeftOut
+            if limits(|one| matches!(one, AnyMetric::Phase(_, _, PhaseMeasure::LeftOut))) =>
+        {
+            return None;
         }
+        Of::CommandsLeftOut => "left_out",
         Of::Outage => (!has_recovery_limit(warning, recording)).then_some("outage")?,
         // An objective for the recovery announces that the server may be restarted or replaced.
-        Of::CountersReset if limits_recovery(plan, |_| true) => return None,
+        Of::CountersReset | Of::FullResyncs if limits_recovery(plan, |_| true) => return None,
         Of::Incident if warning.subject == Warning::RESTART && limits_recovery(plan, |_| true) => {
             return None;
         }
@@ -60,12 +62,10 @@ fn voided(warning: &Warning, recording: &Recording) -> Option<String> {
             .repetitions()
             .all(|one| one.events.is_empty())
             .then_some("counters of the server")?,
-        Of::FullResyncs => {
-            let mut named = plan.expect.iter().flat_map(|one| one.metrics());
-            let is_limited =
-                named.any(|one| matches!(one, AnyMetric::Run(RunMeasure::FullResyncs)));
-            (!is_limited && !limits_recovery(plan, |_| true)).then_some("replication")?
+        Of::FullResyncs if limits(|one| one == AnyMetric::Run(RunMeasure::FullResyncs)) => {
+            return None;
         }
+        Of::FullResyncs => "replication",
         Of::Incident | Of::ForeignDeletions | Of::LostKeys => "undisturbed server",
         Of::KeyCount | Of::IdlePages | Of::UnequalStarts => "capacity",
         Of::EvictedOthers => "keys of others",

@@ -65,11 +65,11 @@ pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
     let (target, servers) = (driven.target, driven.servers);
     let variants = compare::variants(&workload.compare, &target, application.as_deref(), cx);
     let of_cluster = || events::events(workload, (&target, &servers), &variants, &phases, cx);
-    let events = application.as_ref().map_or_else(of_cluster, |_| Vec::new());
     let prefix = existing_keys::prefix(target::key_prefix(&target, &name, workload, cx), workload);
     let (capacity, capacity_tolerance) = target::capacity(&workload.capacity, cx);
     let (own_servers, clean_up) = ownership(&target, &servers, workload);
     let mut plan = Plan {
+        events: application.as_ref().map_or_else(of_cluster, |_| Vec::new()),
         question: workload.question.value(),
         seed: workload.seed.value().0,
         survival: survival::survival(workload, &keys, cx),
@@ -87,7 +87,6 @@ pub(super) fn check(workload: &Workload, cx: &Context<'_>) -> Plan {
         capacity_tolerance,
         values,
         settle: workload.settle.value(),
-        events,
         phases: replay::with_prefix(&prefix, phases),
         read_back: false,
         variants,

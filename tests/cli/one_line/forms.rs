@@ -124,12 +124,11 @@ fn errors_name_the_option() {
 }
 
 #[test]
-fn the_rate_limit_of_memtier_applies_to_each_master() {
+fn the_rate_limit_of_memtier_applies_to_each_master_with_keys() {
     let place = Place::with("");
-    place.must_end(
-        0,
-        "memtier embedded-cluster --cluster-mode -t 1 -c 2 -n 30 --rate-limiting 100 --out out",
-    );
-    let plan = place.json("out/recording.json")["plan"].to_string();
-    assert!(plan.contains(r#""rate":600.0"#), "{plan}");
+    for (prefix, rate) in [("a", 600), ("{a}", 200)] {
+        place.must_end(0, &format!("memtier embedded-cluster --cluster-mode -t 1 -c 2 -n 30 --rate-limiting 100 --key-prefix {prefix} --out out"));
+        let plan = place.json("out/recording.json")["plan"].to_string();
+        assert!(plan.contains(&format!(r#""rate":{rate}.0"#)), "{plan}");
+    }
 }

@@ -402,6 +402,7 @@ fn multiply_rates_by_masters(plan: &mut Plan) -> anyhow::Result<()> {
         Target::Endpoint(endpoint) => detect_cluster::masters(endpoint, &plan.timeouts)?,
         _ => plan.masters_of(None),
     };
+    let masters = row_bytes::used_masters(plan, masters);
     for load in plan.phases.iter_mut().filter_map(Phase::load_mut) {
         if let Rate::Constant(rate) = &mut load.pace {
             *rate *= masters as f64;

@@ -67,7 +67,11 @@ impl Translated {
             own.warnings.extend_from_slice(&warnings);
             // The suite's servers all have a password, which matters only if connections are opened during the measurement.
             own.spawns_with_password = self.reconnects;
-            if self.reconnects && !matches!(own.target, Target::Spawn { .. }) {
+            let has_password = own
+                .target
+                .endpoint()
+                .is_some_and(|one| !one.password.is_empty());
+            if self.reconnects && !has_password && !matches!(own.target, Target::Spawn { .. }) {
                 own.warnings.push(NO_PASSWORD.to_owned());
             }
         });

@@ -1,10 +1,13 @@
 //! Divides the bytes of a run among the rows of its table. The load generator counts them only by connection, which costs nothing per
 //! request.
 
-use cachebench_model::plan::{Operation, Plan};
+use std::collections::BTreeSet;
+
+use cachebench_loadgen::cluster::key_of_request;
+use cachebench_model::plan::{Operation, Plan, SLOTS};
 use cachebench_model::recording::records::PhaseRecord;
 use cachebench_traffic::phase::encode::RequestKeys;
-use cachebench_traffic::phase::phase_traffic::PhaseTraffic;
+use cachebench_traffic::phase::phase_traffic::{PhaseTraffic, Source};
 
 /// The number of requests that are generated again to find their mean length.
 const SAMPLE: u64 = 20_000;
@@ -92,12 +95,48 @@ fn reply_length(operation: &Operation) -> Option<f64> {
     Some(reply.len() as f64)
 }
 
+/// Returns how many of the `masters` get requests, if they divide the hash slots evenly. All keys may have the same hash tag.
+pub(super) fn used_masters(plan: &Plan, masters: u64) -> u64 {
+    let Some(load) = plan.loads().next() else {
+        return masters;
+    };
+    let traffic = PhaseTraffic::of(plan, load, 0, 0, 1);
+    let mut source = traffic.source(0);
+    let rules = traffic.rules();
+    let master_of_request = |_| {
+        let (operation, key) = source.request(&rules);
+        let request = encoded(
+            &mut source,
+            operation,
+            &load.operations[usize::from(operation)],
+            key,
+        );
+        Some(u64::from(key_of_request::slot(&request)?) * masters / u64::from(SLOTS))
+    };
+    // A command without a key goes to every master.
+    let used: Option<BTreeSet<u64>> = (0..SAMPLE).map(master_of_request).collect();
+    used.map_or(masters, |used| used.len() as u64)
+}
+
+fn encoded(source: &mut Source, index: u16, operation: &Operation, key: u64) -> Vec<u8> {
+    let others = vec![key; operation.keys().saturating_sub(1) as usize];
+    let keys = RequestKeys {
+        first: key,
+        others: &others,
+        version: 0,
+    };
+    let mut request = Vec::new();
+    source
+        .encoder
+        .append(index, keys, &mut source.numbers, &mut request);
+    request
+}
+
 fn request_lengths(plan: &Plan, requests: u64) -> Option<Vec<(&Operation, f64)>> {
     let load = plan.loads().next()?;
     let traffic = PhaseTraffic::of(plan, load, 0, 0, 1);
     let (mut source, rules) = (traffic.source(0), traffic.rules());
     let drawn = Vec::from_iter((0..requests.clamp(1, SAMPLE)).map(|_| source.request(&rules).1));
-    let mut out = Vec::new();
     let lengths = load
         .operations
         .iter()
@@ -108,21 +147,7 @@ fn request_lengths(plan: &Plan, requests: u64) -> Option<Vec<(&Operation, f64)>>
                 .iter()
                 .step_by(if operation.values() > 0 { 500 } else { 1 });
             let count = keys.len() as f64;
-            let bytes = keys.map(|key| {
-                let others = vec![*key; operation.keys().saturating_sub(1) as usize];
-                out.clear();
-                source.encoder.append(
-                    index,
-                    RequestKeys {
-                        first: *key,
-                        others: &others,
-                        version: 0,
-                    },
-                    &mut source.numbers,
-                    &mut out,
-                );
-                out.len() as f64
-            });
+            let bytes = keys.map(|key| encoded(&mut source, index, operation, *key).len() as f64);
             (operation, bytes.sum::<f64>() / count)
         });
     Some(lengths.collect())
