@@ -1,6 +1,6 @@
 //! Spells the rows of a table as commands, so that its reactions can be learned like those of a log.
 
-use super::exchange::Exchange;
+use super::exchange::{ErrorCode, Exchange, Outcome, Reply};
 use super::operation::Kind;
 
 /// The command for the last row.
@@ -8,6 +8,8 @@ use super::operation::Kind;
 pub(super) struct Spelled {
     words: Vec<Vec<u8>>,
     sizes: [Option<u32>; 1],
+    /// Whether reads so far have had the size 0, and other sizes. If both occur, the size tells whether a read was a hit.
+    has_read_sizes: [bool; 2],
 }
 
 impl Spelled {
@@ -44,7 +46,19 @@ impl Spelled {
             _ => {}
         }
         self.sizes = [size.filter(|size| *size > 0)];
+        let found = size.filter(|_| kind == Kind::Get);
+        if let Some(size) = found {
+            self.has_read_sizes[usize::from(size > 0)] = true;
+        }
+        let reply = |size: u32| Reply {
+            outcome: if size > 0 { Outcome::Value } else { Outcome::Nil },
+            bytes: size.into(),
+            latency_ns: 0,
+            number: None,
+            error: ErrorCode::default(),
+        };
         let exchange = Exchange {
+            reply: found.filter(|_| self.has_read_sizes == [true; 2]).map(reply),
             sizes: &self.sizes,
             ..Exchange::default()
         };
