@@ -26,13 +26,14 @@ pub(super) fn batch_note(recording: &Recording) -> Option<&'static str> {
         return Some(BATCHED);
     }
     recording
-        .any_phase(|phase| phase.batch().is_some())
+        .any_phase(|phase| phase.batched || phase.batch().is_some())
         .then_some(BATCHED_WARM_UP)
 }
 
 pub(super) const BATCHED: &str = "The requests were sent in batches, so latency and throughput are not those of single commands. To \
                                   measure those, name a latency in `answer` or `expect`.";
-const BATCHED_WARM_UP: &str = "To save round trips, the warm-up was sent in batches.";
+const BATCHED_WARM_UP: &str =
+    "To save round trips, the requests that only filled the cache were sent in batches.";
 
 /// The terminal compares several variants by all of their phases together. Pages compare them in the `measured` phases, and fold
 /// the rest. If the variants have different loads, the terminal also leaves out the phases that prepare them.

@@ -245,7 +245,7 @@ pub(super) fn is_unjudged_warm_up(plan: &Plan, index: usize) -> bool {
 }
 
 /// Whether the server gets the same requests from the phase `index` if they are sent before earlier ones are answered.
-fn keeps_its_effect(plan: &Plan, index: usize) -> bool {
+pub(super) fn keeps_its_effect(plan: &Plan, index: usize) -> bool {
     let Some(load) = plan.phases.get(index).and_then(Phase::load) else {
         return false;
     };

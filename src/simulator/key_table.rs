@@ -144,7 +144,7 @@ impl KeyTable<'_> {
                 }
             }
             visited += 1;
-            bucket = (bucket + 1) % self.buckets.len();
+            bucket = (bucket + 1) & (self.buckets.len() - 1);
             if empty >= EMPTY_MAX && empty > count {
                 bucket = self.any_bucket(rng);
                 empty = 0;

@@ -10,7 +10,9 @@ use super::key_sampling::KeySampling;
 use super::plan_requests::PlanRequests;
 use super::plan_steps::PlanSteps;
 use super::request::Request;
+use super::scaled_plan;
 use super::setting::{CacheSetting, CacheSize, Policy, UNLIMITED_BYTES};
+use super::timing::closed_loop_rate;
 use super::value_sizes::ValueSizes;
 use super::variants::{expire_cycle, parameters};
 use cachebench_model::plan::Plan;
@@ -44,11 +46,18 @@ impl LongRun<'_> {
             .iter()
             .map(|bytes| self.cache(policy, *bytes))
             .collect::<Option<Vec<_>>>()?;
-        let sizes = ValueSizes::new(self.plan, Some(self.server), true);
+        // Scaled-down traffic has only the simulated keys. Otherwise all requests are drawn, and most are dropped.
+        let mut plan = self.plan.clone();
+        let mut sampling = KeySampling::new(self.share);
+        if self.share < 1.0 && scaled_plan::applies(&plan) {
+            plan = scaled_plan::down(&plan, self.share);
+            plan.nominal_rate = Some(closed_loop_rate(self.plan) * self.share);
+            sampling = KeySampling::new(1.0);
+        }
         if self.executes {
-            self.execute(&mut caches, sizes)?;
+            self.execute(&mut caches, &plan, sampling)?;
         } else {
-            self.request_whole_keys(&mut caches, sizes)?;
+            self.request_whole_keys(&mut caches, &plan, sampling)?;
         }
         Some(
             caches
@@ -97,10 +106,16 @@ impl LongRun<'_> {
         }
     }
 
-    fn request_whole_keys(&self, caches: &mut [Measured], sizes: ValueSizes) -> Option<()> {
+    fn request_whole_keys(
+        &self,
+        caches: &mut [Measured],
+        plan: &Plan,
+        sampling: KeySampling,
+    ) -> Option<()> {
         let traces = Traces::default();
-        let mut requests = PlanRequests::new(self.plan, &traces, sizes);
-        requests.sampling = KeySampling::new(self.share);
+        let sizes = ValueSizes::new(plan, Some(self.server), true);
+        let mut requests = PlanRequests::new(plan, &traces, sizes);
+        requests.sampling = sampling;
         requests.expiry = None;
         requests.classify(Some(self.pattern_of));
         // Drawing the requests for all keys takes about as long as simulating those for the sample.
@@ -118,11 +133,12 @@ impl LongRun<'_> {
         })
     }
 
-    fn execute(&self, caches: &mut [Measured], sizes: ValueSizes) -> Option<()> {
+    fn execute(&self, caches: &mut [Measured], plan: &Plan, sampling: KeySampling) -> Option<()> {
         let traces = Traces::default();
-        let mut steps = PlanSteps::chunk(self.plan, &traces, KeySampling::new(1.0)).ok()?;
-        let mut reader = PlanSteps::new(self.plan, &traces, sizes);
-        reader.requested = KeySampling::new(self.share);
+        let sizes = ValueSizes::new(plan, Some(self.server), true);
+        let mut steps = PlanSteps::chunk(plan, &traces, KeySampling::new(1.0)).ok()?;
+        let mut reader = PlanSteps::new(plan, &traces, sizes);
+        reader.requested = sampling;
         let mut executors: Vec<_> = caches
             .iter()
             .map(|_| Executor::new(Some(self.server), &self.plan.directives))

@@ -7,10 +7,11 @@
 //! A deleted key leaves a vacant place: the next key that enters the cache takes it, and no other key is evicted.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::hint::black_box;
+
+use eviction::prefetch::prefetch;
 
 use super::counts::Counts;
-use super::request::{BLOCK, Request};
+use super::request::{AHEAD, Request};
 use super::timelines::Timelines;
 use cachebench_model::recording::cache_timeline::CacheState;
 use cachebench_traffic::belady::Use;
@@ -30,6 +31,8 @@ pub(super) struct LruCurve {
     vacant: BTreeSet<u32>,
     /// The number of reads that are hits only in caches with room for more than `index` keys.
     hits: Vec<u32>,
+    /// The indices in `hits` for the reads of the current chunk, which are not counted yet.
+    distances: Vec<u32>,
     /// For each index of `hits`, the hits that its 32-bit count could not hold.
     more_hits: BTreeMap<usize, u64>,
     reads: u64,
@@ -99,27 +102,31 @@ impl LruCurve {
     /// Processes requests. Every read of a missing key must be followed by a write (cache-aside), because otherwise a small cache
     /// may contain keys that a larger one does not.
     pub(super) fn run(&mut self, requests: &[Request]) {
-        for block in requests.chunks(BLOCK) {
-            let last = block
-                .iter()
-                .map(|request| self.last.get(request.key as usize));
-            black_box(last.flatten().fold(0, |sum, last| sum ^ last));
-            for request in block {
-                if let Some(used) = request.kind.used() {
-                    if request.at_ms != self.now_ms {
-                        self.now_ms = request.at_ms;
-                        if self
-                            .followed
-                            .first()
-                            .is_some_and(|cache| cache.timelines.is_due(request.at_ms))
-                        {
-                            self.tell_timelines(Timelines::count);
-                        }
-                    }
-                    self.request(request.key, used, request.value_bytes.into());
+        for (place, request) in requests.iter().enumerate() {
+            if let Some(later) = requests.get(place + AHEAD) {
+                prefetch(self.last.as_ptr().wrapping_add(later.key as usize));
+            }
+            let Some(used) = request.kind.used() else {
+                continue;
+            };
+            if request.at_ms != self.now_ms {
+                self.now_ms = request.at_ms;
+                if self
+                    .followed
+                    .first()
+                    .is_some_and(|cache| cache.timelines.is_due(request.at_ms))
+                {
+                    self.tell_timelines(Timelines::count);
                 }
             }
+            self.request(request.key, used, request.value_bytes.into());
         }
+        // In a loop of their own, the cache misses of the counts overlap.
+        let mut distances = std::mem::take(&mut self.distances);
+        distances
+            .drain(..)
+            .for_each(|others| self.count_hit(others as usize));
+        self.distances = distances;
     }
 
     /// Returns the hits, misses and writes of a cache with room for `keys` keys.
@@ -160,7 +167,7 @@ impl LruCurve {
         self.read_bytes += value_bytes * u64::from(used == Use::Read);
         if before != ABSENT && used == Use::Read {
             let others = self.order.after(before);
-            self.count_hit(others);
+            self.distances.push(others as u32);
             let smallest = self
                 .followed
                 .partition_point(|cache| cache.room <= others as u64);

@@ -8,7 +8,7 @@ use super::lru_curve::LruCurve;
 use super::plan_requests::PlanRequests;
 use super::reading::has_log;
 use super::refills::Refills;
-use super::request::Request;
+use super::request::{AHEAD, Kind, Request};
 use super::value_sizes::ValueSizes;
 use super::variants::count_keys;
 use cachebench_model::plan::Plan;
@@ -17,6 +17,7 @@ use cachebench_sizing::model::bisection::first_in;
 use cachebench_traces::Traces;
 use cachebench_traffic::belady::Use;
 use cachebench_traffic::key_frequency::key_frequencies;
+use eviction::prefetch::prefetch;
 
 /// The next point of a curve on a logarithmic axis.
 fn next_point(point: u64) -> u64 {
@@ -56,59 +57,63 @@ pub fn footprint(plan: &Plan, traces: &Traces, share: f64) -> Result<u64, Simula
     Ok((keys as f64 / share).round() as u64)
 }
 
+#[derive(Debug, Default, Clone, Copy)]
+struct KeyCounts {
+    requests: u64,
+    largest_bytes: u32,
+    reads: u32,
+}
+
 #[derive(Default)]
 struct Counter {
     /// By the number of the key.
-    requests: Vec<u64>,
-    /// The reads of each key, of which only the first two matter.
-    reads: ByKey<u8>,
-    bytes: u64,
-    largest_bytes: ByKey<u32>,
-    keys: u64,
+    by_key: Vec<KeyCounts>,
     read_keys: u64,
     keys_read_once: u64,
     used_once: Vec<(u64, f64)>,
 }
 
 impl Counter {
-    /// A refill tells the size of a key too, so this sees the requests before they are joined.
-    fn add_size(&mut self, request: &Request) {
-        let largest = self.largest_bytes.get(request.key);
-        if is_use(request) && request.bytes > largest {
-            self.largest_bytes.set(request.key, request.bytes);
-            self.bytes += u64::from(request.bytes - largest);
+    fn add_all(&mut self, requests: &[Request]) {
+        for (place, request) in requests.iter().enumerate() {
+            if let Some(later) = requests.get(place + 2 * AHEAD) {
+                prefetch(self.by_key.as_ptr().wrapping_add(later.key as usize));
+            }
+            let key = request.key as usize;
+            if key >= self.by_key.len() {
+                self.by_key.resize(key + 1, KeyCounts::default());
+            }
+            let counts = &mut self.by_key[key];
+            // A refill can have become a mere change of the size.
+            if request.kind != Kind::SetTtl && request.kind != Kind::Delete {
+                counts.largest_bytes = counts.largest_bytes.max(request.bytes);
+            }
+            counts.requests += u64::from(is_use(request));
+            if request.kind.is_read() && counts.reads < 2 {
+                counts.reads += 1;
+                let is_first = counts.reads == 1;
+                self.add_read(is_first);
+            }
         }
     }
 
-    fn add(&mut self, request: &Request) {
-        if !is_use(request) {
+    /// Counts the first or the second read of a key.
+    fn add_read(&mut self, is_first: bool) {
+        if !is_first {
+            self.keys_read_once -= 1;
             return;
         }
-        let key = request.key as usize;
-        if key >= self.requests.len() {
-            self.requests.resize(key + 1, 0);
+        if self.read_keys
+            == self
+                .used_once
+                .last()
+                .map_or(1, |(keys, _)| next_point(*keys))
+        {
+            self.used_once
+                .push((self.read_keys, self.used_once_share()));
         }
-        self.requests[key] += 1;
-        self.keys += u64::from(self.requests[key] == 1);
-        match self.reads.get(request.key) {
-            0 if request.kind.is_read() => {
-                let next = self
-                    .used_once
-                    .last()
-                    .map_or(1, |(keys, _)| next_point(*keys));
-                if self.read_keys == next {
-                    self.used_once.push((next, self.used_once_share()));
-                }
-                self.reads.set(request.key, 1);
-                self.read_keys += 1;
-                self.keys_read_once += 1;
-            }
-            1 if request.kind.is_read() => {
-                self.reads.set(request.key, 2);
-                self.keys_read_once -= 1;
-            }
-            _ => {}
-        }
+        self.read_keys += 1;
+        self.keys_read_once += 1;
     }
 
     fn used_once_share(&self) -> f64 {
@@ -128,22 +133,29 @@ pub fn of(plan: &Plan, traces: &Traces) -> Result<TraceProfile, SimulateError> {
     let mut counter = Counter::default();
     let mut curve = LruCurve::default();
     let mut refills = Refills::default();
+    let mut uses = Vec::new();
+    let mut has_writes = false;
     for_each_chunk(plan, traces, None, None, &mut |requests| {
-        requests
-            .iter()
-            .for_each(|request| counter.add_size(request));
-        let mut uses = requests.to_vec();
-        refills.join(&mut uses);
-        curve.run(&uses);
-        uses.iter().for_each(|request| counter.add(request));
+        let mut requests = requests;
+        has_writes = has_writes || requests.iter().any(|request| !request.kind.is_read());
+        if has_writes {
+            requests.clone_into(&mut uses);
+            refills.join(&mut uses);
+            requests = &uses;
+        }
+        curve.run(requests);
+        counter.add_all(requests);
     })?;
-    let census = key_frequencies(counter.requests.iter().copied()).ok_or_else(|| {
+    let used = || counter.by_key.iter().filter(|counts| counts.requests > 0);
+    let bytes: u64 = used().map(|counts| u64::from(counts.largest_bytes)).sum();
+    let mut requests: Vec<u64> = used().map(|counts| counts.requests).collect();
+    let census = key_frequencies(requests.iter().copied()).ok_or_else(|| {
         SimulateError::Trace(
             "the trace neither reads nor writes a key; check that it is the right file".to_owned(),
         )
     })?;
-    counter.requests.sort_unstable_by(|a, b| b.cmp(a));
-    let keys = counter.keys;
+    requests.sort_unstable_by(|a, b| b.cmp(a));
+    let keys = requests.len() as u64;
     let reads = curve.misses(0);
     counter
         .used_once
@@ -152,13 +164,13 @@ pub fn of(plan: &Plan, traces: &Traces) -> Result<TraceProfile, SimulateError> {
         requests: census.requests,
         reads,
         keys,
-        bytes: Some(counter.bytes).filter(|bytes| *bytes > 0),
+        bytes: Some(bytes).filter(|bytes| *bytes > 0),
         used_once_share: counter.used_once_share(),
         zipf_exponent: census.exponent,
         hottest_percent_share: census.hottest_percent_share,
         median_reuse_distance: median_distance(&curve, keys),
         popularity: points_up_to(keys)
-            .map(|rank| (rank, counter.requests[rank as usize - 1] as f64))
+            .map(|rank| (rank, requests[rank as usize - 1] as f64))
             .collect(),
         reuse: points_up_to(keys)
             .map(|room| {

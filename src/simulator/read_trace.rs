@@ -7,6 +7,7 @@ use std::hint::select_unpredictable;
 use std::sync::Mutex;
 use std::thread::{self, available_parallelism};
 
+use eviction::prefetch::prefetch;
 use eviction::table::TunedPolicy;
 use eviction::{EvictionPolicy, PolicyName, PolicyParameters, SimulatedEviction, UsePolicy};
 
@@ -108,7 +109,10 @@ fn fifo(room: u64, keys: u64) -> Cache {
         evicted_at.resize(keys as usize, 0);
         let mut misses = outcome.reads.misses;
         let mut missed_bytes = 0;
-        for read in reads {
+        for (place, read) in reads.iter().enumerate() {
+            if let Some(later) = reads.get(place + 4 * AHEAD) {
+                prefetch(evicted_at.as_ptr().wrapping_add(later.key as usize));
+            }
             let Some(evicted_at) = evicted_at.get_mut(read.key as usize) else {
                 continue;
             };

@@ -4,10 +4,6 @@ use cachebench_traces::key_uses::KeyUse;
 use cachebench_traces::trace;
 use cachebench_traffic::belady::Use;
 
-/// Number of requests whose keys are looked up at once, before the requests are processed one by one. The processor then overlaps
-/// the accesses to memory, which it cannot do while it waits for the result of the previous lookup.
-pub(super) const BLOCK: usize = 32;
-
 /// Number of requests by which the memory of a key is prefetched before its request is processed.
 pub(super) const AHEAD: usize = 16;
 

@@ -1,7 +1,6 @@
 //! Checks the traces of a plan before anything is started. It also computes their checksums, which show later whether
 //! two recordings used the same trace.
 
-use std::collections::HashSet;
 use std::io::{self, Read as _};
 
 use xxhash_rust::xxh3::Xxh3;
@@ -123,7 +122,7 @@ fn read(
 ) -> Result<Vec<String>, String> {
     let (mut requests, mut largest) = (0, 0);
     let (mut latest_ns, mut longest_wait) = (0, (0, 0));
-    let (mut keys, mut reads) = (HashSet::new(), 0);
+    let (mut keys, mut reads) = (foldhash::HashSet::default(), 0);
     while requests < load.until.count().unwrap_or(u64::MAX).min(LOOKED_AT)
         && let Some(request) = trace.next().map_err(|error| error.to_string())?
     {

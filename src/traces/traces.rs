@@ -13,7 +13,7 @@ use crate::TraceReplayedExt as _;
 use crate::key_uses::key_uses;
 use crate::reactions::{Reactions, SampledSizes};
 use crate::trace::survey::{SORTED_BYTES_MAX, Survey};
-use crate::trace::{Action, Kind, LOGS_MAX, Request, Trace};
+use crate::trace::{Accept, Action, Kind, LOGS_MAX, Request, Trace};
 use cachebench_model::plan::{Load, Phase, Plan, RecordedTrace, TraceFormat};
 use cachebench_support::input::{self, is_stdin};
 use cachebench_support::threads::locked;
@@ -21,7 +21,10 @@ use cachebench_traffic::belady::Use;
 use cachebench_workload::examples;
 
 /// Maximum number of requests to read in search of a timestamp that differs from the first.
-const TIMES_LOOKED_AT: u32 = 1 << 20;
+const TIMES_LOOKED_AT: usize = 1 << 20;
+
+/// Enough timestamps to tell their resolution: it is unlikely that all of them are round numbers by chance.
+const TIMES: usize = 8;
 
 /// A file with its format, its size and the time of its last change.
 type FileVersion = (PathBuf, String, Option<(u64, Option<SystemTime>)>);
@@ -203,8 +206,6 @@ impl Traces {
 
     /// The first few distinct timestamps, in nanoseconds after the first request. They are cached, because finding them can take a long scan.
     fn later_times_ns(&self, recorded: &RecordedTrace) -> Vec<u64> {
-        /// Enough timestamps to tell their resolution: it is unlikely that all of them are round numbers by chance.
-        const TIMES: usize = 8;
         if !recorded.format.has_times() {
             return Vec::new();
         }
@@ -220,12 +221,13 @@ impl Traces {
         let Ok(mut trace) = self.open(recorded) else {
             return Vec::new();
         };
-        let mut latest_ns = 0;
-        let times_ns: Vec<u64> = (0..TIMES_LOOKED_AT)
-            .map_while(|_| Some(trace.next().ok()??.at_ns))
-            .filter(|at_ns| std::mem::replace(&mut latest_ns, *at_ns) != *at_ns)
-            .take(TIMES)
-            .collect();
+        let mut times = LaterTimes {
+            times_ns: Vec::new(),
+            left: TIMES_LOOKED_AT,
+        };
+        // An error is reported when the trace is replayed.
+        let _ = trace.for_each(&mut times);
+        let times_ns = times.times_ns;
         known().insert(versions, times_ns.clone());
         times_ns
     }
@@ -274,6 +276,25 @@ impl Traces {
             ControlFlow::Continue(())
         });
         Some(list)
+    }
+}
+
+/// Collects the first different timestamps among the requests that are `left`.
+struct LaterTimes {
+    times_ns: Vec<u64>,
+    left: usize,
+}
+
+impl Accept for LaterTimes {
+    fn accept(&mut self, request: &Request<'_>) -> ControlFlow<()> {
+        if request.at_ns != self.times_ns.last().copied().unwrap_or(0) {
+            self.times_ns.push(request.at_ns);
+        }
+        self.left -= 1;
+        if self.left == 0 || self.times_ns.len() == TIMES {
+            return ControlFlow::Break(());
+        }
+        ControlFlow::Continue(())
     }
 }
 

@@ -49,7 +49,8 @@ fn find_optimums(
 
 pub(super) fn lacks_speed(recording: &Recording, objectives: &[Expectation]) -> bool {
     let mut metrics = objectives.iter().flat_map(Expectation::metrics);
-    recording.is_batched() && metrics.any(|metric| metric.definition().kind == FigureKind::Speed)
+    recording.any_phase(|phase| phase.batched)
+        && metrics.any(|metric| metric.definition().kind == FigureKind::Speed)
 }
 
 /// The plan of `recording`, or why it is not run again.

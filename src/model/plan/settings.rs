@@ -140,6 +140,12 @@ impl Plan {
         metrics.any(|metric| metric.definition().kind == FigureKind::Speed)
     }
 
+    /// The first phase, if it only stores the keys for later ones.
+    pub fn first_fill(&self) -> Option<&Phase> {
+        let first = self.phases.first().filter(|_| self.loads().count() > 1)?;
+        first.load()?.saves_each_key().then_some(first)
+    }
+
     /// The settings that decide which requests are sent, by the names that a report gives them. Results can be compared and added
     /// only if these are equal.
     pub fn workload(&self) -> Map<String, Value> {

@@ -328,8 +328,10 @@ impl Recording {
                 .is_some_and(|phase| phase.name == "mix")
     }
 
+    /// Whether more than the first fill of the cache was sent in batches.
     pub fn is_batched(&self) -> bool {
-        self.any_phase(|phase| phase.batched)
+        let fill = self.plan.first_fill().map(|phase| &phase.name);
+        self.any_phase(|phase| phase.batched && Some(&phase.name) != fill)
     }
 
     /// Whether a variant has run more than once.
@@ -338,7 +340,7 @@ impl Recording {
     }
 
     /// Whether `holds` is true of a phase in any repetition.
-    pub fn any_phase(&self, holds: fn(&PhaseRecord) -> bool) -> bool {
+    pub fn any_phase(&self, holds: impl Fn(&PhaseRecord) -> bool) -> bool {
         self.phases().any(holds)
     }
 
@@ -608,7 +610,7 @@ pub struct PhaseRecord {
     /// Whether other repetitions ran at the same time, each on its own core.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub concurrent: bool,
-    /// Whether a measured phase was sent in batches larger than its `pipeline`: a log on the embedded server, or requests to a distant
+    /// Whether a measured phase was sent in batches larger than its `pipeline`: a log or the first fill on the embedded server, or requests to a distant
     /// server. The hits are the same, but a latency is that of a whole batch.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub batched: bool,

@@ -30,6 +30,8 @@ const EXPIRED_MAX: f64 = 0.1;
 const DRAWN_MAX: f64 = 50e6;
 const EXECUTED_MAX: f64 = 400e3;
 const SIMULATED_MAX: f64 = 1e6;
+/// A limited cache gets only this share of that many, unless its sample would have too few keys.
+const USUAL_WORK: f64 = 0.2;
 /// Executing so many bytes of values takes about as long as one more command.
 const BYTES_PER_COMMAND: f64 = 2000.0;
 /// With a smaller sample of the keys, the misses would be off by more than a few percent.
@@ -54,6 +56,8 @@ pub(super) struct WorkloadSimulator {
     /// The most requests that a cache gets, and that are drawn for it.
     simulated_max: f64,
     drawn_max: f64,
+    /// The share of the keys that has enough of each shape.
+    least_share: f64,
     known: RefCell<BTreeMap<(u64, String), Caches>>,
 }
 
@@ -159,6 +163,7 @@ impl WorkloadSimulator {
                 || measured.iter().any(|sender| follows_inserts(sender.load)),
             simulated_max,
             drawn_max: (simulated_max * fewest / SAMPLED_KEYS_MIN).clamp(simulated_max, DRAWN_MAX),
+            least_share: SAMPLED_KEYS_MIN / fewest,
             known: RefCell::default(),
         })
     }
@@ -184,12 +189,21 @@ impl WorkloadSimulator {
             );
         }
         let pattern_of = classifier(&self.patterns);
+        let affordable = self.simulated_max / (requests + self.earlier_requests);
+        // The unlimited cache is alone and evicts nothing, and its misses are the rarest.
+        let share = if sizes == [f64::INFINITY] {
+            affordable
+        } else {
+            USUAL_WORK * affordable
+        };
         let run = LongRun {
             plan: &plan,
             first_measured: *self.rates.keys().next()?,
             seconds,
             server: self.server,
-            share: (self.simulated_max / (requests + self.earlier_requests)).min(1.0),
+            share: share
+                .clamp(self.least_share.min(affordable), affordable)
+                .min(1.0),
             executes: self.executes,
             pattern_of: &pattern_of,
         };

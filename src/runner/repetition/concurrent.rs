@@ -157,6 +157,7 @@ impl Task<'_> {
         let mut run = Run::new(self.plan, self.traces, &mut self.relay, stop);
         (run.began, run.begun, run.describes_server) = (began, self.position, self.position == 0);
         run.judges_speed = false;
+        run.may_batch = true;
         run.maxmemory_bytes
             .extend(self.maxmemory_bytes.map(|bytes| (self.variant, bytes)));
         let end = run.repetition(self.variant, self.number);

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::RepetitionState;
-use crate::distance::{Distance, is_unjudged_warm_up};
+use crate::distance::{Distance, is_unjudged_warm_up, keeps_its_effect};
 use crate::to_recording::{self, Seen};
 use crate::{Run, stalls};
 use cachebench_loadgen::handshakes::LinkWatch;
@@ -13,6 +13,9 @@ use cachebench_model::recording::network::{DISTANT_S, Network};
 use cachebench_model::recording::records::PhaseRecord;
 use cachebench_model::recording::warning::Warning;
 use cachebench_targets::{RunningTarget, round_trip};
+
+/// The pipeline that fills the embedded server if speed does not count. Each single request would cost two switches of threads.
+const FILL_BATCH: u32 = 32;
 
 impl<'a> Run<'a> {
     /// The idle round trip to the current target, once it has been measured.
@@ -93,6 +96,10 @@ impl<'a> Run<'a> {
     pub(crate) fn batch(&self, index: usize, maxmemory_bytes: u64) -> Option<u32> {
         if !self.may_batch {
             return None;
+        }
+        let is_fill = index == 0 && self.plan.first_fill().is_some();
+        if is_fill && !self.judges_speed && self.takes_turns() && keeps_its_effect(self.plan, 0) {
+            return Some(FILL_BATCH);
         }
         self.distance()?
             .batch(index, self.judges_speed, maxmemory_bytes)
