@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Compares cachebench with Redis, Valkey and other load generators. All programs are measured in the same run.
 #
-#   job        wall time of lru_flood.yaml, beside the last release, which is built once
+#   job        CPU time of lru_flood.yaml, beside the last release, which is built once
+#   answers    CPU time of plans beside that job, and of the report of a long trace beside a short one
 #   build      CPU time of the first build, beside that release; only on request
 #   regressions  CPU time of every example and of the README's commands, beside that release; only on request
 #   long-log   memory of `simulate` and CPU time of `run` for a log of 2 million commands, beside that release; only on request

@@ -43,7 +43,7 @@ use std::process::Command;
 
 use common::{program, program_or_skip};
 
-const PARTS: &str = "job floor names cpu server flood memory client loads lateness few-cores cluster simulate proxy logs memcached sale build regressions long-log";
+const PARTS: &str = "job answers floor names cpu server flood memory client loads lateness few-cores cluster simulate proxy logs memcached sale build regressions long-log";
 
 /// The command line options of this benchmark.
 struct Options {
@@ -127,6 +127,9 @@ fn measure(options: &Options) {
     }
     if options.wants("job") {
         release::measure_main_job(options.rounds);
+    }
+    if options.wants("answers") {
+        release::measure_answers(options.rounds);
     }
     if options.wants("names") {
         simulate::measure_names(options.rounds);

@@ -3,15 +3,14 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::time::Instant;
 
 use crate::client::{cpu_of_children, peak_megabytes, succeed};
 use crate::common::program_or_skip;
 use crate::logs::write_log;
 use crate::ratio::alternate;
-use crate::simulate::STRINGS_AND_HASHES;
+use crate::simulate::{STRINGS_AND_HASHES, write_zipf};
 
-pub(crate) const RELEASE: &str = "fda3925a";
+pub(crate) const RELEASE: &str = "a6fdd486";
 pub(crate) const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 
 fn program_of(commit: &str) -> PathBuf {
@@ -72,6 +71,62 @@ pub(crate) fn measure_build(rounds: usize) {
     });
 }
 
+fn cpu_seconds(mut command: Command, folder: &Path) -> f64 {
+    let before = cpu_of_children();
+    succeed(
+        command
+            .current_dir(folder)
+            .stdout(Stdio::null())
+            .stderr(Stdio::null()),
+    );
+    cpu_of_children() - before
+}
+
+/// Measures a first plan beside the main job, and the report of a trace beside that of a trace with a tenth of its requests and keys.
+pub(crate) fn measure_answers(rounds: usize) {
+    const WORKLOAD: &str = "policy: allkeys-lru
+keys: { count: 400k, ttl: 2h }
+values: 1200b
+phases:
+  - save: { pipeline: 100 }
+  - mix: { operations: { get: 85%, set: 15% }, on_miss: set, rate: 800/s, for: 1m }";
+    let folder = tempfile::tempdir().expect("a temporary folder");
+    fs::write(folder.path().join("first.yaml"), WORKLOAD)
+        .and(write_zipf(&folder.path().join("short"), 1_000_000, 100_000))
+        .and(write_zipf(
+            &folder.path().join("long"),
+            10_000_000,
+            1_000_000,
+        ))
+        .expect("room for the inputs");
+    println!("\nCPU seconds of two commands; their ratio within a round: min median max");
+    for (name, lines) in [
+        (
+            "plan, main job",
+            [
+                "plan first.yaml --traffic 4x --database-limit 500/s",
+                "run lru_flood.yaml",
+            ],
+        ),
+        (
+            "sale, main job",
+            [
+                "plan black_friday --traffic 6x --database-limit 3k/s",
+                "run lru_flood.yaml",
+            ],
+        ),
+        ("long, short trace", ["report long", "report short"]),
+    ] {
+        alternate(name, rounds, |is_first| {
+            let mut command = Command::new(program(true));
+            command
+                .args(lines[usize::from(!is_first)].split(' '))
+                .args(["--out", &is_first.to_string()]);
+            cpu_seconds(command, folder.path())
+        });
+    }
+}
+
 pub(crate) fn measure_main_job(rounds: usize) {
     let folder = tempfile::tempdir().expect("a temporary folder");
     let run = |target: &str, is_ours: bool| {
@@ -84,16 +139,10 @@ pub(crate) fn measure_main_job(rounds: usize) {
             "--out",
             &is_ours.to_string(),
         ]);
-        let began = Instant::now();
-        succeed(
-            run.current_dir(folder.path())
-                .stdout(Stdio::null())
-                .stderr(Stdio::null()),
-        );
-        began.elapsed().as_secs_f64()
+        cpu_seconds(run, folder.path())
     };
     println!(
-        "\nSeconds for lru_flood.yaml now and with {RELEASE}; their ratio within a round: min median max"
+        "\nCPU seconds for lru_flood.yaml now and with {RELEASE}; their ratio within a round: min median max"
     );
     alternate("embedded", rounds, |is_ours| run("embedded", is_ours));
     let [ours, theirs] =

@@ -216,7 +216,7 @@ fn shards(program: &Path, trace: &Path) -> Command {
 /// Returns the real trace, if it is there, and a generated one.
 fn inputs(folder: &Path, requests: u64) -> Vec<Input> {
     let zipf = folder.join("zipf.oracleGeneral");
-    write_zipf(&zipf, requests).expect("room for the trace");
+    write_zipf(&zipf, requests, KEYS).expect("room for the trace");
     let mut inputs = vec![Input {
         name: "zipf 0.9",
         path: zipf,
@@ -239,9 +239,9 @@ fn inputs(folder: &Path, requests: u64) -> Vec<Input> {
 }
 
 /// Writes a trace in libCacheSim's format oracleGeneral, with 10,000 requests per second.
-fn write_zipf(path: &Path, requests: u64) -> std::io::Result<()> {
+pub(crate) fn write_zipf(path: &Path, requests: u64, keys: u64) -> std::io::Result<()> {
     let mut out = BufWriter::new(File::create(path)?);
-    let (keys, mut stream) = (Zipfian::new(&(0..KEYS), 0.9), Stream::new(1, 0, 0, 0));
+    let (keys, mut stream) = (Zipfian::new(&(0..keys), 0.9), Stream::new(1, 0, 0, 0));
     for request in 0..requests {
         out.write_all(&((request / 10_000) as u32).to_le_bytes())?;
         out.write_all(&keys.draw(&mut stream).to_le_bytes())?;

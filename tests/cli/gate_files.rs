@@ -255,3 +255,32 @@ fn an_optimum_that_the_run_has_only_bounded_is_found_without_a_server() {
     );
     assert!(place.text("base/recording.json") == stored);
 }
+
+#[test]
+fn a_batched_fill_leaves_the_same_keys_and_hides_no_later_latency() {
+    let place = Place::with(
+        "keys: 900\nvalues: 1kb\ncapacity: 500\npolicy: allkeys-lru\nanswer: [survival.read]
+phases: [ save: { keys: 0..600 }, read: { keys: 0..100 }, flood: { keys: 600..900 } ]",
+    );
+    place.must_end(0, "run workload.yaml --out batched");
+    place.must_end(0, "gate workload.yaml --objective save.p99<1h --out single");
+    let batched = |folder: &str| {
+        let recording = place.json(&format!("{folder}/recording.json"));
+        [0, 1, 2].map(|phase| {
+            recording["cells"][0]["repetitions"][0]["phases"][phase]["batched"] == true
+        })
+    };
+    assert_eq!(batched("batched"), [true, false, false]);
+    assert_eq!(batched("single"), [false; 3]);
+    assert_eq!(
+        place.text("batched/survival.csv"),
+        place.text("single/survival.csv")
+    );
+    let said = place
+        .must_end(0, "gate batched --objective save.p99<1h --out again")
+        .stdout;
+    assert!(
+        said.replace('\n', " ").contains("run its workload again"),
+        "{said}"
+    );
+}
