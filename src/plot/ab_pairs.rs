@@ -98,11 +98,7 @@ fn draw_metric(canvas: &mut Canvas, area: Rect, compared: &Finding, pairs: &[Sam
     let candidate = changes(|pair| Some(&pair.candidate));
     let again = changes(|pair| pair.again.as_ref());
     let panel = panel(area, axis_limit(compared, &candidate, &again), pairs);
-    let band = |low: f64, high: f64| Rect {
-        top: panel.y(high),
-        bottom: panel.y(low),
-        ..area
-    };
+    let band = |low: f64, high: f64| area.with_y(panel.y(high), panel.y(low));
     canvas.rect(band(-compared.floor(), compared.floor()), Ink::Band, 1.0);
     panel.draw_frame(canvas);
     panel.draw_y_ticks(canvas);
@@ -118,13 +114,7 @@ fn draw_metric(canvas: &mut Canvas, area: Rect, compared: &Finding, pairs: &[Sam
         format::change(low),
         format::change(high)
     );
-    let text = Text::new(
-        area.right,
-        area.top - if canvas.is_narrow() { 27.0 } else { 11.0 },
-        found,
-        theme::BODY,
-        Ink::Series(1),
-    );
+    let text = Text::body(area.right, area.top - if canvas.is_narrow() { 27.0 } else { 11.0 }, found).ink(Ink::Series(1));
     canvas.text(text.align(Align::End));
 }
 

@@ -59,7 +59,7 @@ fn lay_out(canvas: &mut Canvas, changes: &[Change]) -> f64 {
             (0.36, &change.values),
             (0.85, &change.verdict),
         ] {
-            canvas.text(Text::new(left + share * width, y, text, theme::BODY, ink));
+            canvas.text(Text::body(left + share * width, y, text).ink(ink));
         }
         let end = zero + reach * (change.relative / scale).clamp(-1.0, 1.0);
         let bar = Rect::strip((zero.min(end), zero.max(end)), y, 7.0);

@@ -38,6 +38,20 @@ impl Rect {
         self.bottom - self.top
     }
 
+    /// Returns the rectangle with other left and right edges.
+    pub(super) fn with_x(mut self, left: f64, right: f64) -> Self {
+        self.left = left;
+        self.right = right;
+        self
+    }
+
+    /// Returns the rectangle with other top and bottom edges.
+    pub(super) fn with_y(mut self, top: f64, bottom: f64) -> Self {
+        self.top = top;
+        self.bottom = bottom;
+        self
+    }
+
     /// Returns a rectangle without a size.
     pub(super) fn at(point: (f64, f64)) -> Self {
         Self::around(point, 0.0, 0.0)
@@ -110,6 +124,24 @@ impl Text {
             upwards: false,
             role: Role::Plain,
         }
+    }
+
+    /// A text in the usual size and colour.
+    pub(super) fn body(x: f64, y: f64, text: impl Into<String>) -> Self {
+        Self::new(x, y, text, theme::BODY, Ink::Text)
+    }
+
+    /// A text in the size of tick labels and the usual colour.
+    pub(super) fn small(x: f64, y: f64, text: impl Into<String>) -> Self {
+        Self::new(x, y, text, theme::SMALL, Ink::Text)
+    }
+
+    pub(super) fn ink(self, ink: Ink) -> Self {
+        Self { ink, ..self }
+    }
+
+    pub(super) fn muted(self) -> Self {
+        self.ink(Ink::Muted)
     }
 
     pub(super) fn align(mut self, align: Align) -> Self {
@@ -388,13 +420,7 @@ impl Canvas {
         let room = self.right() - self.left();
         let mut top = top;
         for line in text_width::wrap(sentence, theme::BODY, room, lines) {
-            self.text(Text::new(
-                self.left(),
-                top + 8.0,
-                line,
-                theme::BODY,
-                Ink::Muted,
-            ));
+            self.text(Text::body(self.left(), top + 8.0, line).muted());
             top += 17.0;
         }
         top

@@ -108,7 +108,7 @@ pub(super) fn draw_rings<'a>(
             (x - 10.0, y + 16.0, Align::End),
             (x + 10.0, y - 14.0, Align::Start),
         ];
-        let text = Text::new(x, y, name, theme::SMALL, Ink::Text).bold();
+        let text = Text::small(x, y, name).bold();
         names.write(canvas, panel.area, &text, &places);
     }
 }

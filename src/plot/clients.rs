@@ -97,18 +97,11 @@ fn draw_rows(canvas: &mut Canvas, rows: &[Row<'_>], length_s: f64, top: f64) -> 
     };
     let left = canvas.left() + beside;
     let right = canvas.right() - theme::AXIS_ROOM;
+    let first = canvas.panel_area(top, ROW).with_x(left, right);
     let panel_at = |place: usize| {
         let top = top + above + place as f64 * (above + ROW + ROW_GAP);
-        Panel {
-            area: Rect {
-                left,
-                top,
-                right,
-                bottom: top + ROW,
-            },
-            x: Axis::with_fitting_labels(0.0, length_s, right - left, format::short),
-            y: Axis::blank(),
-        }
+        let x = Axis::with_fitting_labels(0.0, length_s, right - left, format::short);
+Panel::without_y(first.with_y(top, top + ROW), x)
     };
     for (place, row) in rows.iter().enumerate() {
         let panel = panel_at(place);
@@ -135,11 +128,7 @@ impl Row<'_> {
         let x = |at_s: f64| panel.x(at_s - self.phase.started_s);
         let mut fill = |from_s: f64, to_s: f64, ink, (name, value): (&str, String)| {
             let (left, right) = (x(from_s), x(to_s).min(area.right));
-            let place = Rect {
-                left,
-                right: right.max(left + 1.0),
-                ..area
-            };
+            let place = area.with_x(left, right.max(left + 1.0));
             canvas.rect(place, ink, 1.0);
             let [from, to] =
                 [from_s, to_s].map(|at_s| format::seconds((at_s - self.phase.started_s).max(0.0)));
@@ -190,37 +179,19 @@ impl Row<'_> {
             let name = text_width::truncate(&event.what, theme::SMALL, canvas.right() - at);
             if is_first && at >= free {
                 free = at + text_width::width(&name, theme::SMALL) + 6.0;
-                canvas.text(Text::new(at, y, name, theme::SMALL, Ink::Text));
+                canvas.text(Text::small(at, y, name));
             }
         }
         let middle = f64::midpoint(area.top, area.bottom);
         let name = |room| text_width::truncate(self.name, theme::BODY, room);
         canvas.text(match canvas.is_narrow() {
-            true => Text::new(
-                area.left,
-                area.top - 10.0,
-                name(area.width()),
-                theme::BODY,
-                Ink::Text,
-            ),
-            false => Text::new(
-                area.left - 8.0,
-                middle,
-                name(NAME_ROOM - 10.0),
-                theme::BODY,
-                Ink::Text,
-            )
+            true => Text::body(area.left, area.top - 10.0, name(area.width())),
+            false => Text::body(area.left - 8.0, middle, name(NAME_ROOM - 10.0))
             .align(Align::End),
         });
         let gap = longest_gap(&self.served(), self.phase.started_s + self.phase.elapsed_s);
         let gap = format::seconds(gap);
-        canvas.text(Text::new(
-            area.right + 8.0,
-            middle,
-            gap,
-            theme::BODY,
-            Ink::Text,
-        ));
+        canvas.text(Text::body(area.right + 8.0, middle, gap));
     }
 
     /// Returns the periods in which requests succeeded, with their start and end in seconds.

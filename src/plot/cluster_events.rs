@@ -48,21 +48,13 @@ pub(super) fn draw(canvas: &mut Canvas, panel: &Panel, time: &LoadTime, events: 
         .episodes()
         .filter(|episode| events.has_outcomes && episode.longest().symptom != Symptom::Slow);
     for times_s in marked.map(Episode::times_s) {
-        let interrupted = Rect {
-            left: x(times_s.start),
-            right: x(times_s.end),
-            ..panel.area
-        };
+        let interrupted = panel.area.with_x(x(times_s.start), x(times_s.end));
         canvas.rect(interrupted, Ink::Bad, DURATION_OPACITY);
     }
     for event in &repetition.events {
         let (left, right) = (x(event.at_s), event.ended_s.map(x));
         if let Some(right) = right {
-            let during = Rect {
-                left,
-                right,
-                ..panel.area
-            };
+            let during = panel.area.with_x(left, right);
             canvas.rect(during, Ink::Text, DURATION_OPACITY);
         }
         for edge in [Some(left), right].into_iter().flatten() {
@@ -84,7 +76,7 @@ pub(super) fn name_above(canvas: &mut Canvas, panel: &Panel, time: &LoadTime, ev
     let top = panel.area.top - PHASE_NAMES - label_height(panel, time, events);
     for (x, line, name) in places(panel, time, events) {
         let y = top + 9.0 + line as f64 * LABEL_HEIGHT;
-        canvas.text(Text::new(x, y, name, theme::SMALL, Ink::Text).with_role(Role::Timed));
+        canvas.text(Text::small(x, y, name).with_role(Role::Timed));
     }
 }
 

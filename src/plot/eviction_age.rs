@@ -167,13 +167,7 @@ fn mark_ttl(canvas: &mut Canvas, panel: &Panel, ttl_s: f64, marked: &mut Vec<Str
         };
         let y = panel.area.top + 12.0 + 14.0 * marked.len() as f64;
         canvas.text(
-            Text::new(
-                panel.x(at) + gap,
-                y,
-                text.as_str(),
-                theme::SMALL,
-                Ink::Muted,
-            )
+            Text::small(panel.x(at) + gap, y, text.as_str()).muted()
             .align(align),
         );
         marked.push(text);

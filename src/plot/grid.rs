@@ -22,12 +22,7 @@ impl Grid {
         let whole = canvas.panel_area(top, height);
         let left = whole.left;
         let width = (whole.width() - theme::GAP * (columns - 1) as f64) / columns as f64;
-        let first = Rect {
-            left,
-            top: top + head,
-            right: left + width,
-            bottom: top + head + height,
-        };
+        let first = canvas.panel_area(top + head, height).with_x(left, left + width);
         Self {
             columns,
             count,
@@ -58,11 +53,6 @@ impl Grid {
         let rows = self.count.div_ceil(self.columns).max(1);
         let down = (rows - 1) as f64 * self.row_height;
         let last = self.area(self.columns - 1);
-        Rect {
-            left: self.first.left,
-            top: self.first.top,
-            right: last.right,
-            bottom: self.first.bottom + down,
-        }
+        Rect { right: last.right, bottom: self.first.bottom + down, ..self.first }
     }
 }

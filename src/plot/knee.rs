@@ -108,11 +108,8 @@ fn lay_out(canvas: &mut Canvas, lines: &[Line<'_>], (low, high): (f64, f64)) -> 
         .map(|line| Entry::line(line.ink, line.name))
         .collect();
     let upper = labels::area_for_lines(canvas, &entries, 20.0, LATENCY_HEIGHT);
-    let lower = Rect {
-        top: upper.bottom + BETWEEN,
-        bottom: upper.bottom + BETWEEN + ANSWERED_HEIGHT,
-        ..upper
-    };
+    let lower_top = upper.bottom + BETWEEN;
+    let lower = upper.with_y(lower_top, lower_top + ANSWERED_HEIGHT);
     let x = Axis::with_fitting_labels(0.0, largest_rate(lines), upper.width(), format::short);
     let latency = Panel {
         area: upper,
@@ -186,7 +183,7 @@ fn mark_knee(canvas: &mut Canvas, panel: &Panel, lines: &[Line<'_>]) {
         Align::Start
     };
     let text = format!("the server keeps up with {}/s", format::short(rate));
-    let text = Text::new(x, panel.area.top - 9.0, text, theme::SMALL, Ink::Muted);
+    let text = Text::small(x, panel.area.top - 9.0, text).muted();
     canvas.text(text.align(align));
 }
 

@@ -69,7 +69,7 @@ pub(super) fn beside_ends(
             if is_long { stroke.dashed() } else { stroke },
         );
         canvas.line(vec![edge, (x - 4.0, y)], stroke);
-        let text = Text::new(x + MARKER_ROOM, y, name, theme::BODY, Ink::Text);
+        let text = Text::body(x + MARKER_ROOM, y, name);
         canvas.switch(line.ink, target(x - RADIUS, &text), |canvas| {
             marker(canvas, line.ink, (x + 2.0, y));
             canvas.text(text);
@@ -96,7 +96,7 @@ pub(super) fn fit_variant_names<'a>(
 
 /// Writes the name of a variant with its marker, as the heading of its panel.
 pub(super) fn name_variant(canvas: &mut Canvas, (x, y): (f64, f64), ink: Ink, name: &str) {
-    let text = Text::new(x + MARKER_ROOM + 2.0, y, name, theme::BODY, Ink::Text).bold();
+    let text = Text::body(x + MARKER_ROOM + 2.0, y, name).bold();
     canvas.switch(ink, target(x, &text), |canvas| {
         marker(canvas, ink, (x + RADIUS, y));
         canvas.text(text);
@@ -196,7 +196,7 @@ pub(super) fn legend(canvas: &mut Canvas, y: f64, entries: &[Entry]) -> f64 {
         let target = Rect::strip((x, x + width), y, step / 2.0);
         canvas.switch(entry.ink, target, |canvas| {
             draw_swatch(canvas, x, y, entry);
-            canvas.text(Text::new(x + SWATCH, y, name, theme::BODY, Ink::Text));
+            canvas.text(Text::body(x + SWATCH, y, name));
         });
         x += width + 14.0;
     }

@@ -110,7 +110,7 @@ fn lay_out(canvas: &mut Canvas, lines: &[Line<'_>], curves: &[Vec<Point<'_>>]) -
             names.write(
                 canvas,
                 area,
-                &Text::new(x, y, point.load, theme::SMALL, Ink::Text),
+                &Text::small(x, y, point.load),
                 &places,
             );
         }

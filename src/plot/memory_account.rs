@@ -46,19 +46,13 @@ fn lay_out(canvas: &mut Canvas, bars: &[Bar]) -> f64 {
         0.34 * width,
     )) {
         let end = zero + (canvas.right() - zero - VALUE_ROOM) * bar.bytes as f64 / largest;
-        canvas.text(Text::new(left, y, name, theme::BODY, Ink::Text));
+        canvas.text(Text::body(left, y, name));
         canvas.rect(
             Rect::strip((zero, end), y, 8.0),
             Ink::Shade(2),
             if bar.is_beyond { 0.35 } else { 1.0 },
         );
-        canvas.text(Text::new(
-            end + 6.0,
-            y,
-            format::bytes(bar.bytes as f64),
-            theme::BODY,
-            Ink::Text,
-        ));
+        canvas.text(Text::body(end + 6.0, y, format::bytes(bar.bytes as f64)));
         y += ROW_HEIGHT;
     }
     y

@@ -45,17 +45,14 @@ fn lay_out(canvas: &mut Canvas, rows: &[Row<'_>]) -> f64 {
     let all = rows.iter().flat_map(|row| row.reductions).copied();
     let from = all.clone().fold(0.0, f64::min) - 0.01;
     let to = all.fold(0.04, f64::max) + 0.01;
-    let panel = Panel {
-        area,
-        x: Axis::with_fitting_labels(from, to, area.width(), percent),
-        y: Axis::blank(),
-    };
+    let x = Axis::with_fitting_labels(from, to, area.width(), percent);
+let panel = Panel::without_y(area, x);
     panel.draw_frame(canvas);
     panel.draw_x_ticks(canvas);
     panel.mark_x(canvas, 0.0, Stroke::new(Ink::Axis, 1.0));
     let mut y = ROW_HEIGHT / 2.0;
     for group in groups {
-        canvas.text(Text::new(canvas.left(), y, group[0].size, theme::BODY, Ink::Text).bold());
+        canvas.text(Text::body(canvas.left(), y, group[0].size).bold());
         let names = group.iter().map(|row| row.policy).collect::<Vec<_>>();
         for (row, name) in group.iter().zip(text_width::truncate_distinct(
             &names,
@@ -66,7 +63,7 @@ fn lay_out(canvas: &mut Canvas, rows: &[Row<'_>]) -> f64 {
             let mark = |share: f64, width: f64, height: f64| {
                 Rect::around((panel.x(share), y), width / 2.0, height / 2.0)
             };
-            canvas.text(Text::new(canvas.left(), y, name, theme::BODY, Ink::Text));
+            canvas.text(Text::body(canvas.left(), y, name));
             // Where many marks overlap, the colour shows their density.
             let opacity = (2.0 / (row.reductions.len() as f64).sqrt()).clamp(0.15, 0.8);
             for (reduction, trace) in row.reductions.iter().zip(row.traces) {

@@ -175,11 +175,8 @@ impl Block<'_> {
         let events = Events::of(self.repetition);
         let height = nodes.len() as f64 * (ROW_NAME + ROW);
         let area = canvas.panel_area(top, height);
-        let mut whole = Panel {
-            area,
-            x: time_axis(&self.time, self.time.end(), area.width()),
-            y: Axis::blank(),
-        };
+        let x = time_axis(&self.time, self.time.end(), area.width());
+let mut whole = Panel::without_y(area, x);
         let top = top + cluster_events::label_height(&whole, &self.time, &events) + HEAD;
         whole.area = canvas.panel_area(top, height);
         draw_bands(canvas, &whole, &self.time);
@@ -271,12 +268,6 @@ impl Block<'_> {
         let name = self.load.nodes.get(node).map_or("", String::as_str);
         let name = text_width::truncate(name, theme::SMALL, area.width() - 70.0);
         let name = format!("{name} · {}", format::percent(share));
-        canvas.text(Text::new(
-            area.left + 4.0,
-            area.top - 9.0,
-            name,
-            theme::SMALL,
-            Ink::Text,
-        ));
+        canvas.text(Text::small(area.left + 4.0, area.top - 9.0, name));
     }
 }

@@ -110,10 +110,7 @@ fn lay_out(canvas: &mut Canvas, panels: &[Shares<'_>]) -> f64 {
     }
     let whole = grid.whole();
     draw_y_axis_name(canvas, &whole, "requests");
-    let whole = Rect {
-        bottom: whole.bottom - 12.0,
-        ..whole
-    };
+    let whole = whole.with_y(whole.top, whole.bottom - 12.0);
     draw_x_axis_name(canvas, &whole, "nodes, the busiest first");
     whole.below_axis()
 }
@@ -124,19 +121,8 @@ fn draw_bars(canvas: &mut Canvas, panel: &Panel, shares: &Shares<'_>) {
     for (place, (node, share)) in shares.nodes.iter().enumerate() {
         let middle = area.left + step * (place as f64 + 0.5);
         let half = (step * 0.4).min(32.0);
-        let column = Rect {
-            left: middle - half,
-            right: middle + half,
-            ..area
-        };
-        canvas.rect(
-            Rect {
-                top: panel.y(*share),
-                ..column
-            },
-            shares.ink,
-            1.0,
-        );
+        let column = area.with_x(middle - half, middle + half);
+        canvas.rect(column.with_y(panel.y(*share), area.bottom), shares.ink, 1.0);
         let value = format::percent(*share);
         canvas.read_spot(
             shares.ink,
@@ -147,13 +133,7 @@ fn draw_bars(canvas: &mut Canvas, panel: &Panel, shares: &Shares<'_>) {
         if place == 0 || text_width::width(&value, theme::SMALL) + 4.0 <= step {
             let y = panel.y(share.max(1.0 / count)) - 8.0;
             canvas.text(
-                Text::new(
-                    middle,
-                    y.max(area.top - 3.0),
-                    value,
-                    theme::SMALL,
-                    Ink::Text,
-                )
+                Text::small(middle, y.max(area.top - 3.0), value)
                 .align(Align::Middle),
             );
         }

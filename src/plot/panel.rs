@@ -15,6 +15,12 @@ pub(super) struct Panel {
 }
 
 impl Panel {
+    /// A panel whose vertical axis has no values.
+    pub(super) fn without_y(area: Rect, x: Axis) -> Self {
+        let y = Axis::blank();
+        Self { area, x, y }
+    }
+
     /// Converts a value of the horizontal axis to pixels. Values outside the axis are moved to its nearer end.
     pub(super) fn x(&self, value: f64) -> f64 {
         self.area.left + share(&self.x, value) * self.area.width()
@@ -55,13 +61,7 @@ impl Panel {
     /// Writes the tick labels below the panel.
     pub(super) fn draw_x_ticks(&self, canvas: &mut Canvas) {
         for (at, label) in &self.x.ticks {
-            let text = Text::new(
-                self.x(*at),
-                self.area.bottom + 11.0,
-                label.as_str(),
-                theme::SMALL,
-                Ink::Muted,
-            );
+            let text = Text::small(self.x(*at), self.area.bottom + 11.0, label.as_str()).muted();
             canvas.text(text.align(Align::Middle).of_tick());
         }
     }
@@ -69,13 +69,7 @@ impl Panel {
     /// Writes the tick labels at the left of the panel.
     pub(super) fn draw_y_ticks(&self, canvas: &mut Canvas) {
         for (at, label) in &self.y.ticks {
-            let text = Text::new(
-                self.area.left - 6.0,
-                self.y(*at),
-                label.as_str(),
-                theme::SMALL,
-                Ink::Muted,
-            );
+            let text = Text::small(self.area.left - 6.0, self.y(*at), label.as_str()).muted();
             canvas.text(text.align(Align::End).of_tick());
         }
     }
@@ -163,13 +157,7 @@ impl Panel {
 /// Writes the name of the horizontal axis below the tick labels, centred on `area`.
 pub(super) fn draw_x_axis_name(canvas: &mut Canvas, area: &Rect, name: &str) {
     let middle = f64::midpoint(area.left, area.right);
-    let text = Text::new(
-        middle,
-        area.bottom + theme::TICK_ROOM + 12.0,
-        name,
-        theme::BODY,
-        Ink::Text,
-    );
+    let text = Text::body(middle, area.bottom + theme::TICK_ROOM + 12.0, name);
     canvas.text(text.align(Align::Middle).with_role(Role::Axis));
 }
 
@@ -177,7 +165,7 @@ pub(super) fn draw_x_axis_name(canvas: &mut Canvas, area: &Rect, name: &str) {
 pub(super) fn draw_y_axis_name(canvas: &mut Canvas, area: &Rect, name: &str) {
     let middle = f64::midpoint(area.top, area.bottom);
     canvas.text(
-        Text::new(canvas.left() + 2.0, middle, name, theme::BODY, Ink::Text)
+        Text::body(canvas.left() + 2.0, middle, name)
             .align(Align::Middle)
             .upwards(),
     );

@@ -77,11 +77,8 @@ fn entries(all: &[Series]) -> Vec<Entry> {
 fn lay_out(canvas: &mut Canvas, all: &[Series]) -> f64 {
     let top = labels::legend_if(all.len() > 1, canvas, &entries(all));
     let upper = canvas.panel_area(top + HEAD, LATENCY_HEIGHT);
-    let lower = Rect {
-        top: upper.bottom + BETWEEN,
-        bottom: upper.bottom + BETWEEN + ORDER_HEIGHT,
-        ..upper
-    };
+    let lower_top = upper.bottom + BETWEEN;
+    let lower = upper.with_y(lower_top, lower_top + ORDER_HEIGHT);
     let trials = || all.iter().flat_map(|one| &one.search.trials);
     let (least, most) = ends_of(trials().map(|one| one.rate));
     let x = Axis::log_counts(least / 1.15, most * 1.15, upper.width());
@@ -148,13 +145,7 @@ fn draw_limits(canvas: &mut Canvas, panel: &Panel, series: &Series, is_alone: bo
             } else {
                 y - 9.0
             };
-            canvas.text(Text::new(
-                area.left + 4.0,
-                y,
-                format!("objective {}", format::seconds(seconds)),
-                theme::SMALL,
-                Ink::Muted,
-            ));
+            canvas.text(Text::small(area.left + 4.0, y, format!("objective {}", format::seconds(seconds))).muted());
         }
     }
     let (x, text) = match series.search.highest_rate {
@@ -171,7 +162,7 @@ fn draw_limits(canvas: &mut Canvas, panel: &Panel, series: &Series, is_alone: bo
     };
     if is_alone {
         canvas
-            .text(Text::new(x, area.top - 9.0, text, theme::SMALL, Ink::Text).align(Align::Middle));
+            .text(Text::small(x, area.top - 9.0, text).align(Align::Middle));
     }
 }
 

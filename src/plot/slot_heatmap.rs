@@ -305,13 +305,7 @@ impl Heat<'_> {
         labels::marker(canvas, self.ink, (canvas.left() + 4.0, top + 8.0));
         let mut top = top;
         for line in text_width::wrap(&text, theme::BODY, room, 3) {
-            canvas.text(Text::new(
-                canvas.left() + 14.0,
-                top + 8.0,
-                line,
-                theme::BODY,
-                Ink::Text,
-            ));
+            canvas.text(Text::body(canvas.left() + 14.0, top + 8.0, line));
             top += 17.0;
         }
         top
@@ -432,7 +426,7 @@ impl Heat<'_> {
             let y = f64::midpoint(top, bottom);
             let ground = Rect::strip((left, left + width), y, 7.0);
             canvas.rect(ground, Ink::Paper, 0.85);
-            canvas.text(Text::new(x, y, name, theme::SMALL, Ink::Text).align(align));
+            canvas.text(Text::small(x, y, name).align(align));
         }
     }
 }

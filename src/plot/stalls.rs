@@ -47,11 +47,7 @@ pub(super) fn draw_bands(
     for (repetition, stall) in stalls(variant) {
         let [left, right] =
             [stall.at_s, stall.ended_s].map(|moment_s| panel.x(time.at(repetition, moment_s)));
-        let band = Rect {
-            left,
-            right: right.max(left + WIDTH_MIN),
-            ..panel.area
-        };
+        let band = panel.area.with_x(left, right.max(left + WIDTH_MIN));
         canvas.rect(band, Ink::Bad, OPACITY);
     }
 }
@@ -80,13 +76,7 @@ pub(super) fn draw_causes(
             .all(|other| other.end < left || left + width < other.start)
         {
             taken.push(left..left + width);
-            canvas.text(Text::new(
-                left,
-                panel.area.top + 12.0,
-                label,
-                theme::SMALL,
-                Ink::Text,
-            ));
+            canvas.text(Text::small(left, panel.area.top + 12.0, label));
         }
     }
 }

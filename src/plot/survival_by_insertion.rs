@@ -185,6 +185,7 @@ fn draw_bar(
     let (left, right) = (panel.x(share.ranks.0 as f64), panel.x(share.ranks.1 as f64));
     // Bars that are wide enough are separated by a small gap.
     let right = right - f64::from(right - left > 4.0);
+    let column = panel.area.with_x(left, right);
     // Deleted and refused keys do not count as written.
     let evicted = (written.mean - present.mean - others[0] - others[1]).max(0.0);
     let others = OTHER_FATES
@@ -201,26 +202,12 @@ fn draw_bar(
         .chain(others.map(|((_, ink, name), share)| (ink, name, share)))
     {
         let (bottom, top) = (panel.y(below.min(1.0)), panel.y((below + share).min(1.0)));
-        canvas.rect(
-            Rect {
-                left,
-                top,
-                right,
-                bottom,
-            },
-            ink,
-            1.0,
-        );
+        canvas.rect(column.with_y(top, bottom), ink, 1.0);
         values.push((name, format::percent(share)));
         below += share;
     }
     canvas.read_spot(
-        ink,
-        Rect {
-            left,
-            right,
-            ..panel.area
-        },
+        ink, column,
         &name_of(&recording.plan.survival.groups, share),
         &values,
     );
@@ -279,7 +266,7 @@ fn draw_groups(canvas: &mut Canvas, panel: &Panel, groups: &[Group], variant: &V
         let x = (middle - width / 2.0)
             .min(area.right + GAP - rest)
             .max(free);
-        canvas.text(Text::new(x, area.top - 15.0, text, theme::SMALL, Ink::Text));
+        canvas.text(Text::small(x, area.top - 15.0, text));
         (free, rest) = (x + width + GAP, rest - width - GAP);
     }
 }
@@ -310,6 +297,6 @@ fn draw_unwritten(canvas: &mut Canvas, panel: &Panel, shares: &[Share]) {
             f64::midpoint(left, right),
             f64::midpoint(panel.area.top, panel.area.bottom) - 9.0,
         );
-        canvas.text(Text::new(at.0, at.1, NOTE, theme::SMALL, Ink::Muted).align(Align::Middle));
+        canvas.text(Text::small(at.0, at.1, NOTE).muted().align(Align::Middle));
     }
 }

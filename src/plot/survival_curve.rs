@@ -195,7 +195,7 @@ pub(super) fn fit_panel_names(names: &[&str], width: f64) -> Vec<String> {
 /// Writes the name of a small panel above it.
 pub(super) fn draw_panel_name(canvas: &mut Canvas, area: &Rect, name: &str) {
     let name = text_width::truncate(name, theme::BODY * theme::BOLD_WIDTH, area.width());
-    canvas.text(Text::new(area.left, area.top - 11.0, name, theme::BODY, Ink::Text).bold());
+    canvas.text(Text::body(area.left, area.top - 11.0, name).bold());
 }
 
 fn panel(area: Rect, lines: &[Line<'_>]) -> Panel {
@@ -221,13 +221,7 @@ fn draw_mark(canvas: &mut Canvas, panel: &Panel, subject: &Subject) {
         let x = panel.x(*rank);
         canvas.vertical(x, panel.area, Stroke::new(Ink::Axis, 1.0).dashed());
         canvas.text(
-            Text::new(
-                x,
-                panel.area.top - 10.0,
-                what.as_str(),
-                theme::SMALL,
-                Ink::Muted,
-            )
+            Text::small(x, panel.area.top - 10.0, what.as_str()).muted()
             .align(Align::Middle),
         );
     }

@@ -40,7 +40,7 @@ pub(super) fn document(title: &str, how_to_read: &str, wide: Canvas, narrow: &Ca
     let mut shapes = vec![Shape::Text(title)];
     for (number, line) in (0..).zip(lines) {
         let y = 48.0 + 17.0 * f64::from(number) - above;
-        let line = Text::new(wide.left(), y, line, theme::BODY, Ink::Muted);
+        let line = Text::body(wide.left(), y, line).muted();
         shapes.push(Shape::Text(line));
     }
     shapes.iter().for_each(|shape| write_shape(&mut svg, shape));

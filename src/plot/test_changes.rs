@@ -53,7 +53,7 @@ fn lay_out(canvas: &mut Canvas, rows: &[Row]) -> f64 {
             (format::change(change), Ink::Grid)
         };
         canvas.text(
-            Text::new(x(change), ROW_HEIGHT / 2.0, label, theme::BODY, Ink::Muted)
+            Text::body(x(change), ROW_HEIGHT / 2.0, label).muted()
                 .align(Align::Middle),
         );
         canvas.line(
@@ -68,14 +68,8 @@ fn lay_out(canvas: &mut Canvas, rows: &[Row]) -> f64 {
     for (index, ((row, name), metric)) in rows.iter().zip(names).zip(metrics).enumerate() {
         let y = ROW_HEIGHT * (index as f64 + 1.5);
         let ink = if row.has_failed { Ink::Bad } else { Ink::Text };
-        canvas.text(Text::new(left, y, name, theme::BODY, ink));
-        canvas.text(Text::new(
-            left + 0.4 * width,
-            y,
-            metric,
-            theme::BODY,
-            Ink::Muted,
-        ));
+        canvas.text(Text::body(left, y, name).ink(ink));
+        canvas.text(Text::body(left + 0.4 * width, y, metric).muted());
         if let Some([low, high]) = row.interval {
             canvas.line(vec![(x(low), y), (x(high), y)], Stroke::new(ink, 1.5));
         }

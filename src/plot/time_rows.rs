@@ -358,12 +358,7 @@ impl Sheet<'_> {
             let area = |place: usize, top: f64| {
                 let left = left + place as f64 * (width + theme::GAP);
                 let bottom = top + self.rows.len() as f64 * (ROW_NAME + self.row_height());
-                Rect {
-                    left,
-                    top,
-                    right: left + width,
-                    bottom,
-                }
+                whole.with_x(left, left + width).with_y(top, bottom)
             };
             if self.columns.len() > 1 {
                 for (place, (_, (line, name))) in block.iter().enumerate() {
@@ -456,16 +451,9 @@ impl Sheet<'_> {
     /// Returns a panel over all rows of a column, for the phases and the events.
     fn whole_panel(&self, column: &Column<'_>, area: Rect) -> Panel {
         let ends = self.columns.iter().map(|column| column.time.end());
-        Panel {
-            x: axis_in(
-                self.unit().0,
-                &column.time,
-                ends.fold(0.0, f64::max),
-                area.width(),
-            ),
-            y: Axis::blank(),
-            area,
-        }
+        let end = ends.fold(0.0, f64::max);
+let x = axis_in(self.unit().0, &column.time, end, area.width());
+Panel::without_y(area, x)
     }
 
     fn draw_column(&self, canvas: &mut Canvas, column: &Column<'_>, area: Rect, is_leftmost: bool) {
@@ -489,11 +477,7 @@ impl Sheet<'_> {
         for (place, (index, row)) in self.rows.iter().enumerate() {
             let top = area.top + ROW_NAME + place as f64 * (ROW_NAME + height);
             let panel = Panel {
-                area: Rect {
-                    top,
-                    bottom: top + height,
-                    ..area
-                },
+                area: area.with_y(top, top + height),
                 x: whole.x.clone(),
                 y: self.y_axis(*index, row),
             };
@@ -505,7 +489,7 @@ impl Sheet<'_> {
                 let name =
                     text_width::truncate(&row.name, theme::SMALL * theme::BOLD_WIDTH, area.width());
                 canvas.text(
-                    Text::new(area.left + 4.0, top - 10.0, name, theme::SMALL, Ink::Text).bold(),
+                    Text::small(area.left + 4.0, top - 10.0, name).bold(),
                 );
             }
         }
@@ -662,20 +646,10 @@ fn seconds(value: f64) -> String {
 /// Shades every second phase, and writes the phase names above the panel.
 pub(super) fn draw_bands(canvas: &mut Canvas, panel: &Panel, time: &LoadTime) {
     for (number, band) in time.bands.iter().enumerate() {
-        let area = Rect {
-            left: panel.x(band.from),
-            right: panel.x(band.to),
-            ..panel.area
-        };
+        let area = panel.area.with_x(panel.x(band.from), panel.x(band.to));
         let (ink, opacity) = (Ink::Band, if number % 2 == 0 { 1.0 } else { 0.45 });
         canvas.rect(area, ink, opacity);
-        let text = Text::new(
-            f64::midpoint(area.left, area.right),
-            area.top - 8.0,
-            name_of(number, &band.name, area.width()),
-            theme::SMALL,
-            Ink::Muted,
-        );
+        let text = Text::small(f64::midpoint(area.left, area.right), area.top - 8.0, name_of(number, &band.name, area.width())).muted();
         canvas.text(text.align(Align::Middle).with_role(Role::Timed));
     }
 }

@@ -215,7 +215,7 @@ fn levels(
             Align::Start
         };
         let y = panel.area.top - 12.0 + 14.0 * (row % 3) as f64;
-        canvas.text(Text::new(x, y, text, theme::SMALL, Ink::Text).align(align));
+        canvas.text(Text::small(x, y, text).align(align));
         from = at;
     }
 }

@@ -105,10 +105,7 @@ impl<'a> Bars<'a> {
             area.left + (value / largest).clamp(0.0, 1.0) * (area.width() - VALUE_ROOM)
         };
         canvas.zone(area);
-        canvas.line(
-            vec![(area.left, area.top), (area.left, area.bottom)],
-            Stroke::new(Ink::Axis, 1.0),
-        );
+        canvas.vertical(area.left, area, Stroke::new(Ink::Axis, 1.0));
         for ((variant, ink, row), value) in sheet.rows(area).zip(&self.values) {
             let Some(value) = value else { continue };
             let (y, say) = (f64::midpoint(row.top, row.bottom), |value| {
@@ -117,7 +114,7 @@ impl<'a> Bars<'a> {
             // A bar of any length would read as a time.
             if value.mean.is_infinite() {
                 canvas.text(
-                    Text::new(area.left + 6.0, y, say(value.mean), theme::BODY, Ink::Bad).bold(),
+                    Text::body(area.left + 6.0, y, say(value.mean)).ink(Ink::Bad).bold(),
                 );
                 canvas.read_spot(
                     ink,
@@ -145,7 +142,7 @@ impl<'a> Bars<'a> {
                 ));
             }
             let end = x(value.max.max(value.mean)) + 6.0;
-            let mut text = Text::new(end, y, say(value.mean), theme::BODY, Ink::Text);
+            let mut text = Text::body(end, y, say(value.mean));
             // The line of the goal must not cross the figure.
             if let Some(goal) = self.metric.goal.map(x)
                 && (end - 6.0..text.ends().1).contains(&goal)

@@ -209,7 +209,7 @@ impl Curves<'_> {
             y: y_axis(&self.lines, all, unit, area.height()),
         };
         let title = labels::fit_variant_names([name], area.width()).concat();
-        canvas.text(Text::new(area.left, area.top - 11.0, title, theme::BODY, Ink::Text).bold());
+        canvas.text(Text::body(area.left, area.top - 11.0, title).bold());
         panel.draw_axes(canvas, true);
         cited::draw_goal(
             canvas,

@@ -175,16 +175,8 @@ fn draw_panel(
     all: &[Shown<'_>],
 ) {
     let area = sheet.begin_panel(canvas, index, &shown.figure.name);
-    let panel = Panel {
-        area,
-        x: axis(shown, all, area.width()),
-        y: Axis::blank(),
-    };
-    let floor = Rect {
-        left: panel.x(-shown.figure.floor),
-        right: panel.x(shown.figure.floor),
-        ..area
-    };
+    let panel = Panel::without_y(area, axis(shown, all, area.width()));
+    let floor = area.with_x(panel.x(-shown.figure.floor), panel.x(shown.figure.floor));
     canvas.rect(floor, Ink::Band, 1.0);
     panel.draw_frame(canvas);
     panel.draw_x_ticks(canvas);
@@ -253,11 +245,7 @@ mod tests {
                         to: end,
                         ticks: ticks.into(),
                     };
-                    let panel = Panel {
-                        area,
-                        x,
-                        y: Axis::blank(),
-                    };
+                    let panel = Panel::without_y(area, x);
                     panel.draw_frame(canvas);
                     panel.draw_x_ticks(canvas);
                     labels::name_variant(canvas, (left, 20.0), Ink::Text, "lru");

@@ -84,11 +84,7 @@ impl<'a> VariantRows<'a> {
             .enumerate()
             .map(move |(row, variant)| {
                 let top = area.top + self.row_height() * row as f64;
-                let row = Rect {
-                    top,
-                    bottom: top + self.row_height(),
-                    ..area
-                };
+                let row = area.with_y(top, top + self.row_height());
                 (variant, Ink::of_variant(self.recording, variant), row)
             })
     }
@@ -105,17 +101,13 @@ impl<'a> VariantRows<'a> {
         if index.is_multiple_of(self.across) {
             for ((_, ink, row), name) in self.rows(area).zip(&self.names) {
                 let y = f64::midpoint(row.top, row.bottom);
-                let target = Rect {
-                    left: canvas.left(),
-                    right: self.left - 4.0,
-                    ..row
-                };
+                let target = row.with_x(canvas.left(), self.left - 4.0);
                 canvas.switch(ink, target, |canvas| {
                     labels::marker(canvas, ink, (self.left - 14.0, y));
                     for (at, line) in name.iter().enumerate() {
                         let y = y + LINE * (at as f64 - (name.len() - 1) as f64 / 2.0);
                         canvas.text(
-                            Text::new(self.left - 25.0, y, line, theme::BODY, Ink::Text)
+                            Text::body(self.left - 25.0, y, line)
                                 .align(Align::End),
                         );
                     }

@@ -69,11 +69,7 @@ fn lay_out(canvas: &mut Canvas, answer: &Answer) -> f64 {
         Axis::with_fitting_labels(from, to, area.width(), |tick| format::bytes(tick * unit));
     (x.from, x.to) = (x.from * unit, x.to * unit);
     x.ticks.iter_mut().for_each(|(at, _)| *at *= unit);
-    let panel = Panel {
-        area,
-        x,
-        y: Axis::blank(),
-    };
+    let panel = Panel::without_y(area, x);
     panel.draw_frame(canvas);
     panel.draw_x_ticks(canvas);
     draw_ordered(canvas, &panel, ordered);
@@ -141,20 +137,8 @@ fn draw_names(canvas: &mut Canvas, middle: f64, assumption: &Assumption) {
     }
     let room = NAMES - 8.0;
     let name = text_width::truncate(kind.name(), theme::BODY, room);
-    canvas.text(Text::new(
-        theme::MARGIN,
-        middle - 8.0,
-        name,
-        theme::BODY,
-        Ink::Text,
-    ));
-    canvas.text(Text::new(
-        theme::MARGIN,
-        middle + 8.0,
-        assumed,
-        theme::SMALL,
-        Ink::Muted,
-    ));
+    canvas.text(Text::body(theme::MARGIN, middle - 8.0, name));
+    canvas.text(Text::small(theme::MARGIN, middle + 8.0, assumed).muted());
 }
 
 /// Draws the bar of an assumption with its lowest and highest value. The part above the ordered memory has another colour.
@@ -170,12 +154,7 @@ fn draw_bar(
     let (left, right) = (end(low.node_bytes), end(high.node_bytes));
     let (from, to) = (left.min(right), left.max(right).max(left.min(right) + 2.0));
     let covered = panel.x(ordered).clamp(from, to);
-    let part = |left: f64, right: f64| Rect {
-        left,
-        top: middle - BAR_HEIGHT / 2.0,
-        right,
-        bottom: middle + BAR_HEIGHT / 2.0,
-    };
+    let part = |left: f64, right: f64| Rect::strip((left, right), middle, BAR_HEIGHT / 2.0);
     canvas.rect(part(from, covered), Ink::Series(0), 1.0);
     canvas.rect(part(covered, to), LIMIT, 1.0);
     let cases = [low, high].map(|case| {
@@ -213,14 +192,9 @@ fn draw_value(canvas: &mut Canvas, (x, y): (f64, f64), align: Align, value: &str
     let width = text_width::width(value, theme::SMALL);
     let left = if align == Align::End { x - width } else { x };
     let half = theme::SMALL / 2.0 + 1.0;
-    let background = Rect {
-        left: left - 1.0,
-        top: y - half,
-        right: left + width + 1.0,
-        bottom: y + half,
-    };
+    let background = Rect::strip((left - 1.0, left + width + 1.0), y, half);
     canvas.rect(background, Ink::Paper, 1.0);
-    canvas.text(Text::new(x, y, value, theme::SMALL, Ink::Text).align(align));
+    canvas.text(Text::small(x, y, value).align(align));
 }
 
 /// Marks the memory of the ordered nodes.
@@ -231,6 +205,6 @@ fn draw_ordered(canvas: &mut Canvas, panel: &Panel, ordered: f64) {
         Stroke::new(Ink::Text, 1.5),
     );
     let name = format!("recommended: {}", format::bytes(ordered));
-    let text = Text::new(x, area.top - 13.0, name, theme::SMALL, Ink::Text);
+    let text = Text::small(x, area.top - 13.0, name);
     canvas.text(text.align(Align::Middle).bold());
 }

@@ -89,11 +89,8 @@ pub(super) fn draw(canvas: &mut Canvas, panel: &Panel, answer: &Answer) -> Optio
     let needed = hit_ratio(answer);
     let is_visible = needed > 0.0 && (panel.y.from..=panel.y.to).contains(&needed);
     is_visible.then(|| {
-        let (area, y) = (panel.area, panel.y(needed));
-        canvas.line(
-            vec![(area.left, y), (area.right, y)],
-            Stroke::new(LIMIT, 1.5).dashed(),
-        );
+        let y = panel.y(needed);
+        canvas.horizontal(y, panel.area, Stroke::new(LIMIT, 1.5).dashed());
         y
     })
 }

@@ -72,12 +72,7 @@ fn lay_out(canvas: &mut Canvas, answer: &Answer, details: &Details, (from, to): 
     let x = Axis::log_bytes(from, to, right - left);
     let lines = lines(answer, details, &x);
     let top = labels::legend(canvas, 0.0, &entries(answer, &lines)) + HEAD;
-    let area = Rect {
-        left,
-        top,
-        right,
-        bottom: top + HEIGHT,
-    };
+    let area = canvas.panel_area(top, HEIGHT).with_x(left, right);
     let y = curves::hit_ratio_axis(
         lowest(&lines)
             .min(
@@ -90,9 +85,7 @@ fn lay_out(canvas: &mut Canvas, answer: &Answer, details: &Details, (from, to): 
     );
     let panel = Panel { area, x, y };
     goal::shade(canvas, &panel, answer);
-    panel.draw_frame(canvas);
-    panel.draw_x_ticks(canvas);
-    panel.draw_y_ticks(canvas);
+    panel.draw_axes(canvas, true);
     draw_orders(canvas, &panel, answer);
     draw_lines(canvas, &panel, &lines);
     goal::draw(canvas, &panel, answer);
@@ -122,17 +115,10 @@ pub(super) fn draw_mismatch(mismatch: &Mismatch) -> Option<Svg> {
         }];
         let entry = Entry::line(Ink::Series(TODAY), &lines[0].name);
         let top = labels::legend(canvas, 0.0, &[entry]) + HEAD / 2.0;
-        let area = Rect {
-            left,
-            top,
-            right,
-            bottom: top + HEIGHT,
-        };
+        let area = canvas.panel_area(top, HEIGHT);
         let y = curves::hit_ratio_axis(lowest(&lines).min(hit_ratio), HEIGHT);
         let panel = Panel { area, x, y };
-        panel.draw_frame(canvas);
-        panel.draw_x_ticks(canvas);
-        panel.draw_y_ticks(canvas);
+        panel.draw_axes(canvas, true);
         draw_lines(canvas, &panel, &lines);
         draw_today(canvas, &panel, today(&mismatch.check));
         draw_y_axis_name(canvas, &area, "hit ratio");
@@ -271,21 +257,15 @@ fn draw_order(
         Stroke::new(Ink::Axis, 1.0).faint(0.6).dashed()
     };
     canvas.line(vec![(x, area.top), (x, area.bottom)], stroke);
-    let text = Text::new(
-        x,
-        0.0,
-        format!(
+    let text = Text::small(x, 0.0, format!(
             "{} on {}",
             format::bytes(order.cache_bytes as f64),
             words::masters(order)
-        ),
-        theme::SMALL,
-        if is_recommended {
+        )).ink(if is_recommended {
             Ink::Text
         } else {
             Ink::Muted
-        },
-    );
+        });
     let text = if is_recommended { text.bold() } else { text };
     let room = Rect {
         top: area.top - HEAD,
@@ -310,21 +290,9 @@ fn draw_database_axis(canvas: &mut Canvas, panel: &Panel, reads_per_s: f64) {
             vec![(area.right, y), (area.right + 4.0, y)],
             Stroke::new(Ink::Axis, 1.0),
         );
-        canvas.text(Text::new(
-            area.right + 8.0,
-            y,
-            label,
-            theme::SMALL,
-            Ink::Muted,
-        ));
+        canvas.text(Text::small(area.right + 8.0, y, label).muted());
     }
     let middle = f64::midpoint(area.top, area.bottom);
-    let name = Text::new(
-        canvas.right() - 2.0,
-        middle,
-        "database requests/s in the sale",
-        theme::BODY,
-        Ink::Text,
-    );
+    let name = Text::body(canvas.right() - 2.0, middle, "database requests/s in the sale");
     canvas.text(name.align(Align::Middle).upwards());
 }

@@ -71,9 +71,7 @@ fn lay_out(
         y: curves::hit_ratio_axis(lowest, HEIGHT),
     };
     goal::shade(canvas, &panel, answer);
-    panel.draw_frame(canvas);
-    panel.draw_x_ticks(canvas);
-    panel.draw_y_ticks(canvas);
+    panel.draw_axes(canvas, true);
     let needed = goal::draw(canvas, &panel, answer);
     let all = answer.candidates.iter().filter_map(priced);
     let line = all.filter(|(price, _)| (cheapest..=dearest).contains(&price));
@@ -82,11 +80,7 @@ fn lay_out(
     draw_orders(canvas, &panel, orders, answer);
     let mut names = Labels::default();
     if let Some(y) = needed {
-        names.keep_free(Rect {
-            top: y - 1.0,
-            bottom: y + 1.0,
-            ..area
-        });
+        names.keep_free(area.with_y(y - 1.0, y + 1.0));
     }
     name_orders(canvas, &panel, names, orders, answer);
     draw_y_axis_name(canvas, &area, "hit ratio");
@@ -146,7 +140,7 @@ fn name_orders(
         .partition(|(_, order)| **order == answer.order);
     for (price, order) in first.iter().chain(&others) {
         let name = format!("{}: {}", words::masters(order), words::price(answer, order));
-        let text = Text::new(0.0, 0.0, name, theme::SMALL, Ink::Text);
+        let text = Text::small(0.0, 0.0, name);
         let text = if **order == answer.order {
             text.bold()
         } else {

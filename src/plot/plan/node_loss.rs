@@ -79,9 +79,7 @@ fn lay_out(
         ),
         y: Axis::from_zero(largest(answer, &ways), 1.0, HEIGHT, format::short),
     };
-    panel.draw_frame(canvas);
-    panel.draw_x_ticks(canvas);
-    panel.draw_y_ticks(canvas);
+    panel.draw_axes(canvas, true);
     draw_limit(canvas, &panel, answer);
     for (number, name, load) in &ways {
         let points: Vec<_> = series
@@ -181,11 +179,7 @@ pub fn limit(answer: &Answer) -> Option<f64> {
 /// Draws the limit of the database if the user gave one.
 pub(super) fn draw_limit(canvas: &mut Canvas, panel: &Panel, answer: &Answer) {
     if let Some(limit) = limit(answer).filter(|limit| *limit <= panel.y.to) {
-        let (area, y) = (panel.area, panel.y(limit));
-        canvas.line(
-            vec![(area.left, y), (area.right, y)],
-            Stroke::new(LIMIT, 1.5).dashed(),
-        );
+        canvas.horizontal(panel.y(limit), panel.area, Stroke::new(LIMIT, 1.5).dashed());
     }
 }
 

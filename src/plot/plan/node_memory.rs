@@ -42,11 +42,7 @@ pub(super) fn draw(answer: &Answer) -> Result<Option<Svg>, PlotError> {
         let (mut left, mut top) = (whole.left, whole.bottom + 12.0);
         for part in &parts {
             let right = left + part.bytes as f64 / total * whole.width();
-            let rect = Rect {
-                left,
-                right,
-                ..whole
-            };
+            let rect = whole.with_x(left, right);
             canvas.rect(rect, ink(part.kind), 1.0);
             let values = [
                 ("memory", format::bytes(part.bytes as f64)),
@@ -76,13 +72,7 @@ fn draw_label(canvas: &mut Canvas, part: &MemoryPart, top: f64) -> f64 {
         theme::BODY,
         canvas.right() - EXPLANATION,
     );
-    canvas.text(Text::new(
-        EXPLANATION,
-        top + 9.0,
-        explained,
-        theme::BODY,
-        Ink::Muted,
-    ));
+    canvas.text(Text::body(EXPLANATION, top + 9.0, explained).muted());
     bottom
 }
 

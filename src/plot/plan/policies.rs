@@ -39,21 +39,14 @@ pub fn draw(outlook: &Outlook, sizes: &[f64]) -> Option<Svg> {
             entries.map(|(number, curve)| Entry::line(Ink::Series(number), &curve.policy)),
         );
         let top = labels::legend(canvas, 0.0, &entries) + 18.0;
-        let area = Rect {
-            left,
-            top,
-            right,
-            bottom: top + HEIGHT,
-        };
+        let area = canvas.panel_area(top, HEIGHT);
         let lows = lines
             .iter()
             .flatten()
             .filter_map(|(_, hit_ratio)| Some((*hit_ratio)?.low));
         let y = curves::hit_ratio_axis(lows.chain(outlook.hit_ratio).fold(1.0, f64::min), HEIGHT);
         let panel = Panel { area, x, y };
-        panel.draw_frame(canvas);
-        panel.draw_x_ticks(canvas);
-        panel.draw_y_ticks(canvas);
+        panel.draw_axes(canvas, true);
         for (line, entry) in lines.iter().zip(&entries) {
             curves::draw_interval(canvas, &panel, line, entry.ink);
         }
@@ -97,14 +90,8 @@ fn draw_unobserved(canvas: &mut Canvas, panel: &Panel, outlook: &Outlook) {
     let largest = outlook
         .unobserved_above()
         .or(watch.and_then(|watch| watch.largest_observed_bytes));
-    let smaller = watch.map(|watch| Rect {
-        right: x(watch.smallest_observed_bytes),
-        ..area
-    });
-    let larger = largest.map(|bytes| Rect {
-        left: x(bytes),
-        ..area
-    });
+    let smaller = watch.map(|watch| area.with_x(area.left, x(watch.smallest_observed_bytes)));
+    let larger = largest.map(|bytes| area.with_x(x(bytes), area.right));
     for shaded in smaller
         .into_iter()
         .chain(larger)
@@ -116,13 +103,7 @@ fn draw_unobserved(canvas: &mut Canvas, panel: &Panel, outlook: &Outlook) {
         } else {
             (area.left + 4.0, Align::Start)
         };
-        let name = Text::new(
-            x,
-            area.bottom - 10.0,
-            "not observed",
-            theme::SMALL,
-            Ink::Text,
-        )
+        let name = Text::small(x, area.bottom - 10.0, "not observed")
         .align(align);
         if name.ends().1 - name.ends().0 < shaded.width() {
             canvas.text(name);

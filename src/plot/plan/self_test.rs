@@ -59,9 +59,7 @@ fn lay_out(
         ),
         y: curves::hit_ratio_axis(lowest, HEIGHT),
     };
-    panel.draw_frame(canvas);
-    panel.draw_x_ticks(canvas);
-    panel.draw_y_ticks(canvas);
+    panel.draw_axes(canvas, true);
     draw_line(canvas, &panel, ACTUAL, points, |point| point.actual);
     draw_line(canvas, &panel, PREDICTED, points, |point| point.predicted);
     draw_y_axis_name(canvas, &area, "hit ratio today");
@@ -82,16 +80,7 @@ fn draw_line(
     let values: Vec<_> = values.collect();
     panel.draw_line(canvas, &values, Stroke::new(ink, theme::LINE));
     panel.read_line(canvas, (ink, name), &values, curves::say);
-    for point in points {
-        labels::marker(
-            canvas,
-            ink,
-            (
-                panel.x(point.memory_bytes.log10()),
-                panel.y(hit_ratio(point)),
-            ),
-        );
-    }
+    labels::mark_each(canvas, panel, ink, &values);
 }
 
 fn how_to_read(points: &[SelfTestPoint]) -> String {

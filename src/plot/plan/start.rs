@@ -72,9 +72,7 @@ fn lay_out(canvas: &mut Canvas, answer: &Answer, start: &Start) -> f64 {
             format::short,
         ),
     };
-    panel.draw_frame(canvas);
-    panel.draw_x_ticks(canvas);
-    panel.draw_y_ticks(canvas);
+    panel.draw_axes(canvas, true);
     let level = [panel.x.from, panel.x.to].map(|at| (at, Some(steady)));
     panel.draw_line(canvas, &level, Stroke::new(STEADY.0, 1.0));
     draw_limit(canvas, &panel, answer);

@@ -43,13 +43,7 @@ impl Picture {
         let fonts = text::Fonts::new()?;
         let note = fonts.lack_characters_of(&self.shapes).then(|| {
             let y = self.bounds.bottom + NOTE_ROOM / 2.0;
-            Text::new(
-                theme::MARGIN,
-                y,
-                text::MISSING_NOTE,
-                theme::SMALL,
-                Ink::Muted,
-            )
+            Text::small(theme::MARGIN, y, text::MISSING_NOTE).muted()
         });
         let height = self.bounds.height() + if note.is_some() { NOTE_ROOM } else { 0.0 };
         let size = (
