@@ -4,6 +4,8 @@ use std::fmt;
 
 use ring::digest::{SHA256, digest};
 
+use crate::text::from_hexadecimal;
+
 const DIGEST_BYTES: usize = 32;
 
 /// The SHA-256 hash of a password.
@@ -13,25 +15,16 @@ pub(super) struct PasswordHash([u8; DIGEST_BYTES]);
 impl PasswordHash {
     pub(super) fn of(password: &[u8]) -> Self {
         let mut bytes = [0; DIGEST_BYTES];
-        let hash = digest(&SHA256, password);
-        bytes
-            .iter_mut()
-            .zip(hash.as_ref())
-            .for_each(|(to, from)| *to = *from);
+        bytes.copy_from_slice(digest(&SHA256, password).as_ref());
         Self(bytes)
     }
 
     /// Parses the hash of a password from 64 lowercase hexadecimal digits.
     pub(super) fn parse(text: &[u8]) -> Option<Self> {
-        let (pairs, rest) = text.as_chunks::<2>();
-        let mut digest = [0; DIGEST_BYTES];
-        if pairs.len() != digest.len() || !rest.is_empty() {
-            return None;
-        }
-        for (byte, [high, low]) in digest.iter_mut().zip(pairs) {
-            *byte = digit(*high)? << 4 | digit(*low)?;
-        }
-        Some(Self(digest))
+        if text.iter().any(u8::is_ascii_uppercase) {
+return None;
+}
+from_hexadecimal(text).map(Self)
     }
 
     /// Compares two password hashes in constant time, so that the time does not reveal where they
@@ -42,13 +35,7 @@ impl PasswordHash {
     }
 }
 
-fn digit(character: u8) -> Option<u8> {
-    match character {
-        b'0'..=b'9' => Some(character - b'0'),
-        b'a'..=b'f' => Some(character - b'a' + 10),
-        _ => None,
-    }
-}
+
 
 impl fmt::Display for PasswordHash {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {

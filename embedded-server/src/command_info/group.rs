@@ -23,51 +23,36 @@ pub enum Group {
 }
 
 impl Group {
-    const ALL: [Self; 16] = [
-        Self::Bitmap,
-        Self::Cluster,
-        Self::Connection,
-        Self::Generic,
-        Self::Geo,
-        Self::Hash,
-        Self::HyperLogLog,
-        Self::List,
-        Self::PubSub,
-        Self::Scripting,
-        Self::Server,
-        Self::Set,
-        Self::SortedSet,
-        Self::Stream,
-        Self::String,
-        Self::Transactions,
-    ];
+    /// The groups with their names, in the order of the variants.
+    const NAMED: [(Self, &str); 16] = [
+(Self::Bitmap, "bitmap"),
+(Self::Cluster, "cluster"),
+(Self::Connection, "connection"),
+(Self::Generic, "generic"),
+(Self::Geo, "geo"),
+(Self::Hash, "hash"),
+(Self::HyperLogLog, "hyperloglog"),
+(Self::List, "list"),
+(Self::PubSub, "pubsub"),
+(Self::Scripting, "scripting"),
+(Self::Server, "server"),
+(Self::Set, "set"),
+(Self::SortedSet, "sorted-set"),
+(Self::Stream, "stream"),
+(Self::String, "string"),
+(Self::Transactions, "transactions"),
+];
 
     /// Finds a command group by its name in COMMAND DOCS.
     pub(super) fn named(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|group| group.name() == name)
+        let found = Self::NAMED.iter().find(|(_, known)| *known == name);
+found.map(|(group, _)| *group)
     }
 
     /// The name of the group in COMMAND DOCS.
     #[must_use]
     pub const fn name(self) -> &'static str {
-        match self {
-            Self::Bitmap => "bitmap",
-            Self::Cluster => "cluster",
-            Self::Connection => "connection",
-            Self::Generic => "generic",
-            Self::Geo => "geo",
-            Self::Hash => "hash",
-            Self::HyperLogLog => "hyperloglog",
-            Self::List => "list",
-            Self::PubSub => "pubsub",
-            Self::Scripting => "scripting",
-            Self::Server => "server",
-            Self::Set => "set",
-            Self::SortedSet => "sorted-set",
-            Self::Stream => "stream",
-            Self::String => "string",
-            Self::Transactions => "transactions",
-        }
+        Self::NAMED[self as usize].1
     }
 
     /// The ACL category that has the same commands as this group, if there is one.
@@ -80,5 +65,17 @@ impl Group {
             Self::Transactions => "transaction",
             _ => self.name(),
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_names_are_in_the_order_of_the_variants() {
+        for (group, name) in Group::NAMED {
+            assert_eq!(group.name(), name);
+        }
     }
 }

@@ -9,38 +9,24 @@ const POLYNOMIAL_REFLECTED: u64 = 0xad93_d235_94c9_35a9u64.reverse_bits();
 static TABLES: [[u64; 256]; 8] = tables();
 
 const fn tables() -> [[u64; 256]; 8] {
-    let mut tables = [table(); 8];
-    let mut zeros = 1;
-    while zeros < tables.len() {
-        let mut byte = 0;
-        while byte < 256 {
-            let crc = tables[zeros - 1][byte];
-            tables[zeros][byte] = tables[0][crc as usize & 0xff] ^ crc >> 8;
-            byte += 1;
-        }
-        zeros += 1;
-    }
-    tables
-}
-
-const fn table() -> [u64; 256] {
-    let mut table = [0; 256];
+    let mut tables = [[0; 256]; 8];
     let mut byte = 0;
-    while byte < table.len() {
+    while byte < 256 {
         let mut crc = byte as u64;
         let mut bit = 0;
-        while bit < 8 {
+        // Each further zero byte takes eight more steps, and a table keeps the value after the last of its steps.
+        while bit < 64 {
             crc = if crc & 1 == 1 {
                 crc >> 1 ^ POLYNOMIAL_REFLECTED
             } else {
                 crc >> 1
             };
+            tables[bit / 8][byte] = crc;
             bit += 1;
         }
-        table[byte] = crc;
         byte += 1;
     }
-    table
+    tables
 }
 
 /// Returns the CRC-64 checksum of `bytes`.

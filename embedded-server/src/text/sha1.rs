@@ -16,20 +16,7 @@ pub fn digest(bytes: &[u8]) -> [u8; DIGEST_BYTES] {
 /// Parses a SHA-1 digest of forty hexadecimal digits in upper or lower case.
 #[must_use]
 pub fn parse(digits: &[u8]) -> Option<[u8; DIGEST_BYTES]> {
-    let digit = |byte: u8| {
-        char::from(byte)
-            .to_digit(16)
-            .and_then(|digit| u8::try_from(digit).ok())
-    };
-    let (pairs, rest) = digits.as_chunks::<2>();
-    if pairs.len() != DIGEST_BYTES || !rest.is_empty() {
-        return None;
-    }
-    let mut digest = [0; DIGEST_BYTES];
-    for (byte, [high, low]) in digest.iter_mut().zip(pairs) {
-        *byte = digit(*high)? << 4 | digit(*low)?;
-    }
-    Some(digest)
+    super::from_hexadecimal(digits)
 }
 
 /// Returns a SHA-1 digest as forty lower-case hexadecimal digits.
