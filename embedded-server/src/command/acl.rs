@@ -96,17 +96,12 @@ fn cat(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outcome {
 }
 
 fn setuser(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outcome {
-    let Context {
-        server,
-        client,
-        reply,
-    } = context;
     let name = &arguments[2];
     if !acl::is_name(name) {
         return Err("ERR Usernames can't contain spaces or null characters".into());
     }
-    let all_channels = all_channels(&server.config);
-    let user = match server.users.get(name) {
+    let all_channels = all_channels(&context.server.config);
+let user = match context.server.users.get(name) {
         Some(user) => User::clone(user),
         None => User::new(name, all_channels),
     };
@@ -123,8 +118,8 @@ fn setuser(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outcome {
                 refused.rule
             ),
         })?;
-    server.set_user(client, user);
-    reply.ok();
+    context.server.set_user(context.client, user);
+context.reply.ok();
     Ok(())
 }
 
@@ -133,13 +128,9 @@ fn deluser(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outcome {
     if names.iter().any(|name| name == acl::DEFAULT_USER) {
         return Err("ERR The 'default' user cannot be removed".into());
     }
-    let Context {
-        server,
-        client,
-        reply,
-    } = context;
-    let removed = names.iter().filter(|name| server.remove_user(client, name));
-    reply.count(removed.count());
+    let remove = |name: &&[u8]| context.server.remove_user(context.client, name);
+let removed = names.iter().filter(remove).count();
+context.reply.count(removed);
     Ok(())
 }
 

@@ -33,11 +33,7 @@ impl Server {
         let mut client = caller.unwrap_or_else(|| script.replacement_client());
         self.enter(&client);
         let mut reply = Reply::new(client.protocol);
-        let mut context = Context {
-            server: self,
-            client: &mut client,
-            reply: &mut reply,
-        };
+        let mut context = Context::new(self, &mut client, &mut reply);
         let is_unfinished = script.run_slice(&mut context);
         script.db = client.db;
         if is_unfinished {
@@ -57,11 +53,7 @@ impl Server {
     fn finish_script(&mut self, script: BusyScript, client: &mut Client, mut reply: Reply) {
         self.scripting.put_back(script.engine);
         client.blocked = false;
-        let mut context = Context {
-            server: self,
-            client,
-            reply: &mut reply,
-        };
+        let mut context = Context::new(self, client, &mut reply);
         if let Some(rest) = script.transaction {
             transaction::execute(&mut context, rest);
         }

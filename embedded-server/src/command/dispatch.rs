@@ -43,11 +43,7 @@ pub(crate) fn run_inlined(
     command: Option<&'static Command>,
 ) {
     let start = reply.len();
-    let mut context = Context {
-        server,
-        client,
-        reply,
-    };
+    let mut context = Context::new(server, client, reply);
     match command {
         Some(command) => match check(&mut context, arguments, command) {
             Some(text) => {
@@ -274,11 +270,7 @@ pub(crate) fn may_run(
     if permission::is_denied(server, client, arguments, command) {
         return false;
     }
-    let mut context = Context {
-        server,
-        client,
-        reply: &mut Reply::default(),
-    };
+    let mut context = Context::new(server, client, &mut Reply::default());
     check(&mut context, arguments, command).is_none()
 }
 

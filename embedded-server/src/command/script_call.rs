@@ -44,11 +44,7 @@ impl Node for Caller<'_> {
         script: &mut Run,
         reply: &mut Reply,
     ) -> Option<Cow<'static, [u8]>> {
-        let mut context = Context {
-            server: self.server,
-            client: self.client,
-            reply,
-        };
+        let mut context = Context::new(self.server, self.client, reply);
         let refused = run(&mut context, arguments, script)?;
         // The script may catch the error, which INFO counts nevertheless.
         let code = refused.split(|byte| *byte == b' ').next();

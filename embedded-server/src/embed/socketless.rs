@@ -240,11 +240,7 @@ impl Socketless {
         }
         self.client.db = db;
         self.client.last_command = Some(command);
-        let mut context = Context {
-            server: &mut self.server,
-            client: &mut self.client,
-            reply: &mut self.reply,
-        };
+        let mut context = Context::new(&mut self.server, &mut self.client, &mut self.reply);
         handler(&mut context, arguments);
         if self.server.is_busy() {
             self.reply.error(BUSY);

@@ -271,11 +271,7 @@ impl Server {
         let mut reply = Reply::new(client.protocol);
         // The client still has the same database selected as when it was blocked, since it has executed nothing since
         // then.
-        let mut context = Context {
-            server: self,
-            client: &mut client,
-            reply: &mut reply,
-        };
+        let mut context = Context::new(self, &mut client, &mut reply);
         let watch = Stopwatch::start();
         let served = wait.waiting.serve(&mut context, key);
         self.blocked.waits.insert(slot, wait);

@@ -19,16 +19,17 @@ pub struct Context<'a> {
     pub reply: &'a mut Reply,
 }
 
-impl Context<'_> {
+impl<'a> Context<'a> {
+    #[inline(always)]
+    pub(crate) fn new(server: &'a mut Server, client: &'a mut Client, reply: &'a mut Reply) -> Self {
+        Self { server, client, reply }
+    }
+
     /// Returns a copy to pass to a function that is not inlined. If that function got this context itself, it could replace the three
     /// references, and the caller would have to load them from memory for each later use.
     #[inline(always)]
     pub(crate) fn reborrow(&mut self) -> Context<'_> {
-        Context {
-            server: self.server,
-            client: self.client,
-            reply: self.reply,
-        }
+        Context::new(self.server, self.client, self.reply)
     }
 
     /// The database that the client has selected.
