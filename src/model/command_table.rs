@@ -15,6 +15,9 @@ mod write;
 use std::sync::LazyLock;
 use std::time::Duration;
 
+use serde::Deserialize;
+use serde::de::value::{Error, StrDeserializer};
+
 use super::plan::Effect;
 use crate::command_table::argument_roles::ArgumentRoles;
 use crate::command_table::command_keys::{KnownArgument, UnknownKeys};
@@ -96,7 +99,8 @@ pub enum Growth {
 }
 
 /// A property of a command. Those up to `Blocking` are flags or ACL categories that servers report.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub enum Flag {
     Admin,
     Write,
@@ -443,22 +447,7 @@ fn returns(word: &str) -> Option<Returns> {
 }
 
 fn flag(word: &str) -> Option<Flag> {
-    Some(match word {
-        "admin" => Flag::Admin,
-        "write" => Flag::Write,
-        "readonly" => Flag::Readonly,
-        "pubsub" => Flag::Pubsub,
-        "scripting" => Flag::Scripting,
-        "blocking" => Flag::Blocking,
-        "connection" => Flag::Connection,
-        "other_databases" => Flag::OtherDatabases,
-        "pairs" => Flag::Pairs,
-        "whole_value" => Flag::WholeValue,
-        "elements" => Flag::Elements,
-        "if_absent" => Flag::IfAbsent,
-        "trims" => Flag::Trims,
-        _ => return None,
-    })
+    Flag::deserialize(StrDeserializer::<Error>::new(word)).ok()
 }
 
 #[cfg(test)]
