@@ -1290,10 +1290,7 @@ pub(super) struct SurvivalSetting(pub(super) Option<Survival>);
 
 impl FromYaml for SurvivalSetting {
     fn from_yaml(node: &Node, problems: &ProblemList) -> Option<Self> {
-        let empty = Node {
-            span: node.span,
-            content: Content::Map(Vec::new()),
-        };
+        let empty = Node::new(node.span, Content::Map(Vec::new()));
         match node.text().map(bool::from_text) {
             Some(Ok(false)) => Some(Self(None)),
             Some(Ok(true)) => Self::from_yaml(&empty, problems),

@@ -94,10 +94,7 @@ impl TrafficCommands {
 
     fn read(&mut self, space: NamedSpace<'_>, request: KeyRequest, slides: bool) -> usize {
         let next = match request {
-            KeyRequest::Read => Some(FollowUp {
-                when: FollowUpCondition::Miss,
-                operation: self.write(space, "fill", false),
-            }),
+            KeyRequest::Read => Some(on_miss(self.write(space, "fill", false))),
             KeyRequest::Modify => Some(then(self.write(space, "write", false))),
             _ => None,
         };
@@ -250,9 +247,12 @@ fn text(text: &str) -> Argument {
     Argument::One(vec![ArgumentPart::Text(text.to_owned())])
 }
 
-fn then(operation: usize) -> FollowUp {
-    FollowUp {
-        when: FollowUpCondition::Always,
-        operation,
-    }
+pub(crate) fn then(operation: usize) -> FollowUp {
+    let when = FollowUpCondition::Always;
+    FollowUp { when, operation }
+}
+
+pub(crate) fn on_miss(operation: usize) -> FollowUp {
+    let when = FollowUpCondition::Miss;
+    FollowUp { when, operation }
 }

@@ -34,20 +34,18 @@ pub(super) enum Content {
 }
 
 impl Node {
+    pub(super) fn new(span: Span, content: Content) -> Self {
+        Self { span, content }
+    }
+
     /// A YAML node that consists of a text.
     pub(super) fn scalar(span: Span, text: impl Into<String>) -> Self {
-        Self {
-            span,
-            content: Content::Scalar(text.into()),
-        }
+        Self::new(span, Content::Scalar(text.into()))
     }
 
     /// A YAML node without a value.
     pub(super) fn empty(span: Span) -> Self {
-        Self {
-            span,
-            content: Content::Nothing,
-        }
+        Self::new(span, Content::Nothing)
     }
 
     /// The keys and values of a map. Other nodes have none.
@@ -129,10 +127,7 @@ impl From<&Value> for Node {
             }
             other => return scalar(&other.to_string()),
         };
-        Self {
-            span: Span::default(),
-            content,
-        }
+        Self::new(Span::default(), content)
     }
 }
 

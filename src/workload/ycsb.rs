@@ -490,10 +490,7 @@ impl Reader<'_> {
             ));
         }
         let name = Node::scalar(span, name);
-        Node {
-            span,
-            content: Content::Map(vec![(name, map(settings))]),
-        }
+        Node::new(span, Content::Map(vec![(name, map(settings))]))
     }
 }
 
@@ -513,18 +510,12 @@ fn plain(text: &str) -> Node {
 }
 
 fn list(items: Vec<Node>) -> Node {
-    Node {
-        span: Span::default(),
-        content: Content::List(items),
-    }
+    Node::new(Span::default(), Content::List(items))
 }
 
 fn map<'a>(pairs: impl IntoIterator<Item = (&'a str, Node)>) -> Node {
     let pairs = pairs
         .into_iter()
         .map(|(key, value)| (Node::scalar(value.span, key), value));
-    Node {
-        span: Span::default(),
-        content: Content::Map(pairs.collect()),
-    }
+    Node::new(Span::default(), Content::Map(pairs.collect()))
 }

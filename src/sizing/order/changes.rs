@@ -72,10 +72,7 @@ pub(crate) fn changes(
 fn single_changes(unchanged: &Scenario, asked: &Scenario) -> Vec<Scenario> {
     let ttls = asked.ttls_s.iter().enumerate();
     let ttls = ttls.filter_map(|(place, ttl_s)| Some(with_ttl(unchanged, place, (*ttl_s)?)));
-    let policy = Scenario {
-        policy: asked.policy.clone(),
-        ..unchanged.clone()
-    };
+    let policy = unchanged.clone().with_policy(asked.policy.clone());
     ttls.chain([policy]).collect()
 }
 
@@ -138,10 +135,7 @@ fn other_policy(situation: &Situation<'_>, outcome: &Outcome) -> Option<Scenario
         Some(_) if !kept.any(FittedPattern::has_ttl) => Policy::keys_with_ttl(),
         _ => return None,
     };
-    Some(Scenario {
-        policy,
-        ..outcome.scenario().clone()
-    })
+    Some(outcome.scenario().clone().with_policy(policy))
 }
 
 fn options(situation: &Situation<'_>, unchanged: &Scenario, changed: &Scenario) -> String {

@@ -45,6 +45,10 @@ pub(crate) struct Scenario {
 }
 
 impl Scenario {
+pub(crate) fn with_policy(self, policy: Policy) -> Self {
+Self { policy, ..self }
+}
+
     /// For how long the data that is never evicted grows.
     fn piles_up_s(&self) -> f64 {
         if self.is_today { 0.0 } else { self.lasts_s }

@@ -73,10 +73,8 @@ impl Predictor {
         let reference = if points.as_ref().is_some_and(Vec::is_empty) {
             self.reference(&self.scenario(1.0).policy)?
         } else {
-            let scenario = Scenario {
-                policy: policy.clone(),
-                ..self.scenario_of_today(self.observed_traffic())
-            };
+            let today = self.scenario_of_today(self.observed_traffic());
+let scenario = today.with_policy(policy.clone());
             let model = self.forecast(&scenario).modelled_curve(self);
             let points = points.unwrap_or_else(|| vec![(1.0, model.at(today_bytes).misses)]);
             Rc::new(Reference {

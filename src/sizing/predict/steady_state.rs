@@ -226,10 +226,8 @@ impl Predictor {
             .map_or(1.0, |_| self.observed_traffic());
         let curve = |(done, policy): (usize, &String)| {
             on_progress(done as f64 / policies.len() as f64);
-            let scenario = Scenario {
-                policy: Policy(policy.clone()),
-                ..self.scenario_of_today(traffic)
-            };
+            let today = self.scenario_of_today(traffic);
+let scenario = today.with_policy(Policy(policy.clone()));
             let forecast = self.forecast(&scenario);
             let mut curve = self.curve(&forecast).shown();
             if doubt.is_some() {

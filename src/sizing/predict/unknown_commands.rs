@@ -1,6 +1,5 @@
 //! Whether the ranking of LRU and LFU depends on a number of commands that no source shows.
 
-use super::forecast::Scenario;
 use super::predictor::Predictor;
 use crate::policy::Policy;
 use crate::watch::commands::deciding_guess;
@@ -12,10 +11,7 @@ impl Predictor {
         if self.is_observed(&lfu) {
             return self.watched.as_ref()?.deciding_guess(&lfu);
         }
-        let forecast = self.forecast(&Scenario {
-            policy: lfu.lru(),
-            ..self.scenario_of_today(1.0)
-        });
+        let forecast = self.forecast(&self.scenario_of_today(1.0).with_policy(lfu.lru()));
         // Policies differ only in a cache that evicts.
         let bytes = self
             .today_bytes()

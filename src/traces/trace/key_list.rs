@@ -3,7 +3,7 @@
 
 use super::decompress::Lines;
 use super::text::Text;
-use super::{Access, Action, Fault, Key, Kind, Reader, Request};
+use super::{Access, Action, Fault, Key, Reader, Request};
 
 pub(super) struct Ids {
     lines: Lines,
@@ -21,12 +21,7 @@ impl Reader for Ids {
     fn next(&mut self) -> Result<Option<Request<'_>>, Fault> {
         let line = self.lines.next()?;
         Ok(line.map(|(_, key)| {
-            let access = Access {
-                key: Key::Name(key),
-                kind: Kind::Get,
-                size: None,
-                ttl_s: None,
-            };
+            let access = Access::get(Key::Name(key), None);
             Request::of(0, Action::Access(access))
         }))
     }

@@ -98,6 +98,13 @@ pub struct Access<'a> {
     pub ttl_s: Option<u32>,
 }
 
+impl<'a> Access<'a> {
+    #[inline(always)]
+    fn get(key: Key<'a>, size: Option<u32>) -> Self {
+        Self { key, kind: Kind::Get, size, ttl_s: None }
+    }
+}
+
 /// Returns the recorded TTL of a row with this time. Many traces have whole seconds, like the clock of memcached, so a key is gone in
 /// the second of its deadline. Redis keeps a key until its deadline has passed, so there the TTL must be a millisecond shorter.
 #[inline(always)]

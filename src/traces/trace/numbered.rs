@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use super::decompress::{Bytes, Lines, fill};
 use super::text::text;
-use super::{Access, Action, Fault, Key, Kind, Reader, Request};
+use super::{Access, Action, Fault, Key, Reader, Request};
 use cachebench_model::plan::NumberedFormat;
 
 /// No disk reads more blocks at once, and a short line must not stand for billions of requests.
@@ -83,12 +83,7 @@ impl Records {
 
 impl Reader for Records {
     fn next(&mut self) -> Result<Option<Request<'_>>, Fault> {
-        let read = |id| Access {
-            key: Key::Id(id),
-            kind: Kind::Get,
-            size: None,
-            ttl_s: None,
-        };
+        let read = |id| Access::get(Key::Id(id), None);
         Ok(self
             .next_id()?
             .map(|id| Request::of(0, Action::Access(read(id)))))

@@ -4,7 +4,7 @@ use std::io::{Cursor, Read as _};
 
 use super::decompress::{Bytes, fill};
 use super::{
-    Accept, Access, Action, Fault, Key, Kind, Reader, Request, SIZE_MAX, SecondsSinceFirst,
+    Accept, Access, Action, Fault, Key, Reader, Request, SIZE_MAX, SecondsSinceFirst,
     checked, lcs,
 };
 
@@ -144,10 +144,5 @@ fn fields(record: &[u8; RECORD_BYTES]) -> (u32, u64, u32) {
 
 #[inline(always)]
 fn read(id: u64, size: u32) -> Access<'static> {
-    Access {
-        key: Key::Id(id),
-        kind: Kind::Get,
-        size: Some(size),
-        ttl_s: None,
-    }
+    Access::get(Key::Id(id), Some(size))
 }

@@ -15,7 +15,7 @@ use cachebench_model::OperationLookupExt as _;
 use cachebench_model::limits;
 use cachebench_model::plan::elements::{FIELD, MEMBER};
 use cachebench_model::plan::{
-    Argument, ArgumentPart, CommandOptions, Effect, FollowUp, FollowUpCondition, KeyChoice,
+    Argument, ArgumentPart, CommandOptions, Effect, FollowUp, KeyChoice,
     KeyDistribution, KeyType, Load, Operation, Ttl, chain,
 };
 
@@ -268,10 +268,7 @@ impl Typed<'_> {
                 .map(|(operation, _)| operation.name.clone());
             command.name = super::phases::unique(&command.name, &mut taken.collect());
             command.share = 0.0;
-            command.follow = Some(FollowUp {
-                when: FollowUpCondition::Always,
-                operation: self.operations.len() + 1,
-            });
+            command.follow = Some(traffic_commands::then(self.operations.len() + 1));
             self.operations.push((command, options));
             options.handling = Default::default();
         }

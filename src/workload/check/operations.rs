@@ -7,7 +7,7 @@ use crate::from_yaml::{Entries, FromText, Spanned};
 use crate::problem::Span;
 use crate::quantity::{CommandText, Count, Name, ShareOrWeight};
 use crate::syntax::{self, Commands, Followers, OperationSettings, OperationShare, Operations};
-use crate::{command_template, commands, ttl};
+use crate::{command_template, commands, traffic_commands, ttl};
 use cachebench_model::OperationExt as _;
 use cachebench_model::limits;
 use cachebench_model::plan::{
@@ -201,10 +201,7 @@ impl Mix<'_> {
             options,
         ));
         if let Some(leader) = leader {
-            self.list[leader].follow = Some(FollowUp {
-                when: FollowUpCondition::Always,
-                operation: index,
-            });
+            self.list[leader].follow = Some(traffic_commands::then(index));
         }
         index
     }
@@ -566,10 +563,7 @@ impl Mix<'_> {
             return None;
         }
         for index in reads {
-            self.list[index].follow = Some(FollowUp {
-                when: FollowUpCondition::Miss,
-                operation,
-            });
+            self.list[index].follow = Some(traffic_commands::on_miss(operation));
         }
         Some(operation)
     }

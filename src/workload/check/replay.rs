@@ -10,7 +10,7 @@ use crate::problem::Span;
 use crate::quantity::CommandText;
 use crate::syntax::{self, Columns, Format, Meaning, TraceFiles};
 use cachebench_model::plan::{
-    Effect, FollowUp, FollowUpCondition, Load, NumberedFormat, Operation, Phase, Rate,
+    Effect,  Load, NumberedFormat, Operation, Phase, Rate,
     RecordedTrace, Speed, TraceColumns, TraceFormat, Ttl,
 };
 use cachebench_support::input::is_stdin;
@@ -177,10 +177,7 @@ fn operations(phase: &syntax::Replay, cx: &Context<'_>) -> Vec<Operation> {
                 .iter()
                 .any(|word| command.eq_ignore_ascii_case(word)) =>
         {
-            Some(FollowUp {
-                when: FollowUpCondition::Miss,
-                operation: 1,
-            })
+            Some(crate::traffic_commands::on_miss(1))
         }
         Some((CommandText(command), span)) if !command.eq_ignore_ascii_case("nothing") => {
             let known = ["learn", "nothing", "set"];

@@ -486,10 +486,7 @@ fn inherit(node: &mut Node, written: Option<&Node>, keys: &[&str]) {
 }
 
 pub(crate) fn map_of(key: Node, value: Node) -> Node {
-    Node {
-        span: value.span,
-        content: Content::Map(vec![(key, value)]),
-    }
+    Node::new(value.span, Content::Map(vec![(key, value)]))
 }
 
 fn entries(node: Option<&Node>) -> &[(Node, Node)] {
