@@ -270,7 +270,8 @@ pub(crate) fn may_run(
     if permission::is_denied(server, client, arguments, command) {
         return false;
     }
-    let mut context = Context::new(server, client, &mut Reply::default());
+    let mut reply = Reply::default();
+let mut context = Context::new(server, client, &mut reply);
     check(&mut context, arguments, command).is_none()
 }
 

@@ -55,26 +55,18 @@ fn psync(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outcome {
     if arguments.get(3).is_some_and(|word| is(word, "failover")) {
         failover::take_over(context, &arguments[1])?;
     }
-    let Context {
-        server,
-        client,
-        reply,
-    } = context;
-    may_synchronize(server, client)?;
+    may_synchronize(context.server, context.client)?;
     let offset = integer::parse(&arguments[2]).and_then(|offset| u64::try_from(offset).ok());
-    server.synchronize(client, reply, &arguments[1], offset);
+    let server = &mut *context.server;
+server.synchronize(context.client, context.reply, &arguments[1], offset);
     Ok(())
 }
 
 fn sync(context: &mut Context<'_>, _: &Arguments<'_>) -> Outcome {
-    let Context {
-        server,
-        client,
-        reply,
-    } = context;
-    may_synchronize(server, client)?;
-    server.propagate_changed_keys();
-    server.start_full_sync(client, reply, false);
+    may_synchronize(context.server, context.client)?;
+    let server = &mut *context.server;
+server.propagate_changed_keys();
+server.start_full_sync(context.client, context.reply, false);
     Ok(())
 }
 

@@ -1,7 +1,7 @@
 //! The common part of HSCAN, SSCAN and ZSCAN.
 
-use super::error::{Outcome, Refusal, integer_in};
-use super::generic::parse_cursor;
+use super::error::{Outcome, Refusal};
+use super::generic::{parse_cursor, scan_count_in};
 use super::refusal;
 use super::typed_value::{Kind, read};
 use crate::resp::{Arguments, Reply};
@@ -33,10 +33,7 @@ impl<'a> Options<'a> {
             }
             let value = words.next().ok_or(refusal::SYNTAX)?;
             if is(word, "count") {
-                let count = usize::try_from(integer_in(value)?)
-                    .ok()
-                    .filter(|&count| count > 0);
-                options.count = count.ok_or(refusal::SYNTAX)?;
+                options.count = scan_count_in(value)?;
             } else if is(word, "match") {
                 options.pattern = Some(value);
             } else {

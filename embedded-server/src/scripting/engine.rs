@@ -187,10 +187,7 @@ impl Engine {
         self.run.begin(Rules::default(), false);
         self.run.registered = Some(Vec::new());
         self.show_globals(LOADING);
-        let mut host = Host {
-            node,
-            run: &mut self.run,
-        };
+        let mut host = Host::new(node, &mut self.run);
         let mut progress = self.state.start(&mut host, 0, 1, COMPLETE, time_limit_ns);
         if progress == lua_state::Progress::Suspended {
             self.state.kill(LOADING_TIMEOUT);
@@ -290,10 +287,7 @@ impl Engine {
         };
         self.run.begin(call.rules, call.lacks_memory);
         self.run.slot = call.slot;
-        let mut host = Host {
-            node,
-            run: &mut self.run,
-        };
+        let mut host = Host::new(node, &mut self.run);
         let limit_ns = call.time_limit_ns;
         let call = self
             .state
@@ -310,10 +304,7 @@ impl Engine {
         callee: &Callee,
         time_limit_ns: u64,
     ) -> Progress {
-        let mut host = Host {
-            node,
-            run: &mut self.run,
-        };
+        let mut host = Host::new(node, &mut self.run);
         let call = self.state.resume(Some(&mut host), time_limit_ns);
         let types = host.run.protocol;
         conclude(&mut self.state, call, callee, reply, types)

@@ -42,6 +42,12 @@ pub(super) struct Host<'a> {
     pub(super) run: &'a mut Run,
 }
 
+impl<'a> Host<'a> {
+pub(super) fn new(node: &'a mut dyn Node, run: &'a mut Run) -> Self {
+Self { node, run }
+}
+}
+
 /// The restrictions and permissions of a script, according to its flags.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Rules {

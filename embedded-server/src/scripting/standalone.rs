@@ -119,10 +119,7 @@ impl Standalone {
     }
 
     fn run(&mut self, arguments: usize) -> bool {
-        let mut host = Host {
-            node: &mut self.node,
-            run: &mut self.run,
-        };
+        let mut host = Host::new(&mut self.node, &mut self.run);
         self.state.limit_instructions(INSTRUCTIONS_MAX);
         self.state.call(Some(&mut host), arguments, 1, COMPLETE)
     }

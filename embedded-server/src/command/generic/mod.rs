@@ -11,7 +11,7 @@ use crate::keyspace::Db;
 use crate::server::context::Context;
 
 pub(super) use del::delete;
-pub(super) use scan::parse_cursor;
+pub(super) use scan::{parse_cursor, scan_count_in};
 
 pub(super) const HANDLERS: Handlers = &[
     ("copy", handler!(rename::copy)),

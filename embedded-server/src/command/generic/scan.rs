@@ -63,11 +63,7 @@ fn scan_options<'a>(words: &Arguments<'a>) -> Result<(Filter<'a>, usize), Refusa
     while let Some(word) = words.next() {
         let value = words.next().ok_or(refusal::SYNTAX)?;
         if is(word, "count") {
-            let number = integer_in(value)?;
-            count = usize::try_from(number)
-                .ok()
-                .filter(|&count| count > 0)
-                .ok_or(refusal::SYNTAX)?;
+            count = scan_count_in(value)?;
         } else if is(word, "match") {
             filter.pattern = Some(value);
         } else if is(word, "type") {
@@ -77,6 +73,12 @@ fn scan_options<'a>(words: &Arguments<'a>) -> Result<(Filter<'a>, usize), Refusa
         }
     }
     Ok((filter, count))
+}
+
+/// Parses the option COUNT of a SCAN command, which must be at least 1.
+pub(in crate::command) fn scan_count_in(value: &[u8]) -> Result<usize, Refusal> {
+    let count = usize::try_from(integer_in(value)?).ok();
+    Ok(count.filter(|&count| count > 0).ok_or(refusal::SYNTAX)?)
 }
 
 /// Parses the cursor of a SCAN command as C's `strtoul` does: an empty text is 0, and negative numbers wrap around.
