@@ -64,8 +64,7 @@ fn lay_out(canvas: &mut Canvas, result: &AbResult) -> f64 {
         area.bottom += HEIGHT + head;
     }
     panel(last, 0.1, pairs).draw_x_ticks(canvas);
-    draw_x_axis_name(canvas, &last, "pair (in time order)");
-    last.below_axis()
+    draw_x_axis_name(canvas, &last, "pair (in time order)")
 }
 
 /// The metrics that fail the gate come first. Stalls and the hit ratio are left out, because they are not judged pair by pair.

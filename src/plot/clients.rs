@@ -114,8 +114,7 @@ Panel::without_y(first.with_y(top, top + ROW), x)
         bottom: panel_at(rows.len().saturating_sub(1)).area.bottom,
         ..panel_at(0).area
     };
-    draw_x_axis_name(canvas, &whole, "seconds since the start of the phase");
-    whole.below_axis()
+    draw_x_axis_name(canvas, &whole, "seconds since the start of the phase")
 }
 
 impl Row<'_> {

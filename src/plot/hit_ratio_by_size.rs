@@ -142,8 +142,7 @@ fn lay_out(
     } else {
         "maxmemory (log)"
     };
-    draw_x_axis_name(canvas, &area, name);
-    let bottom = area.below_axis();
+    let bottom = draw_x_axis_name(canvas, &area, name);
     cited::goal_entry(&[metric]).map_or(bottom, |goal| labels::legend(canvas, bottom, &[goal]))
 }
 

@@ -140,8 +140,7 @@ fn lay_out(canvas: &mut Canvas, lines: &[Line<'_>], (low, high): (f64, f64)) -> 
         &entries,
         lines.iter().map(|line| line.p99.end()),
     );
-    draw_x_axis_name(canvas, &lower, "scheduled requests per second");
-    lower.below_axis()
+    draw_x_axis_name(canvas, &lower, "scheduled requests per second")
 }
 
 fn draw_panel<'a>(

@@ -86,6 +86,12 @@ pub struct Plot {
     pub svg: Svg,
 }
 
+impl Plot {
+fn new(name: &'static str, svg: Svg) -> Self {
+Self { name, svg }
+}
+}
+
 /// Draws a plot, or returns `None` if the recording has no data for it.
 type Draw = fn(&Recording) -> Option<Svg>;
 
@@ -122,10 +128,7 @@ pub fn names() -> impl Iterator<Item = &'static str> {
 /// Draws every plot for which `recording` has data.
 pub fn all(recording: &Recording) -> Vec<Plot> {
     let drawn = PLOTS.into_iter().filter_map(|(name, draw)| {
-        Some(Plot {
-            name,
-            svg: draw(recording)?,
-        })
+        Some(Plot::new(name, draw(recording)?))
     });
     drawn.collect()
 }

@@ -75,6 +75,5 @@ let panel = Panel::without_y(area, x);
         }
         y += ROW_HEIGHT;
     }
-    draw_x_axis_name(canvas, &area, "fewer misses than FIFO");
-    area.below_axis()
+    draw_x_axis_name(canvas, &area, "fewer misses than FIFO")
 }

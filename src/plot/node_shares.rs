@@ -111,8 +111,7 @@ fn lay_out(canvas: &mut Canvas, panels: &[Shares<'_>]) -> f64 {
     let whole = grid.whole();
     draw_y_axis_name(canvas, &whole, "requests");
     let whole = whole.with_y(whole.top, whole.bottom - 12.0);
-    draw_x_axis_name(canvas, &whole, "nodes, the busiest first");
-    whole.below_axis()
+    draw_x_axis_name(canvas, &whole, "nodes, the busiest first")
 }
 
 fn draw_bars(canvas: &mut Canvas, panel: &Panel, shares: &Shares<'_>) {

@@ -129,8 +129,7 @@ fn lay_out(canvas: &mut Canvas, all: &[Series]) -> f64 {
     let name = all.first().map_or("", |one| &one.search.latency);
     draw_y_axis_name(canvas, &upper, &format!("{name} (log)"));
     draw_y_axis_name(canvas, &lower, "trial");
-    draw_x_axis_name(canvas, &lower, "scheduled requests per second (log)");
-    lower.below_axis()
+    draw_x_axis_name(canvas, &lower, "scheduled requests per second (log)")
 }
 
 /// Draws the objective and the result as dashed lines, with words if the series `is_alone`.

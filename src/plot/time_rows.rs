@@ -391,8 +391,7 @@ impl Sheet<'_> {
         } else {
             "time under load"
         };
-        draw_x_axis_name(canvas, &all, &format!("{name} ({})", self.unit().1));
-        all.below_axis()
+        draw_x_axis_name(canvas, &all, &format!("{name} ({})", self.unit().1))
     }
 
     /// The seconds in a unit of the time axis, and its name.

@@ -100,9 +100,6 @@ impl Curve<'_> {
             draw_y_axis_name(canvas, &area, self.axes[1]);
             area.below_axis()
         });
-        Plot {
-            name: self.name,
-            svg,
-        }
+        Plot::new(self.name, svg)
     }
 }

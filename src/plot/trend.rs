@@ -140,8 +140,7 @@ fn lay_out(
         canvas.vertical(x, area, Stroke::new(Ink::Series(3), theme::LINE));
     }
     levels(canvas, &panel, trend, marks.methods, &say);
-    draw_x_axis_name(canvas, &area, "runs, oldest first");
-    area.below_axis()
+    draw_x_axis_name(canvas, &area, "runs, oldest first")
 }
 
 /// Returns where the legend ends.

@@ -192,8 +192,7 @@ impl Curves<'_> {
             self.draw_panel(canvas, area, metric, metrics);
         }
         let whole = Rect { bottom, ..whole };
-        draw_x_axis_name(canvas, &whole, &self.x_name);
-        whole.below_axis()
+        draw_x_axis_name(canvas, &whole, &self.x_name)
     }
 
     fn draw_panel(&self, canvas: &mut Canvas, area: Rect, metric: &Cited<'_>, all: &[&Cited<'_>]) {

@@ -83,8 +83,7 @@ fn lay_out(canvas: &mut Canvas, answer: &Answer) -> f64 {
         canvas,
         &area,
         "memory that each node needs to reach the goal",
-    );
-    area.below_axis()
+    )
 }
 
 fn covers_all(answer: &Answer) -> bool {

@@ -76,11 +76,7 @@ pub(super) fn shade(canvas: &mut Canvas, panel: &Panel, answer: &Answer) {
 
 /// Returns the legend entry of the line that [`draw`] draws.
 pub(super) fn entry(answer: &Answer) -> Entry {
-    Entry {
-        ink: LIMIT,
-        swatch: Swatch::Dashed,
-        name: name(answer, hit_ratio(answer)),
-    }
+    Entry::new(LIMIT, Swatch::Dashed, &name(answer, hit_ratio(answer)))
 }
 
 /// Draws a line at the lowest hit ratio that satisfies the goal. Returns its height in pixels, or `None` if this hit ratio is

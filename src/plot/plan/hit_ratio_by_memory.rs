@@ -98,8 +98,7 @@ fn lay_out(canvas: &mut Canvas, answer: &Answer, details: &Details, (from, to): 
         true => "memory for keys and values (log)",
         false => "memory for keys and values on all masters together (log)",
     };
-    draw_x_axis_name(canvas, &area, name);
-    area.below_axis()
+    draw_x_axis_name(canvas, &area, name)
 }
 
 /// Draws only the model's curve for today's traffic, and today's server. Returns `None` if the position of that is unknown.
@@ -122,8 +121,7 @@ pub(super) fn draw_mismatch(mismatch: &Mismatch) -> Option<Svg> {
         draw_lines(canvas, &panel, &lines);
         draw_today(canvas, &panel, today(&mismatch.check));
         draw_y_axis_name(canvas, &area, "hit ratio");
-        draw_x_axis_name(canvas, &area, "memory for keys and values (log)");
-        area.below_axis()
+        draw_x_axis_name(canvas, &area, "memory for keys and values (log)")
     };
     let how_to_read = "A model that reproduces today's hit ratio passes through the ring. Do not use this curve to size a cache.";
     Some(canvas::draw(

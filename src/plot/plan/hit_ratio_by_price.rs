@@ -88,8 +88,7 @@ fn lay_out(
         true => "price of all nodes per month",
         false => "price of all nodes per month, in the currency of the price list",
     };
-    draw_x_axis_name(canvas, &area, name);
-    area.below_axis()
+    draw_x_axis_name(canvas, &area, name)
 }
 
 fn priced(order: &Order) -> Option<Priced<'_>> {

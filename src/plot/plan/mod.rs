@@ -54,10 +54,7 @@ pub fn with_details(answer: &Answer, details: &Details) -> Result<Vec<Plot>, Plo
         && !details.lacks_reads
         && (start.peak_per_s >= NEGLIGIBLE_PER_S || limit(answer).is_some())
     {
-        plots.push(Plot {
-            name: START_PLOT,
-            svg: start::draw(answer, start),
-        });
+        plots.push(Plot::new(START_PLOT, start::draw(answer, start)));
     }
     let name = MEMORY_PLOT;
     plots.extend(hit_ratio_by_memory::draw(answer, details)?.map(|svg| Plot { name, svg }));

@@ -102,8 +102,7 @@ fn lay_out(
         });
     }
     draw_y_axis_name(canvas, &area, "database requests/s");
-    draw_x_axis_name(canvas, &area, &format!("{unit} since the loss"));
-    area.below_axis()
+    draw_x_axis_name(canvas, &area, &format!("{unit} since the loss"))
 }
 
 /// Returns the database load until it has been normal for a while. The load rises at once at 0 s, so a point with the
@@ -186,9 +185,6 @@ pub(super) fn draw_limit(canvas: &mut Canvas, panel: &Panel, answer: &Answer) {
 /// Returns the legend entry of the line that [`draw_limit`] draws.
 pub(super) fn limit_entry(answer: &Answer) -> Option<Entry> {
     let limit = limit(answer)?;
-    Some(Entry {
-        ink: LIMIT,
-        swatch: Swatch::Dashed,
-        name: format!("limit of the database: {}/s", format::limit(limit)),
-    })
+    let name = format!("limit of the database: {}/s", format::limit(limit));
+Some(Entry::new(LIMIT, Swatch::Dashed, &name))
 }

@@ -93,10 +93,8 @@ pub fn of_history(history: &History) -> impl Iterator<Item = Plot> {
                 "The sum over all nodes. It was highest at {peak}, with {}.",
                 say(highest)
             );
-            Some(Plot {
-                name,
-                svg: draw(title, &how_to_read, history.seconds, &line),
-            })
+            let svg = draw(title, &how_to_read, history.seconds, &line);
+Some(Plot::new(name, svg))
         })
 }
 
@@ -124,8 +122,7 @@ fn draw(title: &str, how_to_read: &str, end_s: f64, line: &Line<'_>) -> Svg {
             )
         });
         draw_y_axis_name(canvas, &area, line.name);
-        draw_x_axis_name(canvas, &area, &format!("{unit} since {}", line.start));
-        area.below_axis()
+        draw_x_axis_name(canvas, &area, &format!("{unit} since {}", line.start))
     })
 }
 

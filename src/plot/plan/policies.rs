@@ -64,8 +64,7 @@ pub fn draw(outlook: &Outlook, sizes: &[f64]) -> Option<Svg> {
             } else {
                 "maxmemory (log)"
             },
-        );
-        area.below_axis()
+        )
     };
     let how_to_read = "Each line is the steady state under one policy, and its band is the range of the prediction. Where bands overlap, \
      the capture does not show which policy is better. Sizes on a grey background were not observed.";

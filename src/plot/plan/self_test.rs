@@ -63,8 +63,7 @@ fn lay_out(
     draw_line(canvas, &panel, ACTUAL, points, |point| point.actual);
     draw_line(canvas, &panel, PREDICTED, points, |point| point.predicted);
     draw_y_axis_name(canvas, &area, "hit ratio today");
-    draw_x_axis_name(canvas, &area, "memory for keys and values (log)");
-    area.below_axis()
+    draw_x_axis_name(canvas, &area, "memory for keys and values (log)")
 }
 
 fn draw_line(

@@ -89,6 +89,5 @@ fn lay_out(canvas: &mut Canvas, answer: &Answer, start: &Start) -> f64 {
         (when, format!("{}/s", format::estimated_count(load)))
     });
     draw_y_axis_name(canvas, &area, "database requests/s");
-    draw_x_axis_name(canvas, &area, "time since the start of the sale (log)");
-    area.below_axis()
+    draw_x_axis_name(canvas, &area, "time since the start of the sale (log)")
 }
