@@ -113,7 +113,8 @@ fn draw_metric(canvas: &mut Canvas, area: Rect, compared: &Finding, pairs: &[Sam
         format::change(low),
         format::change(high)
     );
-    let text = Text::body(area.right, area.top - if canvas.is_narrow() { 27.0 } else { 11.0 }, found).ink(Ink::Series(1));
+    let y = area.top - if canvas.is_narrow() { 27.0 } else { 11.0 };
+let text = Text::body(area.right, y, found).ink(Ink::Series(1));
     canvas.text(text.align(Align::End));
 }
 

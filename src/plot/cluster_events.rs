@@ -1,6 +1,6 @@
 //! Draws cluster events, such as failovers, into a panel over time.
 
-use super::canvas::{Canvas, Rect, Role, Stroke, Text};
+use super::canvas::{Canvas, Role, Stroke, Text};
 use super::panel::Panel;
 use super::text_width;
 use super::theme;

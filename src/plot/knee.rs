@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::axis::{Axis, ends_of};
-use super::canvas::{self, Align, Canvas, Rect, Stroke, Text};
+use super::canvas::{self, Align, Canvas, Stroke, Text};
 use super::labels;
 use super::labels::Entry;
 use super::latency_percentiles::latency_axis;

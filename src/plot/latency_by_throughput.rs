@@ -7,7 +7,7 @@ use super::labels::{self, Entry};
 use super::latency_percentiles::latency_axis;
 use super::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
 use super::svg::Svg;
-use super::theme::{self, Ink};
+use super::theme;
 use super::variant_curves::{Line, lines};
 use cachebench_model::plan::compared::Dimension;
 use cachebench_model::plan::metric::PhaseMeasure;

@@ -1,7 +1,7 @@
 //! Plots which share of the requests each node of a cluster got, with one panel per phase or per variant.
 
 use super::axis::Axis;
-use super::canvas::{self, Align, Canvas, Rect, Stroke, Text};
+use super::canvas::{self, Align, Canvas, Stroke, Text};
 use super::grid::Grid;
 use super::labels::{self, Entry, Swatch};
 use super::panel::{Panel, draw_x_axis_name, draw_y_axis_name};

@@ -144,7 +144,8 @@ fn draw_limits(canvas: &mut Canvas, panel: &Panel, series: &Series, is_alone: bo
             } else {
                 y - 9.0
             };
-            canvas.text(Text::small(area.left + 4.0, y, format!("objective {}", format::seconds(seconds))).muted());
+            let text = format!("objective {}", format::seconds(seconds));
+canvas.text(Text::small(area.left + 4.0, y, text).muted());
         }
     }
     let (x, text) = match series.search.highest_rate {

@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use super::canvas::{Canvas, Rect, Text};
+use super::canvas::{Canvas, Text};
 use super::labels::{Entry, Swatch};
 use super::panel::Panel;
 use super::text_width;

@@ -648,7 +648,9 @@ pub(super) fn draw_bands(canvas: &mut Canvas, panel: &Panel, time: &LoadTime) {
         let area = panel.area.with_x(panel.x(band.from), panel.x(band.to));
         let (ink, opacity) = (Ink::Band, if number % 2 == 0 { 1.0 } else { 0.45 });
         canvas.rect(area, ink, opacity);
-        let text = Text::small(f64::midpoint(area.left, area.right), area.top - 8.0, name_of(number, &band.name, area.width())).muted();
+        let middle = f64::midpoint(area.left, area.right);
+let name = name_of(number, &band.name, area.width());
+let text = Text::small(middle, area.top - 8.0, name).muted();
         canvas.text(text.align(Align::Middle).with_role(Role::Timed));
     }
 }

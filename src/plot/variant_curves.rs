@@ -183,12 +183,7 @@ impl Curves<'_> {
             let top = top + HEAD + (HEAD + height + theme::TICK_ROOM) * (index / columns) as f64;
             bottom = top + height;
             let right = left + step - theme::AXIS_ROOM;
-            let area = Rect {
-                left,
-                top,
-                right,
-                bottom,
-            };
+            let area = whole.with_x(left, right).with_y(top, bottom);
             self.draw_panel(canvas, area, metric, metrics);
         }
         let whole = Rect { bottom, ..whole };

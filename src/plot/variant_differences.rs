@@ -1,7 +1,7 @@
 //! Plots how every metric of a variant differs from the first variant, with confidence intervals.
 
 use super::axis::Axis;
-use super::canvas::{self, Canvas, Rect, Stroke};
+use super::canvas::{self, Canvas, Stroke};
 use super::labels;
 use super::panel::Panel;
 use super::svg::Svg;

@@ -7,7 +7,6 @@ use crate::free_place::Labels;
 use crate::labels::{self, Entry};
 use crate::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
 use crate::svg::Svg;
-use crate::theme;
 use crate::theme::Ink;
 use cachebench_model::stats::format;
 use cachebench_sizing::answer::{Answer, Order};

@@ -3,7 +3,7 @@
 use super::curves::{self, Samples};
 use super::hit_ratio_by_memory::{HEIGHT, draw_today};
 use crate::axis::Axis;
-use crate::canvas::{self, Canvas, Rect};
+use crate::canvas::{self, Canvas};
 use crate::canvas::{Align, Text};
 use crate::labels::{self, Entry};
 use crate::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
