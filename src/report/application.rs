@@ -281,17 +281,11 @@ pub(super) fn section(variants: &[VariantFigures]) -> Section {
     let servers = TableOf::new(servers)
         .by_variant(|(label, ..)| label)
         .column("server", |(_, number, _)| format::count(*number))
-        .column("page views", |(.., one)| format::count(one.views))
-        .column("from its own cache", |(.., one)| {
-            format::count(one.local_hits)
-        })
-        .column("from the shared cache", |(.., one)| {
-            format::count(one.shared_hits)
-        })
-        .column("from the database", |(.., one)| format::count(one.misses))
-        .column("pages in its own cache", |(.., one)| {
-            format::count(one.cached_pages)
-        })
+        .column("page views", |(.., one)| one.views)
+        .column("from its own cache", |(.., one)| one.local_hits)
+        .column("from the shared cache", |(.., one)| one.shared_hits)
+        .column("from the database", |(.., one)| one.misses)
+        .column("pages in its own cache", |(.., one)| one.cached_pages)
         .column("size", |(.., one)| format::bytes(one.cached_bytes as f64));
     Section::new("Where the pages were cached")
         .caption(format!(

@@ -1,7 +1,7 @@
 //! The first screen of `cachebench bench`: the server, the load, each command, a histogram, and what limited the throughput.
 
 use super::bottleneck;
-use super::document::{Block, Cell, Column, Document, Section, TableOf, Text};
+use super::document::{Block, Column, Document, Section, TableOf, Text};
 use super::figures::{Figures, LatencyFigures, LoadFigures};
 use cachebench_model::plan::{GeneratedValues, Load, SizeDistribution, Values};
 use cachebench_model::recording::records::{PhaseRecord, Recording};
@@ -104,9 +104,7 @@ fn commands(load: &LoadFigures, record: &PhaseRecord) -> TableOf<Row> {
     });
     let mut table = TableOf::new(kinds.chain([all]).chain(succeeded))
         .column(Column::words("command"), |(name, ..)| name.clone())
-        .column("requests/s", |(_, rate, _)| {
-            Cell::or_missing(rate.map(format::short))
-        });
+        .column("requests/s", |(_, rate, _)| rate.map(format::short));
     let columns: [(_, Percentile); 4] = [
         ("p50", |latency| latency.p50_s),
         ("p99", |latency| latency.p99_s),
@@ -114,9 +112,7 @@ fn commands(load: &LoadFigures, record: &PhaseRecord) -> TableOf<Row> {
         ("max", |latency| latency.max_s),
     ];
     for (title, seconds) in columns {
-        table = table.column(title, |(.., latency)| {
-            Cell::or_missing(latency.map(seconds).map(format::seconds))
-        });
+        table = table.column(title, |(.., latency)| latency.map(seconds).map(format::seconds));
     }
     table
 }

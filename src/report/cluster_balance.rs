@@ -124,21 +124,15 @@ pub(super) fn section(recording: &Recording) -> Section {
         .column(either("mean node", "mean"), |load| {
             format::percent(load.mean_share())
         })
-        .column_if(has_slots, "MOVED", |load| {
-            format::count(load.counters.moved)
-        })
-        .column_if(has_slots, "ASK", |load| format::count(load.counters.asked))
+        .column_if(has_slots, "MOVED", |load| load.counters.moved)
+        .column_if(has_slots, "ASK", |load| load.counters.asked)
         .column(cpu_time, PhaseLoad::busiest_cpu_time)
         .column_if(has_slots, "hottest slot", |load| {
             let key = load.hottest.and_then(|hot| hot.key.as_ref());
             Cell::from(load.hottest_slot()).remarks(key.map(|key| format!("hottest key {key}")))
         });
     for (index, (measure, title)) in FURTHER.into_iter().enumerate() {
-        table = table.column_if(is_measured[index], title, |load| {
-            Cell::or_missing(
-                load.further[index].map(|value| measure.definition().unit.format(value)),
-            )
-        });
+        table = table.column_if(is_measured[index], title, |load| load.further[index].map(|value| measure.definition().unit.format(value)));
     }
     let (title, caption) = match has_slots {
         true => ("Load of the cluster nodes", CAPTION),

@@ -85,9 +85,7 @@ pub(super) fn outages_section(recording: &Recording) -> Section {
     });
     let table = TableOf::new(outages)
         .by_variant(|(place, _)| place)
-        .column(Column::words("server"), |(_, outage)| {
-            Cell::or_missing(outage.shard.clone())
-        })
+        .column(Column::words("server"), |(_, outage)| outage.shard.clone())
         .column(Column::words("what clients saw"), |(_, outage)| {
             outage.what().to_owned()
         })
@@ -110,15 +108,11 @@ fn due_requests(recording: &Recording) -> impl Iterator<Item = (&str, DueRequest
 pub(super) fn requests_section(recording: &Recording, is_told: bool) -> Section {
     let table = TableOf::new(due_requests(recording))
         .by_variant(|(label, _)| label)
-        .column("in time during outages", |(_, due)| {
-            format::count(due.in_time)
-        })
+        .column("in time during outages", |(_, due)| due.in_time)
         .column("within", |(_, due)| format::seconds(due.limit_s))
-        .column("late", |(_, due)| format::count(due.late))
-        .column("latest", |(_, due)| {
-            Cell::or_missing((due.late > 0).then(|| format::seconds(due.latest_s)))
-        })
-        .column("failed", |(_, due)| format::count(due.failed));
+        .column("late", |(_, due)| due.late)
+        .column("latest", |(_, due)| (due.late > 0).then(|| format::seconds(due.latest_s)))
+        .column("failed", |(_, due)| due.failed);
     Section::new("Requests during outages")
         .with(table)
         .detail_if(is_told)
@@ -153,12 +147,8 @@ pub(super) fn section(recording: &Recording) -> Section {
             Cell::from(&event.what).remarks(failure)
         })
         .column("started at", |(_, event, _)| format!("{:.1} s", event.at_s))
-        .column("duration", |(_, event, _)| {
-            Cell::or_missing(duration(event))
-        })
-        .column(Column::words("recovery"), |(.., recovery)| {
-            Cell::or_missing(recovery.clone())
-        })
+        .column("duration", |(_, event, _)| duration(event))
+        .column(Column::words("recovery"), |(.., recovery)| recovery.clone())
         .sentences(sentence);
     Section::new("Cluster events").with(table)
 }

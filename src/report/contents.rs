@@ -373,9 +373,7 @@ fn largest(contents: &Contents) -> Section {
             literal(key.name.as_ref().unwrap_or(&key.pattern))
         })
         .column("memory", |key| bytes(key.memory_bytes))
-        .column("TTL left", |key| {
-            Cell::or_missing(key.ttl_s.map(format::long_seconds))
-        });
+        .column("TTL left", |key| key.ttl_s.map(format::long_seconds));
     let gist = keys.first().map(|key| {
         format!(
             "The {heading} has {}: `{}`.",
@@ -412,12 +410,8 @@ fn misses(contents: &Contents, log: Option<&KeyTable>) -> Section {
     section.detail(
         TableOf::new(rows)
             .column("pattern in the log", |row| literal(&row.pattern))
-            .column("share of misses", |row| {
-                Cell::or_missing(row.hit_ratio.map(|_| share(row.misses, misses)))
-            })
-            .column("share of bandwidth", |row| {
-                Cell::or_missing((!lacks_sizes(row)).then(|| share(row.bandwidth_bytes(), moved)))
-            }),
+            .column("share of misses", |row| row.hit_ratio.map(|_| share(row.misses, misses)))
+            .column("share of bandwidth", |row| (!lacks_sizes(row)).then(|| share(row.bandwidth_bytes(), moved))),
     )
 }
 

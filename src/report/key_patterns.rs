@@ -180,7 +180,7 @@ fn with_traffic(rows: Rows<'_>, has_round_trips: bool) -> Rows<'_> {
 
 fn with_contents(rows: Rows<'_>) -> Rows<'_> {
     rows.column("memory", |row| bytes(row.memory_bytes))
-        .column("TTL", |row| Cell::or_missing(ttls(row)))
+        .column("TTL", |row| ttls(row))
         .column("no TTL", |row| {
             match (row.keys_without_ttl, row.keys_with_unknown_ttl) {
                 (0, 1..) => "unknown".into(),
@@ -232,7 +232,7 @@ fn keys(table: &KeyTable) -> Section {
     };
     let hottest = top(|row| row.hottest_key.as_ref())
         .column("hottest key of its pattern", |key| literal(&key.name))
-        .column("requests", |key| format::count(key.value));
+        .column("requests", |key| key.value);
     let largest = top(|row| row.largest_key.as_ref())
         .column("largest key of its pattern", |key| literal(&key.name))
         .column("size", |key| format::bytes(key.value as f64));

@@ -5,14 +5,13 @@ use std::iter::repeat;
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::document::{Cell, Column, Section, TableOf, either};
+use super::document::{Column, Section, TableOf, either};
 use super::figures::VariantFigures;
 use cachebench_files::lost_writes;
 use cachebench_files::lost_writes::{FoundValue, LostWrite};
 use cachebench_model::recording::records::{
     AppliedRecord, ReadBackRecord, Recording, VariantRecord,
 };
-use cachebench_model::stats::format;
 
 /// Maximum number of lost writes that a report lists. `lost_writes.csv` has all of them.
 const LISTED_MAX: usize = 20;
@@ -166,22 +165,18 @@ pub(super) fn section(variants: &[VariantFigures]) -> Section {
     }
     let table = TableOf::new(rows(variants))
         .column("variant", |(variant, _)| *variant)
-        .column("acknowledged writes", |(_, one)| {
-            format::count(one.acknowledged)
-        })
-        .column("keys read back", |(_, one)| format::count(one.keys))
-        .column("lost", |(_, one)| format::count(one.lost))
-        .column("undetermined", |(_, one)| format::count(one.undetermined))
-        .column("unreadable", |(_, one)| format::count(one.unread))
-        .column("not checked", |(_, one)| format::count(one.left_out));
+        .column("acknowledged writes", |(_, one)| one.acknowledged)
+        .column("keys read back", |(_, one)| one.keys)
+        .column("lost", |(_, one)| one.lost)
+        .column("undetermined", |(_, one)| one.undetermined)
+        .column("unreadable", |(_, one)| one.unread)
+        .column("not checked", |(_, one)| one.left_out);
     let lost = || rows(variants).flat_map(|(variant, one)| repeat(variant).zip(&one.first));
     let has_slots = lost().any(|(_, one)| one.slot.is_some());
     let first = TableOf::new(lost())
         .by_variant(|(variant, _)| variant)
         .column(Column::words("key"), |(_, one)| one.key.clone())
-        .column_if(has_slots, "slot", |(_, one)| {
-            Cell::or_missing(one.slot.map(|slot| slot.to_string()))
-        })
+        .column_if(has_slots, "slot", |(_, one)| one.slot.map(|slot| slot.to_string()))
         .column("written at", |(_, one)| format!("{:.3} s", one.written_s))
         .column(Column::words("content at the end"), |(_, one)| {
             one.holds.clone()
@@ -197,19 +192,15 @@ pub(super) fn counters_section(variants: &[VariantFigures]) -> Section {
     let table = TableOf::new(phases)
         .by_variant(|(variant, _)| variant)
         .column(Column::words("phase"), |(_, one)| one.phase.clone())
-        .column("acknowledged increments", |(_, one)| {
-            format::count(one.record.acknowledged)
-        })
-        .column("failed", |(_, one)| format::count(one.record.failed))
-        .column("applied", |(_, one)| format::count(one.record.applied))
+        .column("acknowledged increments", |(_, one)| one.record.acknowledged)
+        .column("failed", |(_, one)| one.record.failed)
+        .column("applied", |(_, one)| one.record.applied)
         .column(
             either("applied without an acknowledgement", "duplicates"),
-            |(_, one)| format::count(one.record.duplicates),
+            |(_, one)| one.record.duplicates,
         )
-        .column("lost", |(_, one)| format::count(one.record.lost))
-        .column("possibly evicted", |(_, one)| {
-            format::count(one.record.undetermined)
-        });
+        .column("lost", |(_, one)| one.record.lost)
+        .column("possibly evicted", |(_, one)| one.record.undetermined);
     Section::new("Counters and lists")
         .caption(COUNTERS_CAPTION)
         .with(table)

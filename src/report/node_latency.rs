@@ -10,7 +10,6 @@ use super::document::{Column, Section, TableOf};
 use super::figures::{LatencyFigures, latency};
 use cachebench_model::recording::metric::Scope;
 use cachebench_model::recording::records::{Recording, VariantRecord};
-use cachebench_model::stats::format;
 use cachebench_verdicts::findings::phases;
 
 /// A node is slow if its p99 is this many times that of a usual other node, and higher by at least [`SLOWER_MIN_S`].
@@ -102,7 +101,7 @@ pub(super) fn section(recording: &Recording) -> Section {
         .by_variant(|node| &node.variant)
         .column(Column::words("phase"), |node| node.phase.clone())
         .column(Column::words("node"), |node| node.node.clone())
-        .column("replies", |node| format::count(node.replies));
+        .column("replies", |node| node.replies);
     let table = with_latency(table, |node| Some(Some(node.latency)));
     let section = Section::new("Latency by node").caption(CAPTION).with(table);
     section

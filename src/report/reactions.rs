@@ -1,6 +1,6 @@
 //! What an application sends after a miss, a hit and a stale hit, as it was learned from its log.
 
-use super::document::{Cell, Column, Section, TableOf, literal};
+use super::document::{Column, Section, TableOf, literal};
 use cachebench_model::reactions::{Learned, Reaction};
 use cachebench_model::stats::format;
 
@@ -41,7 +41,7 @@ fn table(rows: &[Learned]) -> TableOf<&Learned> {
         .column_if(
             rows.iter().any(|row| stale(row).is_some()),
             Column::words("after a stale hit"),
-            |row| Cell::or_missing(stale(row)),
+            |row| stale(row),
         )
         .sentences(|row| {
             let stale = stale(row).map_or(String::new(), |stale| format!("; stale {stale}"));

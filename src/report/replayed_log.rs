@@ -1,6 +1,6 @@
 //! Which share of a replayed log was left out, how many refills were sent, and how many fields were missing in keys that exist.
 
-use super::document::{Cell, Section, TableOf};
+use super::document::{Section, TableOf};
 use super::phase_rows;
 use cachebench_model::plan::metric::PhaseMeasure;
 use cachebench_model::recording::metric::Scope;
@@ -43,16 +43,10 @@ pub fn section(recording: &Recording) -> Section {
         .by_variant(|row| row.variant)
         .column("phase", |row| row.phase.to_owned())
         .column("left out", |row| format::percent(row.left_out))
-        .column("missing fields", |row| format::count(row.missing_fields))
-        .column_if(reacts, "refills", |row| {
-            Cell::or_missing(
-                row.refills
-                    .map(|(count, _)| format::count(count.round() as u64)),
-            )
-        })
-        .column_if(reacts, "made up", |row| {
-            Cell::or_missing(row.refills.map(|(_, share)| format::percent(share)))
-        })
+        .column("missing fields", |row| row.missing_fields)
+        .column_if(reacts, "refills", |row| row.refills
+                    .map(|(count, _)| format::count(count.round() as u64)))
+        .column_if(reacts, "made up", |row| row.refills.map(|(_, share)| format::percent(share)))
         .sentences(|row| {
             let fields = match row.missing_fields {
                 count @ 1.. if is_alone => {

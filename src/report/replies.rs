@@ -5,7 +5,7 @@ use cachebench_model::recording::records::{Recording, VariantRecord};
 use cachebench_model::recording::replies::Replies;
 use cachebench_model::stats::format;
 
-use super::document::{Cell, Column, Section, TableOf};
+use super::document::{Column, Section, TableOf};
 use super::phase_rows;
 
 const VALUES_SHOWN: usize = 4;
@@ -69,13 +69,9 @@ pub(super) fn section(recording: &Recording) -> Section {
         .by_variant(|row| &row.0.label)
         .column(Column::words("phase"), |row| row.1.to_owned())
         .column(Column::words("operation"), |row| row.2.operation.clone())
-        .column("checks passed", |row| {
-            Cell::or_missing(
-                row.2
+        .column("checks passed", |row| row.2
                     .passed
-                    .map(|one| format::percent(one.some as f64 / one.all as f64)),
-            )
-        })
+                    .map(|one| format::percent(one.some as f64 / one.all as f64)))
         .column(Column::words("replies"), |row| values(&row.2))
         .sentences(|(variant, phase, replies)| {
             let place = match recording.variants.len() {

@@ -109,8 +109,8 @@ pub impl Simulation {
             })
             .column("capacity", |(_, cache)| cache.size())
             .column("policy", |(_, cache)| cache.policy.clone())
-            .column("requests", |_| format::count(self.requests))
-            .column("misses", |(_, cache)| format::count(cache.misses))
+            .column("requests", |_| self.requests)
+            .column("misses", |(_, cache)| cache.misses)
             .column_if(
                 !answer.is_empty() && self.requests > 0,
                 "hit ratio",

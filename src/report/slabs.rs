@@ -5,7 +5,7 @@ use cachebench_model::stats::format;
 use cachebench_sizing::sample::slabs::{Slabs, Starved};
 use cachebench_support::words::counted;
 
-use super::document::{Cell, Section, TableOf};
+use super::document::{Section, TableOf};
 
 fn period(slabs: &Slabs) -> String {
     slabs
@@ -60,16 +60,10 @@ pub(super) fn section(slabs: Option<&Slabs>) -> Section {
         .column("chunk", |class| bytes(class.chunk_bytes))
         .column("memory", |class| bytes(class.bytes))
         .column("free", |class| bytes(class.free_bytes))
-        .column("evicted", |class| {
-            Cell::or_missing(class.evicted.map(format::count))
-        })
-        .column("longest idle", |class| {
-            Cell::or_missing(
-                class
+        .column("evicted", |class| class.evicted.map(format::count))
+        .column("longest idle", |class| class
                     .evicted
-                    .map(|_| format::long_seconds(class.age_s as f64)),
-            )
-        });
+                    .map(|_| format::long_seconds(class.age_s as f64)));
     let evicting = Vec::from_iter(
         slabs
             .classes

@@ -1,7 +1,7 @@
 //! Which keys were still present at the end of each variant.
 
 use super::cells::{count, range_note, with_range};
-use super::document::{Cell, Column, Section, TableOf, either, prose};
+use super::document::{Column, Section, TableOf, either, prose};
 use super::figures::VariantFigures;
 use super::sampled_lru;
 use cachebench_model::recording::records::Recording;
@@ -31,12 +31,8 @@ pub(super) fn section(recording: &Recording, variants: &[VariantFigures]) -> Sec
         .column(either("evicted keys", "evicted"), |one| {
             with_range(one.evicted_keys, count)
         })
-        .column(Column::figures("peak memory").detail(), |one| {
-            Cell::or_missing(
-                one.used_memory_bytes_max
-                    .map(|bytes| format::bytes(bytes as f64)),
-            )
-        });
+        .column(Column::figures("peak memory").detail(), |one| one.used_memory_bytes_max
+                    .map(|bytes| format::bytes(bytes as f64)));
     let section = Section::new("Surviving keys")
         .caption(format!("{CAPTION}{}", range_note(variants)))
         .with(table);

@@ -1,6 +1,6 @@
 //! The sections about bytes, transactions and new connections.
 
-use super::document::{Cell, Section, TableOf};
+use super::document::{Section, TableOf};
 use super::headline::Headline;
 use super::phase_rows;
 use cachebench_model::plan::metric::PhaseMeasure::{
@@ -71,7 +71,7 @@ fn table<'a>(
         row.phase.to_owned()
     });
     known.into_iter().fold(table, |table, (title, measure)| {
-        table.column(title, |row| Cell::or_missing(row.text(measure)))
+        table.column(title, |row| row.text(measure))
     })
 }
 

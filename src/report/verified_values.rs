@@ -8,7 +8,6 @@ use super::figures::VariantFigures;
 use super::phase_rows;
 use cachebench_model::recording::metric::Scope;
 use cachebench_model::recording::records::{VariantRecord, Verified};
-use cachebench_model::stats::format;
 
 /// The result of checking the values that a phase has read, over all repetitions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, JsonSchema)]
@@ -42,8 +41,8 @@ const CAPTION: &str = "Each value contains a checksum and its key, and every val
 
 pub(super) fn section(variants: &[VariantFigures]) -> Section {
     let table = phase_rows::table(variants, |phase| phase.verified.as_ref())
-        .column("verified values", |row| format::count(row.figures.values))
-        .column("corrupt", |row| format::count(row.figures.corrupt))
-        .column("wrong key", |row| format::count(row.figures.foreign));
+        .column("verified values", |row| row.figures.values)
+        .column("corrupt", |row| row.figures.corrupt)
+        .column("wrong key", |row| row.figures.foreign);
     Section::new("Verified values").caption(CAPTION).with(table)
 }

@@ -2,6 +2,7 @@
 
 use super::mark::Mark;
 use super::text::{MISSING, Text};
+use cachebench_model::stats::format;
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Table {
@@ -121,7 +122,7 @@ impl<T: Into<Text>> From<T> for Column {
     }
 }
 
-/// A text converts to a cell. Pages show its note and its remarks in small type below it.
+/// A text, a count, or a figure that may be missing converts to a cell. Pages show its note and its remarks in small type below it.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Cell {
     pub(super) text: Text,
@@ -168,6 +169,18 @@ impl<T: Into<Text>> From<T> for Cell {
             text: text.into(),
             ..Self::default()
         }
+    }
+}
+
+impl From<Option<String>> for Cell {
+    fn from(figure: Option<String>) -> Self {
+        Self::or_missing(figure)
+    }
+}
+
+impl From<u64> for Cell {
+    fn from(count: u64) -> Self {
+        format::count(count).into()
     }
 }
 

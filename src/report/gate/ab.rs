@@ -85,7 +85,7 @@ fn metrics(judgement: &Judgement) -> TableOf<&Finding> {
         .column_if(has_values, "baseline", |one| value(one, 0))
         .column_if(has_values, "candidate", |one| value(one, 1))
         .column("change", |one| format::change(one.change))
-        .column("interval", |one| Cell::or_missing(one.interval.map(range)))
+        .column("interval", |one| one.interval.map(range))
         .column("accepted", |one| tolerance(one))
         .column(Column::words("verdict"), |one| {
             Cell::from(strong(word(judgement, one))).remarks(doubt(judgement, one))

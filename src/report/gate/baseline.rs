@@ -205,7 +205,7 @@ fn table(rows: Vec<&Row>, many: bool) -> TableOf<&Row> {
     table
         .column("metric", |row| Text::from(&row.gate.figure))
         .column("baseline", |row| row.say(row.gate.baseline))
-        .column("now", |row| Cell::or_missing(row.now()))
+        .column("now", |row| row.now())
         .column("change", |row| row.change())
         .stays_on_screen(|row| row.urgency())
         .column(Column::words("verdict"), |row| row.verdict())

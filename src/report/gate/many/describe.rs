@@ -77,7 +77,7 @@ fn table<'a>(tests: &[&'a TestResult]) -> TableOf<&'a TestResult> {
         .column_if(
             tests.iter().any(|test| test.has_failed_requests()),
             "failed requests",
-            |test| Cell::or_missing(test.failed_requests.map(format::count)),
+            |test| test.failed_requests.map(format::count),
         )
         .column(Column::words("verdict"), |test| {
             let first = test
