@@ -114,7 +114,7 @@ fn draw_metric(canvas: &mut Canvas, area: Rect, compared: &Finding, pairs: &[Sam
         format::change(high)
     );
     let y = area.top - if canvas.is_narrow() { 27.0 } else { 11.0 };
-let text = Text::body(area.right, y, found).ink(Ink::Series(1));
+    let text = Text::body(area.right, y, found).ink(Ink::Series(1));
     canvas.text(text.align(Align::End));
 }
 

@@ -101,7 +101,7 @@ fn draw_rows(canvas: &mut Canvas, rows: &[Row<'_>], length_s: f64, top: f64) -> 
     let panel_at = |place: usize| {
         let top = top + above + place as f64 * (above + ROW + ROW_GAP);
         let x = Axis::with_fitting_labels(0.0, length_s, right - left, format::short);
-Panel::without_y(first.with_y(top, top + ROW), x)
+        Panel::without_y(first.with_y(top, top + ROW), x)
     };
     for (place, row) in rows.iter().enumerate() {
         let panel = panel_at(place);
@@ -185,8 +185,7 @@ impl Row<'_> {
         let name = |room| text_width::truncate(self.name, theme::BODY, room);
         canvas.text(match canvas.is_narrow() {
             true => Text::body(area.left, area.top - 10.0, name(area.width())),
-            false => Text::body(area.left - 8.0, middle, name(NAME_ROOM - 10.0))
-            .align(Align::End),
+            false => Text::body(area.left - 8.0, middle, name(NAME_ROOM - 10.0)).align(Align::End),
         });
         let gap = longest_gap(&self.served(), self.phase.started_s + self.phase.elapsed_s);
         let gap = format::seconds(gap);

@@ -167,8 +167,9 @@ fn mark_ttl(canvas: &mut Canvas, panel: &Panel, ttl_s: f64, marked: &mut Vec<Str
         };
         let y = panel.area.top + 12.0 + 14.0 * marked.len() as f64;
         canvas.text(
-            Text::small(panel.x(at) + gap, y, text.as_str()).muted()
-            .align(align),
+            Text::small(panel.x(at) + gap, y, text.as_str())
+                .muted()
+                .align(align),
         );
         marked.push(text);
     }

@@ -22,7 +22,9 @@ impl Grid {
         let whole = canvas.panel_area(top, height);
         let left = whole.left;
         let width = (whole.width() - theme::GAP * (columns - 1) as f64) / columns as f64;
-        let first = canvas.panel_area(top + head, height).with_x(left, left + width);
+        let first = canvas
+            .panel_area(top + head, height)
+            .with_x(left, left + width);
         Self {
             columns,
             count,
@@ -53,6 +55,10 @@ impl Grid {
         let rows = self.count.div_ceil(self.columns).max(1);
         let down = (rows - 1) as f64 * self.row_height;
         let last = self.area(self.columns - 1);
-        Rect { right: last.right, bottom: self.first.bottom + down, ..self.first }
+        Rect {
+            right: last.right,
+            bottom: self.first.bottom + down,
+            ..self.first
+        }
     }
 }

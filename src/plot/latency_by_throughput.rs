@@ -107,12 +107,7 @@ fn lay_out(canvas: &mut Canvas, lines: &[Line<'_>], curves: &[Vec<Point<'_>>]) -
                 (x + 8.0, y - 11.0, Align::Start),
                 (x - 8.0, y + 12.0, Align::End),
             ];
-            names.write(
-                canvas,
-                area,
-                &Text::small(x, y, point.load),
-                &places,
-            );
+            names.write(canvas, area, &Text::small(x, y, point.load), &places);
         }
     }
     draw_x_axis_name(canvas, &area, "throughput (requests/s)");

@@ -87,9 +87,9 @@ pub struct Plot {
 }
 
 impl Plot {
-fn new(name: &'static str, svg: Svg) -> Self {
-Self { name, svg }
-}
+    fn new(name: &'static str, svg: Svg) -> Self {
+        Self { name, svg }
+    }
 }
 
 /// Draws a plot, or returns `None` if the recording has no data for it.
@@ -127,9 +127,9 @@ pub fn names() -> impl Iterator<Item = &'static str> {
 
 /// Draws every plot for which `recording` has data.
 pub fn all(recording: &Recording) -> Vec<Plot> {
-    let drawn = PLOTS.into_iter().filter_map(|(name, draw)| {
-        Some(Plot::new(name, draw(recording)?))
-    });
+    let drawn = PLOTS
+        .into_iter()
+        .filter_map(|(name, draw)| Some(Plot::new(name, draw(recording)?)));
     drawn.collect()
 }
 

@@ -46,7 +46,7 @@ fn lay_out(canvas: &mut Canvas, rows: &[Row<'_>]) -> f64 {
     let from = all.clone().fold(0.0, f64::min) - 0.01;
     let to = all.fold(0.04, f64::max) + 0.01;
     let x = Axis::with_fitting_labels(from, to, area.width(), percent);
-let panel = Panel::without_y(area, x);
+    let panel = Panel::without_y(area, x);
     panel.draw_frame(canvas);
     panel.draw_x_ticks(canvas);
     panel.mark_x(canvas, 0.0, Stroke::new(Ink::Axis, 1.0));

@@ -176,7 +176,7 @@ impl Block<'_> {
         let height = nodes.len() as f64 * (ROW_NAME + ROW);
         let area = canvas.panel_area(top, height);
         let x = time_axis(&self.time, self.time.end(), area.width());
-let mut whole = Panel::without_y(area, x);
+        let mut whole = Panel::without_y(area, x);
         let top = top + cluster_events::label_height(&whole, &self.time, &events) + HEAD;
         whole.area = canvas.panel_area(top, height);
         draw_bands(canvas, &whole, &self.time);

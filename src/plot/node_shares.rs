@@ -131,10 +131,7 @@ fn draw_bars(canvas: &mut Canvas, panel: &Panel, shares: &Shares<'_>) {
         );
         if place == 0 || text_width::width(&value, theme::SMALL) + 4.0 <= step {
             let y = panel.y(share.max(1.0 / count)) - 8.0;
-            canvas.text(
-                Text::small(middle, y.max(area.top - 3.0), value)
-                .align(Align::Middle),
-            );
+            canvas.text(Text::small(middle, y.max(area.top - 3.0), value).align(Align::Middle));
         }
     }
     let even = panel.y(1.0 / count);

@@ -159,7 +159,7 @@ pub(super) fn draw_x_axis_name(canvas: &mut Canvas, area: &Rect, name: &str) -> 
     let middle = f64::midpoint(area.left, area.right);
     let text = Text::body(middle, area.bottom + theme::TICK_ROOM + 12.0, name);
     canvas.text(text.align(Align::Middle).with_role(Role::Axis));
-area.below_axis()
+    area.below_axis()
 }
 
 /// Writes the name of the vertical axis at the left edge of the plot, centred on `area`.

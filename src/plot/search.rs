@@ -145,7 +145,7 @@ fn draw_limits(canvas: &mut Canvas, panel: &Panel, series: &Series, is_alone: bo
                 y - 9.0
             };
             let text = format!("objective {}", format::seconds(seconds));
-canvas.text(Text::small(area.left + 4.0, y, text).muted());
+            canvas.text(Text::small(area.left + 4.0, y, text).muted());
         }
     }
     let (x, text) = match series.search.highest_rate {
@@ -161,8 +161,7 @@ canvas.text(Text::small(area.left + 4.0, y, text).muted());
         ),
     };
     if is_alone {
-        canvas
-            .text(Text::small(x, area.top - 9.0, text).align(Align::Middle));
+        canvas.text(Text::small(x, area.top - 9.0, text).align(Align::Middle));
     }
 }
 

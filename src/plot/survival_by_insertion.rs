@@ -207,7 +207,8 @@ fn draw_bar(
         below += share;
     }
     canvas.read_spot(
-        ink, column,
+        ink,
+        column,
         &name_of(&recording.plan.survival.groups, share),
         &values,
     );

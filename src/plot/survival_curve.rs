@@ -221,8 +221,9 @@ fn draw_mark(canvas: &mut Canvas, panel: &Panel, subject: &Subject) {
         let x = panel.x(*rank);
         canvas.vertical(x, panel.area, Stroke::new(Ink::Axis, 1.0).dashed());
         canvas.text(
-            Text::small(x, panel.area.top - 10.0, what.as_str()).muted()
-            .align(Align::Middle),
+            Text::small(x, panel.area.top - 10.0, what.as_str())
+                .muted()
+                .align(Align::Middle),
         );
     }
 }

@@ -53,7 +53,8 @@ fn lay_out(canvas: &mut Canvas, rows: &[Row]) -> f64 {
             (format::change(change), Ink::Grid)
         };
         canvas.text(
-            Text::body(x(change), ROW_HEIGHT / 2.0, label).muted()
+            Text::body(x(change), ROW_HEIGHT / 2.0, label)
+                .muted()
                 .align(Align::Middle),
         );
         canvas.line(

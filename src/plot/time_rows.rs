@@ -451,8 +451,8 @@ impl Sheet<'_> {
     fn whole_panel(&self, column: &Column<'_>, area: Rect) -> Panel {
         let ends = self.columns.iter().map(|column| column.time.end());
         let end = ends.fold(0.0, f64::max);
-let x = axis_in(self.unit().0, &column.time, end, area.width());
-Panel::without_y(area, x)
+        let x = axis_in(self.unit().0, &column.time, end, area.width());
+        Panel::without_y(area, x)
     }
 
     fn draw_column(&self, canvas: &mut Canvas, column: &Column<'_>, area: Rect, is_leftmost: bool) {
@@ -487,9 +487,7 @@ Panel::without_y(area, x)
                 panel.draw_y_ticks(canvas);
                 let name =
                     text_width::truncate(&row.name, theme::SMALL * theme::BOLD_WIDTH, area.width());
-                canvas.text(
-                    Text::small(area.left + 4.0, top - 10.0, name).bold(),
-                );
+                canvas.text(Text::small(area.left + 4.0, top - 10.0, name).bold());
             }
         }
     }
@@ -649,8 +647,8 @@ pub(super) fn draw_bands(canvas: &mut Canvas, panel: &Panel, time: &LoadTime) {
         let (ink, opacity) = (Ink::Band, if number % 2 == 0 { 1.0 } else { 0.45 });
         canvas.rect(area, ink, opacity);
         let middle = f64::midpoint(area.left, area.right);
-let name = name_of(number, &band.name, area.width());
-let text = Text::small(middle, area.top - 8.0, name).muted();
+        let name = name_of(number, &band.name, area.width());
+        let text = Text::small(middle, area.top - 8.0, name).muted();
         canvas.text(text.align(Align::Middle).with_role(Role::Timed));
     }
 }

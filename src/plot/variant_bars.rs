@@ -114,7 +114,9 @@ impl<'a> Bars<'a> {
             // A bar of any length would read as a time.
             if value.mean.is_infinite() {
                 canvas.text(
-                    Text::body(area.left + 6.0, y, say(value.mean)).ink(Ink::Bad).bold(),
+                    Text::body(area.left + 6.0, y, say(value.mean))
+                        .ink(Ink::Bad)
+                        .bold(),
                 );
                 canvas.read_spot(
                     ink,

@@ -106,10 +106,7 @@ impl<'a> VariantRows<'a> {
                     labels::marker(canvas, ink, (self.left - 14.0, y));
                     for (at, line) in name.iter().enumerate() {
                         let y = y + LINE * (at as f64 - (name.len() - 1) as f64 / 2.0);
-                        canvas.text(
-                            Text::body(self.left - 25.0, y, line)
-                                .align(Align::End),
-                        );
+                        canvas.text(Text::body(self.left - 25.0, y, line).align(Align::End));
                     }
                 });
             }

@@ -112,7 +112,9 @@ fn commands(load: &LoadFigures, record: &PhaseRecord) -> TableOf<Row> {
         ("max", |latency| latency.max_s),
     ];
     for (title, seconds) in columns {
-        table = table.column(title, |(.., latency)| latency.map(seconds).map(format::seconds));
+        table = table.column(title, |(.., latency)| {
+            latency.map(seconds).map(format::seconds)
+        });
     }
     table
 }

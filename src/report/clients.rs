@@ -109,7 +109,9 @@ fn executions(records: &[&PhaseRecord]) -> Option<String> {
 
 fn with_metric<'a>(table: Table<'a>, column: Column, metric: Selector<'_>) -> Table<'a> {
     let unit = metric.definition().unit;
-    table.column(column, |(_, variant)| metric.value(variant).map(|value| unit.format(value)))
+    table.column(column, |(_, variant)| {
+        metric.value(variant).map(|value| unit.format(value))
+    })
 }
 
 fn with_phase<'a>(table: Table<'a>, plan: &Plan, index: usize) -> Table<'a> {

@@ -132,7 +132,9 @@ pub(super) fn section(recording: &Recording) -> Section {
             Cell::from(load.hottest_slot()).remarks(key.map(|key| format!("hottest key {key}")))
         });
     for (index, (measure, title)) in FURTHER.into_iter().enumerate() {
-        table = table.column_if(is_measured[index], title, |load| load.further[index].map(|value| measure.definition().unit.format(value)));
+        table = table.column_if(is_measured[index], title, |load| {
+            load.further[index].map(|value| measure.definition().unit.format(value))
+        });
     }
     let (title, caption) = match has_slots {
         true => ("Load of the cluster nodes", CAPTION),

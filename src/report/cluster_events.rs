@@ -111,7 +111,9 @@ pub(super) fn requests_section(recording: &Recording, is_told: bool) -> Section 
         .column("in time during outages", |(_, due)| due.in_time)
         .column("within", |(_, due)| format::seconds(due.limit_s))
         .column("late", |(_, due)| due.late)
-        .column("latest", |(_, due)| (due.late > 0).then(|| format::seconds(due.latest_s)))
+        .column("latest", |(_, due)| {
+            (due.late > 0).then(|| format::seconds(due.latest_s))
+        })
         .column("failed", |(_, due)| due.failed);
     Section::new("Requests during outages")
         .with(table)

@@ -410,8 +410,12 @@ fn misses(contents: &Contents, log: Option<&KeyTable>) -> Section {
     section.detail(
         TableOf::new(rows)
             .column("pattern in the log", |row| literal(&row.pattern))
-            .column("share of misses", |row| row.hit_ratio.map(|_| share(row.misses, misses)))
-            .column("share of bandwidth", |row| (!lacks_sizes(row)).then(|| share(row.bandwidth_bytes(), moved))),
+            .column("share of misses", |row| {
+                row.hit_ratio.map(|_| share(row.misses, misses))
+            })
+            .column("share of bandwidth", |row| {
+                (!lacks_sizes(row)).then(|| share(row.bandwidth_bytes(), moved))
+            }),
     )
 }
 

@@ -101,7 +101,9 @@ fn fates<'a>(rows: &'a [Row<'a>], is_compared: bool) -> TableOf<&'a Row<'a>> {
             || rows.iter().any(|row| row.1.keys.share(fate) > Some(0.0));
         table = table.column_if(is_shown, title, |row| share(row.1.keys.share(fate)));
     }
-    table.column("eviction age", |row| row.1.eviction_age.as_ref().and_then(median))
+    table.column("eviction age", |row| {
+        row.1.eviction_age.as_ref().and_then(median)
+    })
 }
 
 fn misses<'a>(rows: &'a [Row<'a>], is_compared: bool) -> TableOf<&'a Row<'a>> {

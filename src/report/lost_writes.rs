@@ -176,7 +176,9 @@ pub(super) fn section(variants: &[VariantFigures]) -> Section {
     let first = TableOf::new(lost())
         .by_variant(|(variant, _)| variant)
         .column(Column::words("key"), |(_, one)| one.key.clone())
-        .column_if(has_slots, "slot", |(_, one)| one.slot.map(|slot| slot.to_string()))
+        .column_if(has_slots, "slot", |(_, one)| {
+            one.slot.map(|slot| slot.to_string())
+        })
         .column("written at", |(_, one)| format!("{:.3} s", one.written_s))
         .column(Column::words("content at the end"), |(_, one)| {
             one.holds.clone()
@@ -192,7 +194,9 @@ pub(super) fn counters_section(variants: &[VariantFigures]) -> Section {
     let table = TableOf::new(phases)
         .by_variant(|(variant, _)| variant)
         .column(Column::words("phase"), |(_, one)| one.phase.clone())
-        .column("acknowledged increments", |(_, one)| one.record.acknowledged)
+        .column("acknowledged increments", |(_, one)| {
+            one.record.acknowledged
+        })
         .column("failed", |(_, one)| one.record.failed)
         .column("applied", |(_, one)| one.record.applied)
         .column(

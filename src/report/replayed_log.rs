@@ -44,9 +44,13 @@ pub fn section(recording: &Recording) -> Section {
         .column("phase", |row| row.phase.to_owned())
         .column("left out", |row| format::percent(row.left_out))
         .column("missing fields", |row| row.missing_fields)
-        .column_if(reacts, "refills", |row| row.refills
-                    .map(|(count, _)| format::count(count.round() as u64)))
-        .column_if(reacts, "made up", |row| row.refills.map(|(_, share)| format::percent(share)))
+        .column_if(reacts, "refills", |row| {
+            row.refills
+                .map(|(count, _)| format::count(count.round() as u64))
+        })
+        .column_if(reacts, "made up", |row| {
+            row.refills.map(|(_, share)| format::percent(share))
+        })
         .sentences(|row| {
             let fields = match row.missing_fields {
                 count @ 1.. if is_alone => {

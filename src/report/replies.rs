@@ -69,9 +69,11 @@ pub(super) fn section(recording: &Recording) -> Section {
         .by_variant(|row| &row.0.label)
         .column(Column::words("phase"), |row| row.1.to_owned())
         .column(Column::words("operation"), |row| row.2.operation.clone())
-        .column("checks passed", |row| row.2
-                    .passed
-                    .map(|one| format::percent(one.some as f64 / one.all as f64)))
+        .column("checks passed", |row| {
+            row.2
+                .passed
+                .map(|one| format::percent(one.some as f64 / one.all as f64))
+        })
         .column(Column::words("replies"), |row| values(&row.2))
         .sentences(|(variant, phase, replies)| {
             let place = match recording.variants.len() {

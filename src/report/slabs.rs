@@ -61,9 +61,11 @@ pub(super) fn section(slabs: Option<&Slabs>) -> Section {
         .column("memory", |class| bytes(class.bytes))
         .column("free", |class| bytes(class.free_bytes))
         .column("evicted", |class| class.evicted.map(format::count))
-        .column("longest idle", |class| class
-                    .evicted
-                    .map(|_| format::long_seconds(class.age_s as f64)));
+        .column("longest idle", |class| {
+            class
+                .evicted
+                .map(|_| format::long_seconds(class.age_s as f64))
+        });
     let evicting = Vec::from_iter(
         slabs
             .classes

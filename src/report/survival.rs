@@ -31,8 +31,10 @@ pub(super) fn section(recording: &Recording, variants: &[VariantFigures]) -> Sec
         .column(either("evicted keys", "evicted"), |one| {
             with_range(one.evicted_keys, count)
         })
-        .column(Column::figures("peak memory").detail(), |one| one.used_memory_bytes_max
-                    .map(|bytes| format::bytes(bytes as f64)));
+        .column(Column::figures("peak memory").detail(), |one| {
+            one.used_memory_bytes_max
+                .map(|bytes| format::bytes(bytes as f64))
+        });
     let section = Section::new("Surviving keys")
         .caption(format!("{CAPTION}{}", range_note(variants)))
         .with(table);

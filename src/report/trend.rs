@@ -447,10 +447,12 @@ pub fn describe(history: &History, svg: Option<Svg>) -> Document {
         .column("recording", |(number, one)| {
             Text::from(format!("{number} ")) + literal(&one.path)
         })
-        .column_if(has_commits, "commit", |(number, _)| history
-                    .commits
-                    .get(number - 1)
-                    .and_then(Provenance::revision))
+        .column_if(has_commits, "commit", |(number, _)| {
+            history
+                .commits
+                .get(number - 1)
+                .and_then(Provenance::revision)
+        })
         .column("started", |(_, one)| time(&one.started_at))
         .column("server", |(_, one)| one.server.clone())
         .column("value", |(_, one)| {
@@ -504,7 +506,9 @@ fn changes(history: &History, has_commits: bool) -> Section {
     let figures = &history.figures;
     let has_p_values = figures.changes.iter().any(|change| change.p_value > 0.0);
     let table = TableOf::new(figures.changes.iter().zip(&history.changed_at))
-        .column_if(has_commits, "commit", |(_, step)| step.first.short_commit().map(str::to_owned))
+        .column_if(has_commits, "commit", |(_, step)| {
+            step.first.short_commit().map(str::to_owned)
+        })
         .column("first run after the change", |(one, _)| {
             time(&one.started_at)
         })

@@ -387,9 +387,9 @@ pub(super) fn variant<'a, 'k>(
     let content = match content {
         Some(content) if content.content != Content::Nothing => Cow::Borrowed(content),
         nothing => {
-let span = nothing.map_or(node.span, |nothing| nothing.span);
-Cow::Owned(Node::new(span, Content::Map(Vec::new())))
-}
+            let span = nothing.map_or(node.span, |nothing| nothing.span);
+            Cow::Owned(Node::new(span, Content::Map(Vec::new())))
+        }
     };
     Some((word, content))
 }

@@ -44,7 +44,10 @@ impl ShortForm {
         let is_number = |text: &&str| !text.starts_with(char::is_alphabetic);
         let text = node.text().map(str::trim).filter(is_number)?;
         let key = Node::scalar(node.span, (self.key)(text));
-        Some(Node::new(node.span, Content::Map(vec![(key, node.clone())])))
+        Some(Node::new(
+            node.span,
+            Content::Map(vec![(key, node.clone())]),
+        ))
     }
 }
 

@@ -22,9 +22,9 @@ impl PasswordHash {
     /// Parses the hash of a password from 64 lowercase hexadecimal digits.
     pub(super) fn parse(text: &[u8]) -> Option<Self> {
         if text.iter().any(u8::is_ascii_uppercase) {
-return None;
-}
-from_hexadecimal(text).map(Self)
+            return None;
+        }
+        from_hexadecimal(text).map(Self)
     }
 
     /// Compares two password hashes in constant time, so that the time does not reveal where they
@@ -34,8 +34,6 @@ from_hexadecimal(text).map(Self)
         pairs.fold(0, |differing, (a, b)| differing | (a ^ b)) == 0
     }
 }
-
-
 
 impl fmt::Display for PasswordHash {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {

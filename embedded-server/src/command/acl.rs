@@ -101,7 +101,7 @@ fn setuser(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outcome {
         return Err("ERR Usernames can't contain spaces or null characters".into());
     }
     let all_channels = all_channels(&context.server.config);
-let user = match context.server.users.get(name) {
+    let user = match context.server.users.get(name) {
         Some(user) => User::clone(user),
         None => User::new(name, all_channels),
     };
@@ -119,7 +119,7 @@ let user = match context.server.users.get(name) {
             ),
         })?;
     context.server.set_user(context.client, user);
-context.reply.ok();
+    context.reply.ok();
     Ok(())
 }
 
@@ -129,8 +129,8 @@ fn deluser(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outcome {
         return Err("ERR The 'default' user cannot be removed".into());
     }
     let remove = |name: &&[u8]| context.server.remove_user(context.client, name);
-let removed = names.iter().filter(remove).count();
-context.reply.count(removed);
+    let removed = names.iter().filter(remove).count();
+    context.reply.count(removed);
     Ok(())
 }
 

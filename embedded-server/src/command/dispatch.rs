@@ -271,7 +271,7 @@ pub(crate) fn may_run(
         return false;
     }
     let mut reply = Reply::default();
-let mut context = Context::new(server, client, &mut reply);
+    let mut context = Context::new(server, client, &mut reply);
     check(&mut context, arguments, command).is_none()
 }
 

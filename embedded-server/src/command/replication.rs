@@ -58,15 +58,15 @@ fn psync(context: &mut Context<'_>, arguments: &Arguments<'_>) -> Outcome {
     may_synchronize(context.server, context.client)?;
     let offset = integer::parse(&arguments[2]).and_then(|offset| u64::try_from(offset).ok());
     let server = &mut *context.server;
-server.synchronize(context.client, context.reply, &arguments[1], offset);
+    server.synchronize(context.client, context.reply, &arguments[1], offset);
     Ok(())
 }
 
 fn sync(context: &mut Context<'_>, _: &Arguments<'_>) -> Outcome {
     may_synchronize(context.server, context.client)?;
     let server = &mut *context.server;
-server.propagate_changed_keys();
-server.start_full_sync(context.client, context.reply, false);
+    server.propagate_changed_keys();
+    server.start_full_sync(context.client, context.reply, false);
     Ok(())
 }
 

@@ -25,28 +25,28 @@ pub enum Group {
 impl Group {
     /// The groups with their names, in the order of the variants.
     const NAMED: [(Self, &str); 16] = [
-(Self::Bitmap, "bitmap"),
-(Self::Cluster, "cluster"),
-(Self::Connection, "connection"),
-(Self::Generic, "generic"),
-(Self::Geo, "geo"),
-(Self::Hash, "hash"),
-(Self::HyperLogLog, "hyperloglog"),
-(Self::List, "list"),
-(Self::PubSub, "pubsub"),
-(Self::Scripting, "scripting"),
-(Self::Server, "server"),
-(Self::Set, "set"),
-(Self::SortedSet, "sorted-set"),
-(Self::Stream, "stream"),
-(Self::String, "string"),
-(Self::Transactions, "transactions"),
-];
+        (Self::Bitmap, "bitmap"),
+        (Self::Cluster, "cluster"),
+        (Self::Connection, "connection"),
+        (Self::Generic, "generic"),
+        (Self::Geo, "geo"),
+        (Self::Hash, "hash"),
+        (Self::HyperLogLog, "hyperloglog"),
+        (Self::List, "list"),
+        (Self::PubSub, "pubsub"),
+        (Self::Scripting, "scripting"),
+        (Self::Server, "server"),
+        (Self::Set, "set"),
+        (Self::SortedSet, "sorted-set"),
+        (Self::Stream, "stream"),
+        (Self::String, "string"),
+        (Self::Transactions, "transactions"),
+    ];
 
     /// Finds a command group by its name in COMMAND DOCS.
     pub(super) fn named(name: &str) -> Option<Self> {
         let found = Self::NAMED.iter().find(|(_, known)| *known == name);
-found.map(|(group, _)| *group)
+        found.map(|(group, _)| *group)
     }
 
     /// The name of the group in COMMAND DOCS.

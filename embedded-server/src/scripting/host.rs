@@ -43,9 +43,9 @@ pub(super) struct Host<'a> {
 }
 
 impl<'a> Host<'a> {
-pub(super) fn new(node: &'a mut dyn Node, run: &'a mut Run) -> Self {
-Self { node, run }
-}
+    pub(super) fn new(node: &'a mut dyn Node, run: &'a mut Run) -> Self {
+        Self { node, run }
+    }
 }
 
 /// The restrictions and permissions of a script, according to its flags.

@@ -21,8 +21,16 @@ pub struct Context<'a> {
 
 impl<'a> Context<'a> {
     #[inline(always)]
-    pub(crate) fn new(server: &'a mut Server, client: &'a mut Client, reply: &'a mut Reply) -> Self {
-        Self { server, client, reply }
+    pub(crate) fn new(
+        server: &'a mut Server,
+        client: &'a mut Client,
+        reply: &'a mut Reply,
+    ) -> Self {
+        Self {
+            server,
+            client,
+            reply,
+        }
     }
 
     /// Returns a copy to pass to a function that is not inlined. If that function got this context itself, it could replace the three

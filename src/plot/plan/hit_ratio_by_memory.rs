@@ -255,15 +255,20 @@ fn draw_order(
         Stroke::new(Ink::Axis, 1.0).faint(0.6).dashed()
     };
     canvas.line(vec![(x, area.top), (x, area.bottom)], stroke);
-    let text = Text::small(x, 0.0, format!(
+    let text = Text::small(
+        x,
+        0.0,
+        format!(
             "{} on {}",
             format::bytes(order.cache_bytes as f64),
             words::masters(order)
-        )).ink(if is_recommended {
-            Ink::Text
-        } else {
-            Ink::Muted
-        });
+        ),
+    )
+    .ink(if is_recommended {
+        Ink::Text
+    } else {
+        Ink::Muted
+    });
     let text = if is_recommended { text.bold() } else { text };
     let room = Rect {
         top: area.top - HEAD,
@@ -291,6 +296,10 @@ fn draw_database_axis(canvas: &mut Canvas, panel: &Panel, reads_per_s: f64) {
         canvas.text(Text::small(area.right + 8.0, y, label).muted());
     }
     let middle = f64::midpoint(area.top, area.bottom);
-    let name = Text::body(canvas.right() - 2.0, middle, "database requests/s in the sale");
+    let name = Text::body(
+        canvas.right() - 2.0,
+        middle,
+        "database requests/s in the sale",
+    );
     canvas.text(name.align(Align::Middle).upwards());
 }

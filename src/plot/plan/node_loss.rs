@@ -186,5 +186,5 @@ pub(super) fn draw_limit(canvas: &mut Canvas, panel: &Panel, answer: &Answer) {
 pub(super) fn limit_entry(answer: &Answer) -> Option<Entry> {
     let limit = limit(answer)?;
     let name = format!("limit of the database: {}/s", format::limit(limit));
-Some(Entry::new(LIMIT, Swatch::Dashed, &name))
+    Some(Entry::new(LIMIT, Swatch::Dashed, &name))
 }

@@ -94,7 +94,7 @@ pub fn of_history(history: &History) -> impl Iterator<Item = Plot> {
                 say(highest)
             );
             let svg = draw(title, &how_to_read, history.seconds, &line);
-Some(Plot::new(name, svg))
+            Some(Plot::new(name, svg))
         })
 }
 

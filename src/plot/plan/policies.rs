@@ -102,8 +102,7 @@ fn draw_unobserved(canvas: &mut Canvas, panel: &Panel, outlook: &Outlook) {
         } else {
             (area.left + 4.0, Align::Start)
         };
-        let name = Text::small(x, area.bottom - 10.0, "not observed")
-        .align(align);
+        let name = Text::small(x, area.bottom - 10.0, "not observed").align(align);
         if name.ends().1 - name.ends().0 < shaded.width() {
             canvas.text(name);
         }

@@ -27,7 +27,9 @@ fn with_orders<T>(
             order if order.satisfies_goal => Cell::from(either(words::order(order), layout(order))),
             order => Cell::from(format!("at best {}", layout(order))),
         })
-        .column(Column::figures("keys need").if_room(), |row| of(row).1.map(format::bytes))
+        .column(Column::figures("keys need").if_room(), |row| {
+            of(row).1.map(format::bytes)
+        })
         .column(Column::figures("hit ratio").if_room(), |row| {
             words::hit_ratio(of(row).0.hit_ratio.value)
         })

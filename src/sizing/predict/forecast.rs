@@ -45,9 +45,9 @@ pub(crate) struct Scenario {
 }
 
 impl Scenario {
-pub(crate) fn with_policy(self, policy: Policy) -> Self {
-Self { policy, ..self }
-}
+    pub(crate) fn with_policy(self, policy: Policy) -> Self {
+        Self { policy, ..self }
+    }
 
     /// For how long the data that is never evicted grows.
     fn piles_up_s(&self) -> f64 {

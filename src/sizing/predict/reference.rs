@@ -74,7 +74,7 @@ impl Predictor {
             self.reference(&self.scenario(1.0).policy)?
         } else {
             let today = self.scenario_of_today(self.observed_traffic());
-let scenario = today.with_policy(policy.clone());
+            let scenario = today.with_policy(policy.clone());
             let model = self.forecast(&scenario).modelled_curve(self);
             let points = points.unwrap_or_else(|| vec![(1.0, model.at(today_bytes).misses)]);
             Rc::new(Reference {

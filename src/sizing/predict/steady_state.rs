@@ -227,7 +227,7 @@ impl Predictor {
         let curve = |(done, policy): (usize, &String)| {
             on_progress(done as f64 / policies.len() as f64);
             let today = self.scenario_of_today(traffic);
-let scenario = today.with_policy(Policy(policy.clone()));
+            let scenario = today.with_policy(Policy(policy.clone()));
             let forecast = self.forecast(&scenario);
             let mut curve = self.curve(&forecast).shown();
             if doubt.is_some() {

@@ -101,7 +101,12 @@ pub struct Access<'a> {
 impl<'a> Access<'a> {
     #[inline(always)]
     fn get(key: Key<'a>, size: Option<u32>) -> Self {
-        Self { key, kind: Kind::Get, size, ttl_s: None }
+        Self {
+            key,
+            kind: Kind::Get,
+            size,
+            ttl_s: None,
+        }
     }
 }
 

@@ -4,8 +4,7 @@ use std::io::{Cursor, Read as _};
 
 use super::decompress::{Bytes, fill};
 use super::{
-    Accept, Access, Action, Fault, Key, Reader, Request, SIZE_MAX, SecondsSinceFirst,
-    checked, lcs,
+    Accept, Access, Action, Fault, Key, Reader, Request, SIZE_MAX, SecondsSinceFirst, checked, lcs,
 };
 
 pub(super) const RECORD_BYTES: usize = 24;

@@ -51,14 +51,20 @@ impl Spelled {
             self.has_read_sizes[usize::from(size > 0)] = true;
         }
         let reply = |size: u32| Reply {
-            outcome: if size > 0 { Outcome::Value } else { Outcome::Nil },
+            outcome: if size > 0 {
+                Outcome::Value
+            } else {
+                Outcome::Nil
+            },
             bytes: size.into(),
             latency_ns: 0,
             number: None,
             error: ErrorCode::default(),
         };
         let exchange = Exchange {
-            reply: found.filter(|_| self.has_read_sizes == [true; 2]).map(reply),
+            reply: found
+                .filter(|_| self.has_read_sizes == [true; 2])
+                .map(reply),
             sizes: &self.sizes,
             ..Exchange::default()
         };

@@ -2,7 +2,8 @@
 //! A pull request makes them on purpose, and their effect on the cache is what the gate is asked about.
 
 use super::comparable::{
-    Aspect, Difference, difference, matching_variants, of_each_plan, of_each_variant, plan_differences,
+    Aspect, Difference, difference, matching_variants, of_each_plan, of_each_variant,
+    plan_differences,
 };
 use cachebench_model::OperationExt as _;
 use cachebench_model::plan::{Action, Load, Operation, Plan, RecordedTrace, Ttl};
@@ -104,8 +105,8 @@ fn judged(baseline: &Recording, candidate: &Recording) -> Vec<Difference> {
     let (a, b) = (&baseline.plan, &candidate.plan);
     let mut found = Vec::new();
     let mut note = |what: String, texts: [String; 2]| {
-found.push(difference(Aspect::Workload, &what, texts));
-};
+        found.push(difference(Aspect::Workload, &what, texts));
+    };
     if a.capacity != b.capacity {
         let texts = [&a.capacity, &b.capacity].map(describe::capacity);
         note("capacity".to_owned(), texts);

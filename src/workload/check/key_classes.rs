@@ -206,8 +206,9 @@ impl Classes<'_> {
             };
         };
         let (range, scattered) = distribution.range_and_scattered();
-        let message = "`distribution` applies to all keys of its key space or class; remove `range`";
-self.cx.refuse(range.span(), message);
+        let message =
+            "`distribution` applies to all keys of its key space or class; remove `range`";
+        self.cx.refuse(range.span(), message);
         Members::Lasting {
             order: order::order(distribution, span, Some(count), self.cx),
             scattered: scattered.is_some_and(Spanned::value),

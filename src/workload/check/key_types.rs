@@ -15,8 +15,8 @@ use cachebench_model::OperationLookupExt as _;
 use cachebench_model::limits;
 use cachebench_model::plan::elements::{FIELD, MEMBER};
 use cachebench_model::plan::{
-    Argument, ArgumentPart, CommandOptions, Effect, FollowUp, KeyChoice,
-    KeyDistribution, KeyType, Load, Operation, Ttl, chain,
+    Argument, ArgumentPart, CommandOptions, Effect, FollowUp, KeyChoice, KeyDistribution, KeyType,
+    Load, Operation, Ttl, chain,
 };
 
 /// A larger collection is written with several commands, so that no command blocks the server for long.

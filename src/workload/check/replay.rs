@@ -10,8 +10,8 @@ use crate::problem::Span;
 use crate::quantity::CommandText;
 use crate::syntax::{self, Columns, Format, Meaning, TraceFiles};
 use cachebench_model::plan::{
-    Effect,  Load, NumberedFormat, Operation, Phase, Rate,
-    RecordedTrace, Speed, TraceColumns, TraceFormat, Ttl,
+    Effect, Load, NumberedFormat, Operation, Phase, Rate, RecordedTrace, Speed, TraceColumns,
+    TraceFormat, Ttl,
 };
 use cachebench_support::input::is_stdin;
 use cachebench_support::words;
