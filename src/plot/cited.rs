@@ -4,7 +4,7 @@ use super::canvas::{Align, Canvas, Stroke, Text};
 use super::free_place::Labels;
 use super::labels::{Entry, Swatch};
 use super::panel::Panel;
-use super::theme::{self, Ink};
+use super::theme::Ink;
 use cachebench_model::plan::Unit;
 use cachebench_model::recording::metric::Selector;
 

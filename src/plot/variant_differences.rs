@@ -226,6 +226,7 @@ fn axis(shown: &Shown<'_>, all: &[Shown<'_>], room: f64) -> Axis {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::canvas::Rect;
     use crate::svg_checks::check_layouts;
 
     #[test]
