@@ -4,7 +4,7 @@ use super::canvas::{Align, Canvas, Stroke, Text};
 use super::free_place::Labels;
 use super::labels::{Entry, Swatch};
 use super::panel::Panel;
-use super::theme::{self, Ink};
+use super::theme::Ink;
 use cachebench_model::plan::Unit;
 use cachebench_model::recording::metric::Selector;
 
@@ -108,7 +108,7 @@ pub(super) fn draw_rings<'a>(
             (x - 10.0, y + 16.0, Align::End),
             (x + 10.0, y - 14.0, Align::Start),
         ];
-        let text = Text::new(x, y, name, theme::SMALL, Ink::Text).bold();
+        let text = Text::small(x, y, name).bold();
         names.write(canvas, panel.area, &text, &places);
     }
 }

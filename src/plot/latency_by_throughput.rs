@@ -7,7 +7,7 @@ use super::labels::{self, Entry};
 use super::latency_percentiles::latency_axis;
 use super::panel::{Panel, draw_x_axis_name, draw_y_axis_name};
 use super::svg::Svg;
-use super::theme::{self, Ink};
+use super::theme;
 use super::variant_curves::{Line, lines};
 use cachebench_model::plan::compared::Dimension;
 use cachebench_model::plan::metric::PhaseMeasure;
@@ -107,12 +107,7 @@ fn lay_out(canvas: &mut Canvas, lines: &[Line<'_>], curves: &[Vec<Point<'_>>]) -
                 (x + 8.0, y - 11.0, Align::Start),
                 (x - 8.0, y + 12.0, Align::End),
             ];
-            names.write(
-                canvas,
-                area,
-                &Text::new(x, y, point.load, theme::SMALL, Ink::Text),
-                &places,
-            );
+            names.write(canvas, area, &Text::small(x, y, point.load), &places);
         }
     }
     draw_x_axis_name(canvas, &area, "throughput (requests/s)");

@@ -77,11 +77,8 @@ fn entries(all: &[Series]) -> Vec<Entry> {
 fn lay_out(canvas: &mut Canvas, all: &[Series]) -> f64 {
     let top = labels::legend_if(all.len() > 1, canvas, &entries(all));
     let upper = canvas.panel_area(top + HEAD, LATENCY_HEIGHT);
-    let lower = Rect {
-        top: upper.bottom + BETWEEN,
-        bottom: upper.bottom + BETWEEN + ORDER_HEIGHT,
-        ..upper
-    };
+    let lower_top = upper.bottom + BETWEEN;
+    let lower = upper.with_y(lower_top, lower_top + ORDER_HEIGHT);
     let trials = || all.iter().flat_map(|one| &one.search.trials);
     let (least, most) = ends_of(trials().map(|one| one.rate));
     let x = Axis::log_counts(least / 1.15, most * 1.15, upper.width());
@@ -132,8 +129,7 @@ fn lay_out(canvas: &mut Canvas, all: &[Series]) -> f64 {
     let name = all.first().map_or("", |one| &one.search.latency);
     draw_y_axis_name(canvas, &upper, &format!("{name} (log)"));
     draw_y_axis_name(canvas, &lower, "trial");
-    draw_x_axis_name(canvas, &lower, "scheduled requests per second (log)");
-    lower.below_axis()
+    draw_x_axis_name(canvas, &lower, "scheduled requests per second (log)")
 }
 
 /// Draws the objective and the result as dashed lines, with words if the series `is_alone`.
@@ -148,13 +144,8 @@ fn draw_limits(canvas: &mut Canvas, panel: &Panel, series: &Series, is_alone: bo
             } else {
                 y - 9.0
             };
-            canvas.text(Text::new(
-                area.left + 4.0,
-                y,
-                format!("objective {}", format::seconds(seconds)),
-                theme::SMALL,
-                Ink::Muted,
-            ));
+            let text = format!("objective {}", format::seconds(seconds));
+            canvas.text(Text::small(area.left + 4.0, y, text).muted());
         }
     }
     let (x, text) = match series.search.highest_rate {
@@ -170,8 +161,7 @@ fn draw_limits(canvas: &mut Canvas, panel: &Panel, series: &Series, is_alone: bo
         ),
     };
     if is_alone {
-        canvas
-            .text(Text::new(x, area.top - 9.0, text, theme::SMALL, Ink::Text).align(Align::Middle));
+        canvas.text(Text::small(x, area.top - 9.0, text).align(Align::Middle));
     }
 }
 

@@ -140,8 +140,7 @@ fn lay_out(
         canvas.vertical(x, area, Stroke::new(Ink::Series(3), theme::LINE));
     }
     levels(canvas, &panel, trend, marks.methods, &say);
-    draw_x_axis_name(canvas, &area, "runs, oldest first");
-    area.below_axis()
+    draw_x_axis_name(canvas, &area, "runs, oldest first")
 }
 
 /// Returns where the legend ends.
@@ -215,7 +214,7 @@ fn levels(
             Align::Start
         };
         let y = panel.area.top - 12.0 + 14.0 * (row % 3) as f64;
-        canvas.text(Text::new(x, y, text, theme::SMALL, Ink::Text).align(align));
+        canvas.text(Text::small(x, y, text).align(align));
         from = at;
     }
 }

@@ -183,17 +183,11 @@ impl Curves<'_> {
             let top = top + HEAD + (HEAD + height + theme::TICK_ROOM) * (index / columns) as f64;
             bottom = top + height;
             let right = left + step - theme::AXIS_ROOM;
-            let area = Rect {
-                left,
-                top,
-                right,
-                bottom,
-            };
+            let area = whole.with_x(left, right).with_y(top, bottom);
             self.draw_panel(canvas, area, metric, metrics);
         }
         let whole = Rect { bottom, ..whole };
-        draw_x_axis_name(canvas, &whole, &self.x_name);
-        whole.below_axis()
+        draw_x_axis_name(canvas, &whole, &self.x_name)
     }
 
     fn draw_panel(&self, canvas: &mut Canvas, area: Rect, metric: &Cited<'_>, all: &[&Cited<'_>]) {
@@ -209,7 +203,7 @@ impl Curves<'_> {
             y: y_axis(&self.lines, all, unit, area.height()),
         };
         let title = labels::fit_variant_names([name], area.width()).concat();
-        canvas.text(Text::new(area.left, area.top - 11.0, title, theme::BODY, Ink::Text).bold());
+        canvas.text(Text::body(area.left, area.top - 11.0, title).bold());
         panel.draw_axes(canvas, true);
         cited::draw_goal(
             canvas,

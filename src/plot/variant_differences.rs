@@ -1,7 +1,7 @@
 //! Plots how every metric of a variant differs from the first variant, with confidence intervals.
 
 use super::axis::Axis;
-use super::canvas::{self, Canvas, Rect, Stroke};
+use super::canvas::{self, Canvas, Stroke};
 use super::labels;
 use super::panel::Panel;
 use super::svg::Svg;
@@ -175,16 +175,8 @@ fn draw_panel(
     all: &[Shown<'_>],
 ) {
     let area = sheet.begin_panel(canvas, index, &shown.figure.name);
-    let panel = Panel {
-        area,
-        x: axis(shown, all, area.width()),
-        y: Axis::blank(),
-    };
-    let floor = Rect {
-        left: panel.x(-shown.figure.floor),
-        right: panel.x(shown.figure.floor),
-        ..area
-    };
+    let panel = Panel::without_y(area, axis(shown, all, area.width()));
+    let floor = area.with_x(panel.x(-shown.figure.floor), panel.x(shown.figure.floor));
     canvas.rect(floor, Ink::Band, 1.0);
     panel.draw_frame(canvas);
     panel.draw_x_ticks(canvas);
@@ -234,6 +226,7 @@ fn axis(shown: &Shown<'_>, all: &[Shown<'_>], room: f64) -> Axis {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::canvas::Rect;
     use crate::svg_checks::check_layouts;
 
     #[test]
@@ -253,11 +246,7 @@ mod tests {
                         to: end,
                         ticks: ticks.into(),
                     };
-                    let panel = Panel {
-                        area,
-                        x,
-                        y: Axis::blank(),
-                    };
+                    let panel = Panel::without_y(area, x);
                     panel.draw_frame(canvas);
                     panel.draw_x_ticks(canvas);
                     labels::name_variant(canvas, (left, 20.0), Ink::Text, "lru");

@@ -102,7 +102,7 @@ fn fates<'a>(rows: &'a [Row<'a>], is_compared: bool) -> TableOf<&'a Row<'a>> {
         table = table.column_if(is_shown, title, |row| share(row.1.keys.share(fate)));
     }
     table.column("eviction age", |row| {
-        Cell::or_missing(row.1.eviction_age.as_ref().and_then(median))
+        row.1.eviction_age.as_ref().and_then(median)
     })
 }
 

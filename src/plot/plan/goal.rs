@@ -76,11 +76,7 @@ pub(super) fn shade(canvas: &mut Canvas, panel: &Panel, answer: &Answer) {
 
 /// Returns the legend entry of the line that [`draw`] draws.
 pub(super) fn entry(answer: &Answer) -> Entry {
-    Entry {
-        ink: LIMIT,
-        swatch: Swatch::Dashed,
-        name: name(answer, hit_ratio(answer)),
-    }
+    Entry::new(LIMIT, Swatch::Dashed, &name(answer, hit_ratio(answer)))
 }
 
 /// Draws a line at the lowest hit ratio that satisfies the goal. Returns its height in pixels, or `None` if this hit ratio is
@@ -89,11 +85,8 @@ pub(super) fn draw(canvas: &mut Canvas, panel: &Panel, answer: &Answer) -> Optio
     let needed = hit_ratio(answer);
     let is_visible = needed > 0.0 && (panel.y.from..=panel.y.to).contains(&needed);
     is_visible.then(|| {
-        let (area, y) = (panel.area, panel.y(needed));
-        canvas.line(
-            vec![(area.left, y), (area.right, y)],
-            Stroke::new(LIMIT, 1.5).dashed(),
-        );
+        let y = panel.y(needed);
+        canvas.horizontal(y, panel.area, Stroke::new(LIMIT, 1.5).dashed());
         y
     })
 }

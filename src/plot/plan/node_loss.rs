@@ -79,9 +79,7 @@ fn lay_out(
         ),
         y: Axis::from_zero(largest(answer, &ways), 1.0, HEIGHT, format::short),
     };
-    panel.draw_frame(canvas);
-    panel.draw_x_ticks(canvas);
-    panel.draw_y_ticks(canvas);
+    panel.draw_axes(canvas, true);
     draw_limit(canvas, &panel, answer);
     for (number, name, load) in &ways {
         let points: Vec<_> = series
@@ -104,8 +102,7 @@ fn lay_out(
         });
     }
     draw_y_axis_name(canvas, &area, "database requests/s");
-    draw_x_axis_name(canvas, &area, &format!("{unit} since the loss"));
-    area.below_axis()
+    draw_x_axis_name(canvas, &area, &format!("{unit} since the loss"))
 }
 
 /// Returns the database load until it has been normal for a while. The load rises at once at 0 s, so a point with the
@@ -181,20 +178,13 @@ pub fn limit(answer: &Answer) -> Option<f64> {
 /// Draws the limit of the database if the user gave one.
 pub(super) fn draw_limit(canvas: &mut Canvas, panel: &Panel, answer: &Answer) {
     if let Some(limit) = limit(answer).filter(|limit| *limit <= panel.y.to) {
-        let (area, y) = (panel.area, panel.y(limit));
-        canvas.line(
-            vec![(area.left, y), (area.right, y)],
-            Stroke::new(LIMIT, 1.5).dashed(),
-        );
+        canvas.horizontal(panel.y(limit), panel.area, Stroke::new(LIMIT, 1.5).dashed());
     }
 }
 
 /// Returns the legend entry of the line that [`draw_limit`] draws.
 pub(super) fn limit_entry(answer: &Answer) -> Option<Entry> {
     let limit = limit(answer)?;
-    Some(Entry {
-        ink: LIMIT,
-        swatch: Swatch::Dashed,
-        name: format!("limit of the database: {}/s", format::limit(limit)),
-    })
+    let name = format!("limit of the database: {}/s", format::limit(limit));
+    Some(Entry::new(LIMIT, Swatch::Dashed, &name))
 }

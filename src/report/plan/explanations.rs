@@ -28,7 +28,7 @@ fn with_orders<T>(
             order => Cell::from(format!("at best {}", layout(order))),
         })
         .column(Column::figures("keys need").if_room(), |row| {
-            Cell::or_missing(of(row).1.map(format::bytes))
+            of(row).1.map(format::bytes)
         })
         .column(Column::figures("hit ratio").if_room(), |row| {
             words::hit_ratio(of(row).0.hit_ratio.value)

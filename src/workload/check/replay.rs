@@ -10,8 +10,8 @@ use crate::problem::Span;
 use crate::quantity::CommandText;
 use crate::syntax::{self, Columns, Format, Meaning, TraceFiles};
 use cachebench_model::plan::{
-    Effect, FollowUp, FollowUpCondition, Load, NumberedFormat, Operation, Phase, Rate,
-    RecordedTrace, Speed, TraceColumns, TraceFormat, Ttl,
+    Effect, Load, NumberedFormat, Operation, Phase, Rate, RecordedTrace, Speed, TraceColumns,
+    TraceFormat, Ttl,
 };
 use cachebench_support::input::is_stdin;
 use cachebench_support::words;
@@ -177,10 +177,7 @@ fn operations(phase: &syntax::Replay, cx: &Context<'_>) -> Vec<Operation> {
                 .iter()
                 .any(|word| command.eq_ignore_ascii_case(word)) =>
         {
-            Some(FollowUp {
-                when: FollowUpCondition::Miss,
-                operation: 1,
-            })
+            Some(crate::traffic_commands::on_miss(1))
         }
         Some((CommandText(command), span)) if !command.eq_ignore_ascii_case("nothing") => {
             let known = ["learn", "nothing", "set"];
