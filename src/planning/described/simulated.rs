@@ -127,12 +127,8 @@ impl WorkloadSimulator {
         };
         // A sample must have enough keys of each shape, or a few large ones would be missing or multiplied.
         let of_shape = |shape| {
-            streams
-                .all
-                .iter()
-                .filter(|stream| stream.shape == shape)
-                .map(|stream| stream.count())
-                .sum::<u64>()
+            let alike = streams.all.iter().filter(|stream| stream.shape == shape);
+            alike.map(|stream| stream.count()).sum::<u64>()
         };
         let fewest = streams
             .all

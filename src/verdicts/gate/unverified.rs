@@ -38,6 +38,8 @@ fn voided(warning: &Warning, recording: &Recording) -> Option<String> {
     let plan = &recording.plan;
     let limits =
         |is_it: fn(AnyMetric) -> bool| plan.expect.iter().flat_map(|one| one.metrics()).any(is_it);
+    // An objective for the recovery announces that the server may be restarted or replaced.
+    let expects_outage = limits_recovery(plan, |_| true);
     let name = match warning.kind {
         Of::MissedEvent if warning.subject.is_empty() => "events",
         Of::MissedEvent => return Some(event(&warning.subject)),
@@ -52,20 +54,15 @@ fn voided(warning: &Warning, recording: &Recording) -> Option<String> {
         }
         Of::CommandsLeftOut => "left_out",
         Of::Outage => (!has_recovery_limit(warning, recording)).then_some("outage")?,
-        // An objective for the recovery announces that the server may be restarted or replaced.
-        Of::CountersReset | Of::FullResyncs if limits_recovery(plan, |_| true) => return None,
-        Of::Incident if warning.subject == Warning::RESTART && limits_recovery(plan, |_| true) => {
-            return None;
-        }
+        Of::CountersReset | Of::FullResyncs if expects_outage => return None,
+        Of::Incident if warning.subject == Warning::RESTART && expects_outage => return None,
         // The restarts of a workload reset them too.
         Of::CountersReset => recording
             .repetitions()
             .all(|one| one.events.is_empty())
             .then_some("counters of the server")?,
-        Of::FullResyncs if limits(|one| one == AnyMetric::Run(RunMeasure::FullResyncs)) => {
-            return None;
-        }
-        Of::FullResyncs => "replication",
+        Of::FullResyncs => (!limits(|one| one == AnyMetric::Run(RunMeasure::FullResyncs)))
+            .then_some("replication")?,
         Of::Incident | Of::ForeignDeletions | Of::LostKeys => "undisturbed server",
         Of::KeyCount | Of::IdlePages | Of::UnequalStarts => "capacity",
         Of::EvictedOthers => "keys of others",
