@@ -32,7 +32,9 @@ impl<'a> Context<'a> {
             reply,
         }
     }
+}
 
+impl Context<'_> {
     /// Returns a copy to pass to a function that is not inlined. If that function got this context itself, it could replace the three
     /// references, and the caller would have to load them from memory for each later use.
     #[inline(always)]
