@@ -2,7 +2,7 @@
 //! system calls that no server or client can do without.
 
 use std::net::{Ipv4Addr, TcpStream};
-use std::process::Child;
+use std::process::{Child, Stdio};
 
 use crate::client::{SLICES, cpu_of_children, own_cpu_us, succeed};
 use crate::common::wait::wait_until;
@@ -98,6 +98,7 @@ fn workload_cpu_us(server: &Server, pipeline: u32) -> f64 {
     succeed(
         command(&on_core("1"), &program)
             .current_dir(&folder)
+            .stdout(Stdio::null())
             .args(line.split(' ')),
     );
     let cpu_s = cpu_of_children() - before;
