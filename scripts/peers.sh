@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
-# Installs the programs that tests and benchmarks compare cachebench with, if they are missing. With --core, it installs only these:
+# Installs the programs that run the tests, or that tests and benchmarks compare cachebench with, if they are missing. With --core, it installs only these:
 #
 #   redis-server, redis-cli, redis-benchmark     packages of the system; the service is not started
 #   memcached                                    a package of the system
 #   target/peers/bin/valkey-server, -benchmark   Valkey 9.1 from conda-forge
 #   target/peers/bin/redis8-server               Redis 8.8 from conda-forge
 #   target/peers/bin/python-tools, shellcheck    a Python interpreter with redis-py, pytest, ruff and mypy, and ShellCheck
+#   target/peers/bin/cargo-nextest               the test runner from conda-forge, unless a recent one is installed
 #
 # Without it, also those for `scripts/test.sh --integrations` and the benchmarks:
 #
@@ -158,9 +159,9 @@ postgresql() {
     fi
 }
 
-# Installs a server from conda-forge: NAME of its folder, PACKAGE with its version, and pairs of the name in target/peers/bin and the
+# Installs programs from conda-forge: NAME of its folder, PACKAGE with its version, and pairs of the name in target/peers/bin and the
 # name in the package.
-conda_server() {
+conda_programs() {
     local folder=$peers/$1 package=$2
     shift 2
     if ! "$folder/bin/$2" --version >>"$log" 2>&1; then
@@ -273,12 +274,13 @@ wrap() {
 }
 
 system_packages
-conda_server valkey valkey-server=9.1 valkey-server valkey-server valkey-benchmark valkey-benchmark
+conda_programs valkey valkey-server=9.1 valkey-server valkey-server valkey-benchmark valkey-benchmark
 # The version is that of src/model/command_table.txt.
-conda_server redis8 redis-server=8.8 redis8-server redis-server
+conda_programs redis8 redis-server=8.8 redis8-server redis-server
 python_tools
+cargo nextest show-config version >>"$log" 2>&1 || conda_programs nextest cargo-nextest cargo-nextest cargo-nextest
 if $with_integrations; then
-    conda_server redis6 redis-server=6.2 redis6-server redis-server
+    conda_programs redis6 redis-server=6.2 redis6-server redis-server
     docker_engine
     postgresql
     redis_py

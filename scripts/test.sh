@@ -6,15 +6,15 @@
 #   scripts/test.sh --integrations   all other tests: long ones, and those with Docker, a browser, proxies, PostgreSQL and frameworks
 #   scripts/test.sh --quick          between edits: format, lints, and the short tests that need no server; installs nothing
 #
-# All three share one build. tests/groups.txt divides the tests among them.
+# All three share one build. .config/nextest.toml divides the tests among them. They run with cargo-nextest, or with `cargo test` if it
+# cannot be installed.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-# `selection` matches lines of scripts/list-tests.sh.
 case "$*" in
-    "") suite=core selection='^core ' ;;
-    --integrations) suite=integrations selection='^integrations ' ;;
-    --quick) suite=quick selection='^core untimed quick ' ;;
+    "") suite=core profile=default ;;
+    --integrations) suite=integrations profile=integrations ;;
+    --quick) suite=quick profile=quick ;;
     *) echo "usage: scripts/test.sh [--integrations | --quick]" >&2; exit 2 ;;
 esac
 
@@ -28,7 +28,7 @@ mkdir -p "$out"
 step() { printf '\n== %s (at %d s)\n' "$*" "$SECONDS"; }
 skip() { echo "SKIPPED: $*" | tee -a "$skipped"; }
 # `SKIPPED:` can follow other output on the same line. Several tests can have the same reason, which is listed once.
-note_skipped() { grep -oE 'SKIPPED: .*' "$1" | sort -u >>"$skipped" || true; }
+note_skipped() { grep -ohE 'SKIPPED: [^<]*' "$@" | sed "s/&apos;/'/g; s/&quot;/\"/g" | sort -u >>"$skipped" || true; }
 
 command -v cargo >/dev/null || { echo "cargo is missing: install Rust 1.90 or later (https://rustup.rs)" >&2; exit 1; }
 
@@ -41,12 +41,13 @@ else
 fi
 
 # With `--package` instead of `--workspace`, dependencies would have other features, and would be built again.
-cargo_test=(cargo test --locked --workspace)
+options=(--locked --workspace)
 # Data for incremental builds take a quarter of the time for building. CARGO_INCREMENTAL=1 turns them on.
-cargo_test+=(--config profile.dev.incremental=false)
+options+=(--config profile.dev.incremental=false)
 # Debug assertions make the standard library check each of its own pointers. The server has unsafe code, and keeps them.
-cargo_test+=(--config profile.dev.debug-assertions=false)
-for crate in embedded-server eviction; do cargo_test+=(--config "profile.dev.package.$crate.debug-assertions=true"); done
+options+=(--config profile.dev.debug-assertions=false)
+for crate in embedded-server eviction; do options+=(--config "profile.dev.package.$crate.debug-assertions=true"); done
+if [ $suite = quick ]; then programs=(--lib --test pure --test tidy); else programs=(--lib --tests); fi
 export CACHEBENCH_ASSERTIONS=1
 export CACHEBENCH_INTERFACE=$PWD/target/interface
 
@@ -76,7 +77,7 @@ lint() {
     fi
 
     if command -v shellcheck >/dev/null; then
-        shellcheck .ci/run scripts/*test*.sh scripts/package.sh scripts/peers.sh scripts/platforms.sh benches/gate/proxy.sh
+        shellcheck .ci/run scripts/*test*.sh scripts/package.sh scripts/peers.sh scripts/platforms.sh scripts/site.sh benches/gate/proxy.sh
     else
         skip "shellcheck: scripts/peers.sh installs it"
     fi
@@ -101,35 +102,70 @@ show_built() {
     done
 }
 
-# Builds the test programs, and notes the name, the package's folder and the file of each.
 build() {
-    local targets=(--all-targets) tab=$'\t'
-    if [ $suite = quick ]; then targets=(--lib --test pure --test tidy); fi
-    { "${cargo_test[@]}" --quiet "${targets[@]}" --no-run --message-format json-render-diagnostics |
-        tee "$out/build.json" | show_built >&3; } 2>&1 </dev/null | tee "$out/build.log"
+    local targets=(--all-targets)
+    if [ $suite = quick ]; then targets=("${programs[@]}"); fi
+    { cargo test "${options[@]}" --quiet "${targets[@]}" --no-run --message-format json-render-diagnostics |
+        show_built >&3; } 2>&1 </dev/null | tee "$out/build.log"
     if [ -s "$out/build.log" ]; then
         echo "FAILED: the compiler has warnings"
         return 1
     fi
-    grep -E '"kind":\["(lib|test)"\].*"executable":"' "$out/build.json" |
-        sed -E 's|.*"manifest_path":"([^"]*)/Cargo.toml".*"name":"([^"]*)".*"executable":"([^"]*)".*|'"\2$tab\1$tab\3|" >target/tests/programs.tsv
+    # `tidy` reads the public interface that rustdoc writes.
+    if [ $suite != integrations ]; then RUSTDOC=$PWD/scripts/rustdoc-json.sh cargo test "${options[@]}" --quiet --doc >&3; fi
 }
 
-# Runs the tests of this suite that meet a condition of awk, in a number of processes.
-run_tests() { awk "{ stage = \$2; program = \$4 } $1" "$out/list" | scripts/run-tests.sh "$2"; }
+# Prints the first filter after the given line of the configuration.
+filter_after() {
+    awk -v line="$1" '$0 == line { found = 1 } found && /"""/ { quotes++; sub(/^.*= """|"""$/, ""); print; next } quotes == 1' .config/nextest.toml |
+        sed '/^)$/q'
+}
+names_in() { sed -n 's/^[ |]*test(\(.*\))$/\1/p'; }
 
-# These checks use one processor or mostly wait, so they run beside the other tests.
-serial_checks() {
-    if [ $suite = integrations ]; then
-        scripts/docker.sh
-        return
-    fi
-    local status=0
-    # `tidy` reads the public interface that rustdoc writes.
-    RUSTDOC=$PWD/scripts/rustdoc-json.sh "${cargo_test[@]}" --quiet --doc || status=1
-    run_tests 'stage == "untimed" && program == "tidy"' 1 || status=1
-    if [ $suite = core ]; then "${cargo_test[@]}" --no-fail-fast --doc || status=1; fi
+nextest() { cargo nextest "$1" "${options[@]}" "${programs[@]}" --profile $profile --cargo-quiet "${@:2}" </dev/null; }
+
+# Fails if the configuration names a test that does not exist, so that a renamed test cannot leave its group unnoticed.
+check_names() {
+    local name status=0
+    nextest list --ignore-default-filter --run-ignored all >"$out/all-tests"
+    for name in $(names_in <.config/nextest.toml); do
+        grep -qF "$name" "$out/all-tests" || { echo "FAILED: .config/nextest.toml: no test's name contains $name" && status=1; }
+    done
     return $status
+}
+
+# Runs the tests of this suite that match a filter, and adds their number to the log in the words of `cargo test`.
+run_with_nextest() {
+    local name=$1 filter="($selection) & ($2)" threads=$3 status=0 report=target/nextest/$profile/junit.xml
+    rm -f $report
+    nextest run --filterset "$filter" --test-threads "$threads" || status=1
+    mv $report "$out/$name.xml"
+    awk -v ignored="$(nextest list --filterset "$filter" --run-ignored only | grep -c ::)" '/<testcase / { tests++ } /<(failure|error) / { failed++ }
+        END { printf "test result: %d passed; %d failed; %d ignored;\n", tests - failed, failed, ignored }' "$out/$name.xml" >>"$log"
+    note_skipped "$out/$name.xml"
+    return $status
+}
+
+# Runs the whole suite, one program after another. It has only a thread for each processor, so the tests of the clock need not wait.
+run_with_cargo() {
+    local name filters=()
+    for name in $(names_in <<<"$core"); do
+        if [ $suite = integrations ]; then filters+=("$name"); else filters+=(--skip "$name"); fi
+    done
+    if [ $suite = quick ]; then
+        # Leaving out a package would change the features of dependencies, so its slow tests run too.
+        for name in $(filter_after '[profile.quick]' | names_in); do filters+=(--skip "$name"); done
+    fi
+    cargo test "${options[@]}" "${programs[@]}" --no-fail-fast -- --show-output "${filters[@]}" </dev/null 2>&1 | tee -a "$log" |
+        grep --line-buffered -E '^ +Running |^test result: '
+}
+
+# These checks use one processor or mostly wait, so they run beside the tests.
+serial_checks() {
+    case $suite in
+        core) cargo test "${options[@]}" --no-fail-fast --doc ;;
+        integrations) scripts/docker.sh ;;
+    esac
 }
 
 step "peers, lints and build"
@@ -138,18 +174,25 @@ step "peers, lints and build"
 if [ -x target/peers/bin/valkey-server ]; then export CACHEBENCH_VALKEY=$PWD/target/peers/bin/valkey-server; fi
 
 status=0
-# Only a whole build on Linux has every test that tests/groups.txt names.
-if [ $suite != quick ] && [ "$(uname)" = Linux ]; then check=--check; else check=; fi
-scripts/list-tests.sh $check | grep "$selection" >"$out/list" || status=1
+core=$(filter_after '[profile.default]')
+clock=$(filter_after 'test-group = "clock"')
+if [ $suite = integrations ]; then selection="not ($core)"; else selection=$core; fi
+if cargo nextest show-config version >/dev/null 2>&1; then runner=nextest; else runner=cargo; fi
+# Only a whole build on Linux has every test that the configuration names.
+if [ $runner = nextest ] && [ $suite != quick ] && [ "$(uname)" = Linux ]; then check_names || status=1; fi
 
-step "tests (complete output, with times: $log)"
+run_untimed() {
+    # Tests often wait for servers, so there are more of them at a time than processors.
+    if [ $runner = nextest ]; then run_with_nextest untimed "not ($clock)" $((3 * $(getconf _NPROCESSORS_ONLN))); else run_with_cargo; fi
+}
+
+step "tests, with $runner (their output is kept in $out)"
 # Each commit has its own random test cases, so that a failure in CI can be repeated on other machines.
 if commit=$(git rev-parse --short=12 HEAD 2>/dev/null); then
     export PROPTEST_RNG_SEED=$((16#$commit))
     echo "PROPTEST_RNG_SEED=$PROPTEST_RNG_SEED"
 fi
-{ serial_checks >"$out/serial.log" 2>&1 </dev/null || { cat "$out/serial.log" >&2; false; }; } |
-    run_tests 'stage == "untimed" && program != "tidy"' 3 >"$log" || status=1
+{ serial_checks >"$out/serial.log" 2>&1 </dev/null || { cat "$out/serial.log" >&2; false; }; } | run_untimed || status=1
 cat "$out/serial.log" >>"$log"
 
 if [ $suite = core ]; then
@@ -158,16 +201,17 @@ if [ $suite = core ]; then
     note_skipped "$out/miri.log"
 fi
 
-if [ $suite != quick ]; then
+if [ $runner = nextest ] && [ $suite != quick ]; then
     step "tests that depend on the clock"
-    # They mostly wait, so five at a time leave even two processors partly idle.
-    run_tests 'stage == "clock"' 5 >>"$log" || status=1
+    # Their group in the configuration limits how many run at a time.
+    run_with_nextest clock "$clock" 16 || status=1
 fi
 
 if [ "$status" != 0 ]; then
     step "failures"
     awk '/^failures:$/ { shown = 1 } /^test result: / { shown = 0 } shown' "$log"
     grep -E '^test .* \.\.\. FAILED|^error|^FAILED' "$log" || true
+    cat "$out"/*.xml 2>/dev/null | awk -F '"' '/<testcase / { test = $4 " " $2 } /<(failure|error) / { print "FAILED: " test }' || true
 fi
 note_skipped "$log"
 
