@@ -77,7 +77,8 @@ lint() {
     fi
 
     if command -v shellcheck >/dev/null; then
-        shellcheck .ci/run scripts/*test*.sh scripts/package.sh scripts/peers.sh scripts/platforms.sh scripts/site.sh benches/gate/proxy.sh
+        shellcheck .ci/run scripts/*test*.sh scripts/package.sh scripts/peers.sh scripts/pictures.sh scripts/platforms.sh scripts/site.sh \
+            benches/gate/proxy.sh
     else
         skip "shellcheck: scripts/peers.sh installs it"
     fi

@@ -1,4 +1,4 @@
-//! Compares the CPU time of every example and of the README's commands with the last release.
+//! Compares the CPU time of every example and of the main commands with the last release.
 
 use std::fs;
 use std::path::Path;
@@ -16,6 +16,24 @@ const RATIO_MAX: f64 = 1.2;
 const CPU_MIN_S: f64 = 0.1;
 /// The longest example takes about a minute, but a planned sale runs in real time.
 const TIME_LIMIT: &str = "3m";
+
+/// One line for each main use of the program. Later lines read the files of earlier ones.
+const COMMANDS: &str = r#"cachebench simulate --keys 100M --zipf 0.9 --values 1kb --rate 50k/s --ttl 1h --capacity 8gb,16gb --policy allkeys-lru,allkeys-lfu
+cachebench capture redis://HOST --watch --out keys.json
+cachebench simulate keys.json
+cachebench bench redis://HOST
+cachebench bench redis://HOST --highest-rate "p99 < 2ms"
+cachebench bench redis://HOST -c 1,10,100
+cachebench run ycsb/workloada.yaml --target redis://HOST
+cachebench record --listen 6380 --to redis://HOST --out traffic.trace --for 10m
+cachebench run traffic.trace --memory-like redis-8.8 --capacity 64mb --policy allkeys-lru,allkeys-lfu
+cachebench simulate traffic.trace --memory-like redis-8.8 --objective "hit_ratio >= 90%"
+cachebench record --out new.trace -- pytest
+cachebench gate new.trace --baseline main.trace
+cachebench plan --rate 5k/s --hit-ratio 92% --maxmemory 4gb --traffic 5x --database-limit 3k/s
+cachebench capture redis://HOST --for 60s --with-log --out keys.json
+cachebench plan keys.json keys*.monitor --traffic 6x --database-limit 3k/s --out plan
+cachebench run plan/sale.yaml --target redis://NEW_HOST"#;
 
 /// A cache-aside application, which stands for the user's traffic and test suite.
 const APPLICATION: &str = "name: shop
@@ -90,27 +108,16 @@ pub(crate) fn measure(rounds: usize, only: &str) {
     );
 }
 
-/// The README's commands, and `cachebench run` for each example that the README does not run.
+/// The main commands, and `cachebench run` for each example.
 fn lines() -> Vec<String> {
-    let readme = fs::read_to_string(Path::new(ROOT).join("README.md")).expect("the README");
-    let commands = readme
-        .lines()
-        .filter(|line| line.starts_with("    cachebench "));
-    let mut lines = Vec::from_iter(
-        commands.filter_map(|line| Some(line.split(" #").next()?.trim().to_owned())),
-    );
+    let mut lines = Vec::from_iter(COMMANDS.lines().map(str::to_owned));
     let folder = format!("{ROOT}/workloads/");
     for file in glob::glob(&format!("{folder}**/*.yaml"))
         .expect("a pattern")
         .flatten()
     {
-        let line = format!(
-            "cachebench run {}",
-            file.strip_prefix(&folder).expect("an example").display()
-        );
-        if !lines.contains(&line) {
-            lines.push(line);
-        }
+        let example = file.strip_prefix(&folder).expect("an example");
+        lines.push(format!("cachebench run {}", example.display()));
     }
     lines
 }

@@ -136,37 +136,3 @@ fn the_first_column_of_a_table_is_parsed() {
     assert_eq!(named_in_map("| `a/`, `b.rs` | holds `c` |"), ["a/", "b.rs"]);
     assert!(named_in_map("`not` a table").is_empty());
 }
-
-#[test]
-fn links_have_existing_targets() {
-    let pages = committed_files()
-        .into_iter()
-        .filter(|file| file.extension().is_some_and(|e| e == "md"));
-    report(pages.flat_map(|page| {
-        let folder = page.parent().expect("its folder").to_owned();
-        let text = read(&page);
-        let dead = links(&text)
-            .into_iter()
-            .filter(|link| !folder.join(link).exists());
-        dead.map(|link| format!("{}: {link} is not there", page.display()))
-            .collect::<Vec<_>>()
-    }));
-}
-
-#[test]
-fn links_to_files_are_found() {
-    let text = "[a](A.md#part) ![b](c/d.svg) [web](https://example.org) [here](#there)";
-    assert_eq!(links(text), ["A.md", "c/d.svg"]);
-}
-
-/// Returns the targets of the links in a Markdown text that stay within the project.
-fn links(text: &str) -> Vec<&str> {
-    let targets = text
-        .split("](")
-        .skip(1)
-        .filter_map(|rest| rest.split(')').next());
-    let files = targets
-        .filter(|target| !target.contains("://"))
-        .filter_map(|target| target.split('#').next());
-    files.filter(|file| !file.is_empty()).collect()
-}

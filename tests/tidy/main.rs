@@ -17,6 +17,7 @@ mod directives;
 mod files;
 mod functions;
 mod limits;
+mod links;
 mod programs;
 mod source;
 mod tree;

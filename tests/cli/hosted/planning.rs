@@ -1,4 +1,4 @@
-//! The README's `capture` and `plan` on each service.
+//! The manual's `capture` and `plan` on each service.
 
 use std::process::{Command, Stdio};
 use std::thread;
@@ -17,9 +17,9 @@ const LIMITED: &str = "--maxmemory 100mb --maxmemory-policy volatile-lru";
 /// Enough that the buffers of the clients are a small part of the server's memory.
 const PAGES: u32 = 2000;
 
-/// Returns the arguments of the README's line for a subcommand.
-fn readme_line(start: &str) -> &'static str {
-    let lines = include_str!("../../../README.md").lines();
+/// Returns the arguments of the manual's line for a subcommand.
+fn manual_line(start: &str) -> &'static str {
+    let lines = include_str!("../../../docs/capacity-planning.md").lines();
     let mut lines = lines.filter_map(|line| line.strip_prefix("    cachebench "));
     lines.find(|line| line.starts_with(start)).expect(start)
 }
@@ -45,12 +45,12 @@ fn use_pages(connection: &mut redis::Connection, random: &mut u32, due: &mut Ins
     thread::sleep(due.saturating_duration_since(Instant::now()));
 }
 
-/// Captures `url` as in the README, while an application uses `server`.
+/// Captures `url` as in the manual, while an application uses `server`.
 fn capture(server: &Server, url: &str) -> (Place, Ending) {
     capture_with(
         server,
         url,
-        &readme_line("capture redis://HOST --for").replace("60s", "6s --rate 400"),
+        &manual_line("capture redis://HOST --for").replace("60s", "6s --rate 400"),
     )
 }
 
@@ -81,9 +81,9 @@ fn captured(service: Service, missing: &[&str]) -> Option<(Hosted, Place)> {
     Some((hosted, place))
 }
 
-/// Runs the README's line in a shell, with `more` sources.
+/// Runs the manual's line in a shell, with `more` sources.
 fn plan(place: &Place, more: &str) -> Ending {
-    let line = readme_line("plan keys.json").replace("keys.json", &format!("keys.json {more}"));
+    let line = manual_line("plan keys.json").replace("keys.json", &format!("keys.json {more}"));
     let mut shell = Command::new("sh");
     shell
         .current_dir(place.folder())
