@@ -20,6 +20,7 @@ use cachebench_model::recording::records::{
     FigureKind, Latency, Outcome, PhaseRecord, Recording, Repetition, SCHEMA, Sample, Server,
     SurvivalRecord, VariantRecord,
 };
+use cachebench_model::recording::warning::{Kind, Warning};
 use cachebench_support::lists::applying;
 use cachebench_traces::LookExt as _;
 use cachebench_traces::Traces;
@@ -138,7 +139,7 @@ pub(super) fn of_repetitions(
         expectations,
         plan,
         variants,
-        warnings: warnings.into_iter().map(Into::into).collect(),
+        warnings: warnings.into_iter().map(with_kind).collect(),
         servers: Vec::new(),
         merged: Vec::new(),
         seed_variation: Vec::new(),
@@ -176,10 +177,20 @@ fn configuration(plan: &Plan, settings: &[CacheSetting], share: f64) -> BTreeMap
     all
 }
 
+/// Without its events, a simulation does not show what the workload asks, so a gate must not pass it.
+fn with_kind(text: String) -> Warning {
+    match text.starts_with("`events`") {
+        true => Warning::new(Kind::MissedEvent, text),
+        false => text.into(),
+    }
+}
+
 fn about_workload(plan: &Plan) -> Vec<String> {
     let mut warnings = warnings_without_server(plan);
     // Ignored options have been reported before the simulation.
     warnings.retain(|text| !unused::warnings(plan).any(|told| told == text));
+    // A simulation has no events, and so loses no writes.
+    warnings.retain(|text| !text.starts_with(Plan::NO_READ_BACK));
     warnings.extend(Mode::Simulate.warnings(plan));
     warnings.extend(plan.unchecked_survival());
     warnings

@@ -91,7 +91,10 @@ impl<'a, S: Source> Turns<'a, S> {
         let sent = all.iter().map(|one| one.sent).sum::<u64>().max(1);
         let requests = (sent / TURNS_PER_START).clamp(TURN_REQUESTS.0, TURN_REQUESTS.1);
         let elapsed_ms = self.now_ms - self.began_ms;
+        // A turn that ran into the next second would carry the waiting requests of the other phases there, and raise their peaks.
+        let rest_of_second_ms = 1000 - earliest.next_ms.saturating_sub(self.began_ms) % 1000;
         let length_ms = (elapsed_ms.saturating_mul(requests) / sent.max(requests * 16)).max(1);
+        let length_ms = length_ms.min(rest_of_second_ms - 1);
         let (index, source) = self.running.get_mut(current)?;
         let progress = source.progress();
         progress.now_ms = self.now_ms;

@@ -442,3 +442,33 @@ fn a_simulation_gives_the_warnings_of_check() {
         *advice
     );
 }
+
+#[test]
+fn each_second_of_parallel_phases_has_its_own_requests() {
+    let place = Place::with(
+        "keys: { pages: { count: 100 }, job: { count: 20k } }
+phases:
+  - parallel:
+      - read: { name: site, keys: pages, order: uniform, rate: 50/s, for: 10m }
+      - flood: { keys: job, rate: 30/s }
+expect: [site.peak_misses == 50]",
+    );
+    let ending = place.must_end(0, "simulate workload.yaml --capacity 1gb");
+    assert!(ending.stdout.contains("(50 == 50)"), "{}", ending.stdout);
+}
+
+#[test]
+fn a_simulation_without_its_events_says_so_first_and_passes_no_gate() {
+    let place = Place::with(
+        "question: What does a restart cost?
+target: { embedded-cluster: { masters: 3, replicas: 0 } }
+keys: 100
+capacity: 30mb
+phases: [ read: { name: day, keys: uniform, on_miss: set, rate: 100/s, for: 1m } ]
+events: [ { phase: day, at: 10s, restart: master 1 } ]",
+    );
+    let answer = place.must_end(0, "simulate workload.yaml --out out").stdout;
+    let start = "What does a restart cost?\nThe events were not simulated";
+    assert!(answer.contains(start), "{answer}");
+    place.must_end(4, "gate out --strict --objective day.hit_ratio>50%");
+}

@@ -60,7 +60,9 @@ pub(super) fn tell(run: &Run<'_>, draft: &mut Draft) {
     failures(run, draft);
     application::warn_of_cache_errors(run, draft);
     application::warn_of_stale_pages(run, draft);
-    draft.say(missing_events(run));
+    if let Some(sentence) = missing_events(run) {
+        draft.begin_with(sentence);
+    }
     dropped_replies(run, draft);
     for sentence in prerequisites::unmet(run.plan, &|variant, name| {
         run.recording
@@ -405,7 +407,10 @@ fn missing_events(run: &Run<'_>) -> Option<String> {
     } else if run.basis == Basis::Measured {
         Some("No event happened, because the phase ended before any was due.".to_owned())
     } else {
-        Some("The events were not simulated.".to_owned())
+        Some(
+            "The events were not simulated, so the figures are for a cache without them."
+                .to_owned(),
+        )
     }
 }
 
