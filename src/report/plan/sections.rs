@@ -1,6 +1,8 @@
 //! Describes the answer of `cachebench plan`: the sentence, the possible orders, the assumptions, and what to do next.
 
-use super::sentence::{detailed_sentence, duration, is_likely_enough, recovery_s, second_answer};
+use super::sentence::{
+    detailed_sentence, duration, is_likely_enough, recovery_s, second_answer, time_until,
+};
 use super::steps::{first_steps, steps};
 use super::{explanations, start};
 use crate::document::{
@@ -149,7 +151,10 @@ fn tiles(answer: &Answer, details: &Details) -> Vec<Tile> {
         tile(
             "if a node is lost",
             database_load(answer.node_loss.peak_per_s),
-            format!("to the database{}", until_recovered(answer)),
+            match recovery_s(answer) {
+                Some(time_s) => format!("to the database, for {}", duration(time_s)),
+                None => "to the database".to_owned(),
+            },
         )
     });
     let memory = answer.needed_cache_bytes.map(|bytes| {
@@ -182,25 +187,29 @@ pub(super) fn database_load(per_s: f64) -> String {
     }
 }
 
-fn until_recovered(answer: &Answer) -> String {
-    recovery_s(answer)
-        .map(|time| format!(", for {}", duration(time)))
-        .unwrap_or_default()
-}
-
 /// Says so if nodes that keep the database's limit break it as soon as one of them is lost.
 fn node_loss_risk(answer: &Answer, details: &Details) -> Option<String> {
     let (limit, peak) = (plan::limit(answer)?, answer.node_loss.peak_per_s);
-    (peak > limit && answer.order.satisfies_goal && !details.lacks_reads && !details.is_guess).then(
-        || {
-            format!(
-                "If a master and its keys are lost, the database gets {} requests/s{}; its limit is {}.",
-                count(peak),
-                until_recovered(answer),
-                format::limit(limit)
-            )
-        },
-    )
+    if peak <= limit || !answer.order.satisfies_goal || details.lacks_reads || details.is_guess {
+        return None;
+    }
+    let overload = |load| match time_until(&answer.node_loss, load, limit) {
+        Some(time_s) => format!("up to {}", duration(time_s)),
+        None => "as long as the forecast lasts".to_owned(),
+    };
+    let refill = overload(|point| point.empty_node_per_s);
+    let time = match answer.order.replicas {
+        0 => refill,
+        _ => format!(
+            "{} if a replica takes over, and for {refill} if the master restarts empty",
+            overload(|point| point.promoted_replica_per_s)
+        ),
+    };
+    Some(format!(
+        "If a master fails, the database gets {} requests/s. It stays above its limit of {} for {time}.",
+        count(peak),
+        format::limit(limit)
+    ))
 }
 
 /// The formulas never give exactly 0.

@@ -3,7 +3,7 @@
 use cachebench_model::stats::format;
 use cachebench_plot::plan::selection::{is_undecided, may_be_enough};
 use cachebench_sizing::answer::{
-    Answer, Assumption, AssumptionKind, Goal, Order, SourceKind, VisitorCase,
+    Answer, Assumption, AssumptionKind, Goal, LossPoint, NodeLoss, Order, SourceKind, VisitorCase,
 };
 use cachebench_sizing::details::{Details, OpenQuestion, PossibleAnswer, Verdict};
 use cachebench_sizing::words;
@@ -280,10 +280,13 @@ pub(super) fn recovery_s(answer: &Answer) -> Option<f64> {
         return loss.recovery_s;
     }
     let normal = RECOVERED * loss.series.first()?.promoted_replica_per_s;
+    time_until(loss, |point| point.promoted_replica_per_s, normal)
+}
+
+/// Returns the seconds from the loss of a master until one of the curves of the database's `load` is down to `level`.
+pub(super) fn time_until(loss: &NodeLoss, load: fn(&LossPoint) -> f64, level: f64) -> Option<f64> {
     let mut after = loss.series.iter().filter(|point| point.at_s > 0.0);
-    after
-        .find(|point| point.promoted_replica_per_s <= normal)
-        .map(|point| point.at_s)
+    Some(after.find(|point| load(point) <= level)?.at_s)
 }
 
 /// Formats a time without more precision than an estimate has: `40 s`, `2 min`, `3 h`.

@@ -249,11 +249,15 @@ impl Contents {
         self.limit_memory(sample.dataset_bytes);
         self.patterns
             .sort_by_key(|pattern| std::cmp::Reverse(pattern.memory_bytes));
-        self.count_lasting(sample.keys);
+        self.count_lasting(sample.keys, activity);
         self.largest_keys = largest(capture);
     }
 
-    fn count_lasting(&mut self, keys: u64) {
+    fn count_lasting(&mut self, keys: u64, activity: Option<&Activity>) {
+        let masters = activity
+            .map(|all| &all.masters)
+            .filter(|all| !all.is_empty());
+        let counted = masters.and_then(|all| all.iter().map(|one| one.keys_without_ttl).sum());
         let sum = |count: fn(&PatternContents) -> u64| {
             self.patterns
                 .iter()
@@ -269,6 +273,7 @@ impl Contents {
             |told: &u64| self.is_of_dump && Some(told.saturating_sub(keys / 100)) > estimated;
         self.keys_without_ttl = self
             .keys_without_ttl
+            .or(counted.map(|lasting: f64| keys.min(lasting as u64)))
             .filter(|told| !is_too_high(told))
             .or(estimated);
     }
@@ -752,6 +757,21 @@ mod tests {
             room_for_leak(&lasting.map(master), 100.0)
         };
         assert_eq!([[550.0, 550.0], [500.0, 600.0]].map(room), [1200, 600]);
+    }
+
+    #[test]
+    fn the_servers_count_of_keys_without_a_ttl_replaces_the_estimate_from_the_sample() {
+        let master = MasterMemory {
+            keys_without_ttl: Some(22.0),
+            ..MasterMemory::default()
+        };
+        let activity = Activity {
+            masters: vec![master; 2],
+            ..Activity::default()
+        };
+        let mut contents = Contents::default();
+        contents.count_lasting(1000, Some(&activity));
+        assert_eq!(contents.keys_without_ttl, Some(44));
     }
 
     #[test]
