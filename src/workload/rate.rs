@@ -24,7 +24,8 @@ settings! {
         steps: Vec<Spanned<Step>>, items 1..=limits::STEPS;
     }
 
-    /// A search for the highest rate that meets an objective. The phase's `for` is the length of the trial that confirms it.
+    /// A search for the highest rate that meets an objective, as in `rate: { highest: p99 < 2ms }`. cachebench tries different rates in
+    /// short trials, and confirms the best one in a last trial. The phase's `for` sets the length of that last trial.
     SearchSettings "rate_search", "a map with `highest`, as in { highest: p99 < 2ms }" {
         /// The objective, such as `p99 < 2ms`, or a list of conditions, all of which must hold.
         highest: Conditions, missing "`highest` is missing; write the objective, as in highest: p99 < 2ms";

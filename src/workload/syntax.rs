@@ -126,8 +126,8 @@ settings! {
         stop_if: Vec<Spanned<String>> = [], items 0..=limits::EXPECTATIONS;
     }
 
-    /// How a client library reacts to failures of a cluster. Without `like`, the defaults are those of a client that never sends a request
-    /// again.
+    /// How a client library reacts to failures of a cluster. `{ like: ioredis-6, attempts: 5 }` takes the settings of that library and
+    /// changes one of them. Without `like`, the settings that you omit are those of a client that never sends a request again.
     ClientSettings "client_settings", "a map with the settings of a client library, as in { like: ioredis-6, attempts: 5 }" {
         /// The client library whose settings apply where the map has none, such as `ioredis-6`.
         like: plan::Client;
@@ -233,8 +233,8 @@ settings! {
         connections: Count = 2, in 1..=limits::DATABASE_CONNECTIONS;
     }
 
-    /// A server that is already running. cachebench writes only keys that begin with `cachebench:NAME:`. It does not
-    /// delete other keys and does not change the configuration, unless `allow` permits it.
+    /// A server that is already running. Unless `allow` permits more, cachebench does not change its configuration, and writes and
+    /// deletes only its own keys. The workload's keys get the prefix `cachebench:NAME:`, where `NAME` is the name of the workload.
     Endpoint "endpoint", "a map with the settings of an endpoint, as in { url: redis://localhost:6379 }" {
         /// The address: `redis://[user:password@]host[:port][/database]`, `rediss://` for TLS, or
         /// `unix:///path[?db=database]`. `redis://A,B,C` names sharded servers, and `redis+sentinel://A,B/NAME` Sentinels.
@@ -342,8 +342,8 @@ settings! {
         key_type as "type": String;
     }
 
-    /// A key space: a part of the keys with its own name and its own hit ratio. Its name also stands for a range of
-    /// keys and a survival group.
+    /// A key space: a part of the keys with its own name and its own hit ratio. For a key space called `sessions`, a phase with `keys:
+    /// sessions` requests only its keys, and the metric `survival.sessions` is the share of them that are still present at the end.
     Space "key_space", "a map with `count` and optionally `name`, `weight` and `values`, as in { count: 10000 }" {
         /// The name of each key, such as `session:{i}`. `{i}` stands for the number of the key in its key space. The
         /// default is the name of the key space and the number, as in `sessions:{i}`.
@@ -386,7 +386,8 @@ settings! {
         classes: Vec<Spanned<KeyClass>>, items 1..=limits::CLASSES;
     }
 
-    /// Keys of a key space that are used in the same way.
+    /// A part of a key space with its own traffic. For example, `{ count: 100, rate: 900/s }` describes 100 keys that together get 900
+    /// requests per second.
     KeyClass "key_class", "a map with `count` and `rate`, or with `new`, as in { count: 100, rate: 900/s }" {
         /// The number of keys in the class. With a `lifetime`, the number that are in use at the same time.
         count: Count, in 1..=limits::KEYS;
@@ -653,9 +654,8 @@ settings! {
         csv: SurvivalCsv = "plain";
     }
 
-    /// An action on cluster nodes during the run: `kill`, `restart`, `pause`, `partition`, `failover` or
-    /// `migrate-slots`; or on an application: `kill`, `restart` or `flush`. Nodes are named by their role at the start of the run: `master 1`, and `replica 1` for the
-    /// first replica of that master.
+    /// A fault or a change that cachebench causes at a set time, as in `{ phase: mix, at: 3s, kill: master 1 }`. Nodes are named by their
+    /// role at the start of the run. In a cluster, `master 2` is the second master, and `replica 2` is the first replica of that master.
     Event "event", "a map with `phase`, `at` and an action, as in { phase: mix, at: 3s, kill: master 1 }" {
         /// The name of the phase in which the action starts. An action that is still in progress at the end of the
         /// phase ends with it.
@@ -704,7 +704,8 @@ settings! {
         atomic: bool = false;
     }
 
-    /// The values that are stored under the keys. The value of a key depends only on the seed and on the key.
+    /// The values that are stored under the keys. By default, a generated value depends only on the seed and on the key, so each write of
+    /// a key stores the same value. `new_each_write` makes the writes differ.
     Values "values", "a map with the sizes of the values, such as { fixed: 100b }" {
         /// Each value is a text that contains the number of its key, such as `value-{i}`.
         template: Template;
@@ -780,7 +781,7 @@ settings! {
         scattered: bool = false;
     }
 
-    /// A distribution without other settings than its range.
+    /// The range of keys for a distribution that has no other settings, as in `{ uniform: { range: 0..5000 } }`.
     RangeOnly "drawn_from", "a map with `range`, as in { range: 0..5000 }" {
         /// The keys to request: `all`, a range such as `0..5000`, or the name of a key space.
         range: KeyRange = "all";
@@ -857,7 +858,8 @@ settings! {
         scattered: bool = false;
     }
 
-    /// A fixed order of operations, which each client repeats. With the order `sequential`, each client goes through the keys on its own.
+    /// A fixed order of operations, which each client repeats. With `steps: [{ set: 1 }, { get: 10 }]`, a client sends one SET, then ten
+    /// GETs, and starts again. If the phase's keys are `sequential`, each client keeps its own position in the range of keys.
     Cycle "cycle", "a map with `steps`, as in { steps: [{ set: 1 }, { get: 10 }] }" {
         /// The names of operations, each with the number of its requests in a row.
         steps: Vec<Spanned<Entries<Count>>>, items 1..=limits::STEPS, missing "`steps` is missing; write it, as in steps: [{ set: 1 }, { get: 10 }]";
@@ -869,7 +871,8 @@ settings! {
         same_keys: bool = false;
     }
 
-    /// The keys of some operations of a cycle.
+    /// Gives some operations of a `cycle` their own keys. With `{ operations: [get], order: uniform }`, the GETs request random keys,
+    /// while the other operations follow the order of the phase.
     SeparateKeys "separate_keys", "a map with `operations`, as in { operations: [get], order: uniform }" {
         /// The names of the operations.
         operations: Vec<Spanned<String>>, items 1..=limits::OPERATIONS, missing "`operations` is missing; write it, as in operations: [get]";
@@ -879,7 +882,7 @@ settings! {
         order: Distribution;
     }
 
-    /// A share of the keys, and the share of the requests that these keys get.
+    /// One part of a `popularity` distribution. `{ keys: 1%, requests: 50% }` means that 1% of the keys get half of the requests.
     PopularityShare "piece", "a map with `keys` and `requests`, as in { keys: 1%, requests: 50% }" {
         /// The share of the keys in this part of the range.
         keys: Fraction, missing "`keys` is missing; write it, as in { keys: 1%, requests: 50% }";
@@ -916,8 +919,8 @@ settings! {
         ..directives: DirectiveValue;
     }
 
-    /// A server program, and directives as CONFIG SET takes them. With `masters` or `replicas`, the program is started as a
-    /// cluster.
+    /// A server program that cachebench starts, and its directives, as in `{ program: redis-server, maxmemory-samples: 10 }`. With
+    /// `masters` or `replicas`, cachebench starts a cluster of this program, unless you also set `sentinels`.
     SpawnSettings "spawn_settings", "a map with `program` and directives" {
         /// The name of a program on PATH, or its path: `redis-server`, `valkey-server`, `./build/my-server`.
         program: Program, missing "`program` is missing; write it, as in spawn: { program: redis-server }";
@@ -1050,8 +1053,8 @@ choice! {
         "compressible" => Compressible(Spanned<Number>),
     }
 
-    /// The distribution of requests over a range of keys. A phase contains it in `keys`, together with the range, or in
-    /// `order`, beside a range in `keys`.
+    /// How the requests are spread over a range of keys. In a phase, `keys: zipfian` spreads them over all keys. To use only some keys,
+    /// write either `keys: { zipfian: { exponent: 0.9, range: 0..5000 } }`, or `keys: 0..5000` together with `order: { zipfian: 0.9 }`.
     Distribution "distribution", "distribution", "A distribution with default settings." {
         /// The keys are requested from first to last, again and again.
         "sequential" => Sequential(Sequential),
