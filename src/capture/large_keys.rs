@@ -167,7 +167,7 @@ impl<'a> Search<'a> {
         let share = format::percent((scanned as f64 / self.capture.sample.keys as f64).min(1.0));
         let done = match has_pattern {
             true => format!("all keys with rare names, and {share} of the others"),
-            false => format!("only {share} of the keys with rare names"),
+            false => format!("{share} of the keys with rare names, and none of the others"),
         };
         self.capture.sample.remarks.push(format!(
             "The search for large keys has measured {done}. A longer `--for` gives it more time."

@@ -25,7 +25,9 @@ pub fn of_run(plan: &Plan, needs: &Needs) -> Option<String> {
     let closed = plan
         .loads()
         .filter(|load| !load.is_open_loop() && load.until.elapsed().is_none());
+    // The count of a replay is only a limit, because the length of its trace is unknown here.
     let requests: f64 = closed
+        .filter(|load| load.recorded.is_none())
         .filter_map(|load| Some(load.until.count()? as f64))
         .sum();
     let runs = plan.variants.len() as f64 * f64::from(plan.repeat);
@@ -80,6 +82,9 @@ mod tests {
                 .unwrap()
                 .contains("takes about 20 min; if you need only")
         );
+        let replay = "phases: [ replay: { file: t.csv, format: csv, columns: { key: key } } ]";
+        let replay = cachebench_workload::parse(replay).unwrap();
+        assert_eq!(of_run(&replay, &Needs::of(&plan("1"))), None);
         assert_eq!(of_simulation(&plan("1M"), 3600.0, 0.01), None);
         assert!(
             of_simulation(&plan("1M"), 3600.0, 1.0)

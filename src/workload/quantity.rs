@@ -590,7 +590,7 @@ impl FromText for WarmUp {
     }
 }
 
-scalar!(WarmUp, "warm_up", "`true`, `false`, or `auto` to last until the cache is steady, with `count` or `for` as a limit.", {
+scalar!(WarmUp, "warm_up", "Whether a phase only prepares the cache, and is left out of the answer: `true`, `false` or `auto`. With `auto`, the phase lasts until the cache is steady, but no longer than its `count` or `for`.", {
     "anyOf": [{ "type": "boolean" }, { "enum": ["auto", "yes", "no", "on", "off"] }]
 });
 
@@ -608,7 +608,7 @@ impl FromText for Sliding {
     }
 }
 
-scalar!(Sliding, "sliding", "`true`, `false`, or a share such as `30%`.", {
+scalar!(Sliding, "sliding", "Whether a read restarts the TTL of its key: `true`, `false`, or the share of the reads that do, such as `30%`.", {
     "anyOf": [{ "type": ["boolean", "number"] }, { "enum": ["yes", "no", "on", "off"] }, { "type": "string", "pattern": pattern!("%?") }]
 });
 

@@ -54,7 +54,7 @@ impl FromText for CheckText {
     }
 }
 
-scalar!(CheckText, "check", "A reply, or a comparison such as `<= 100`.", { "type": ["string", "number"] });
+scalar!(CheckText, "check", "What a reply must be to pass: an exact reply such as `OK`, or a comparison such as `<= 100`.", { "type": ["string", "number"] });
 
 #[cfg(test)]
 mod tests {

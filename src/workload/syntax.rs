@@ -503,7 +503,7 @@ settings! {
         cluster_pipeline: ClusterPipeline = "split";
         /// The values that this phase writes, such as `1kb`. The default is the `values` of the workload.
         values: Values;
-        /// The number of keys that the run must have stored at the end of this phase. With another number, the run ends with an error.
+        /// The number of keys that the run must have stored at the end of this phase. Another number ends the run with an error, or on an external server gives a warning.
         keys_after: Count;
     }
 
@@ -513,7 +513,7 @@ settings! {
         name: Name;
         /// The commands. Each is sent once, after the reply to the one before. An error ends the run.
         send: Commands, missing "`send` is missing; write the commands, as in send: [\"SADD colours red green\"]";
-        /// The number of keys that the run must have stored at the end of this phase. With another number, the run ends with an error.
+        /// The number of keys that the run must have stored at the end of this phase. Another number ends the run with an error, or on an external server gives a warning.
         keys_after: Count;
     }
 
@@ -1524,7 +1524,7 @@ impl FromYaml for Followers {
 
     fn schema(definitions: &mut Definitions) -> Value {
         json!({
-            "description": "What is sent for the same key after a reply: one operation, or a list of operations, each of which waits for the reply to the one before.",
+            "description": "The operations that follow a reply, for the same key, as in `then: pexpire` or `on_miss: [hset, pexpire]`. Each operation of a list waits for the reply to the one before.",
             "anyOf": [definitions.of::<CommandText>(), definitions.of::<Vec<CommandText>>()]
         })
     }

@@ -8,6 +8,8 @@ use crate::plan::metric::{PhaseMeasure, RunMeasure, Topic};
 
 /// The time to a goal is as exact as the time of so many simulated reads, which tell a hit ratio to about two points.
 const READS_FOR_A_GOAL: f64 = 2500.0;
+/// A curve is flat where it nears a goal, so the time of the crossing varies by about this share between seeds of a scaled simulation.
+const GOAL_ERROR_MIN: f64 = 0.12;
 /// Rounded numbers of keys and the sizes of their values add an error of about this share.
 const ERROR_MIN: f64 = 0.01;
 
@@ -51,7 +53,7 @@ impl Selector<'_> {
             let phase = scope.phases(&variant.repetitions).next()?;
             let reads_per_s =
                 (phase.hits + phase.misses) as f64 / phase.cache_timeline.as_ref()?.elapsed_s();
-            return Some(READS_FOR_A_GOAL / (reads_per_s * share));
+            return Some((READS_FOR_A_GOAL / (reads_per_s * share)).max(GOAL_ERROR_MIN * value));
         }
         let count = (self.population(variant)? * share).max(1.0);
         let variance = match self.definition().unit {

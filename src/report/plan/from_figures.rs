@@ -29,6 +29,7 @@ pub fn describe(plan: &FromFigures) -> Document {
         title: detail(&title),
         name: title,
         answer: prose(&answer(plan)),
+        risk: node_loss_risk(plan).map(|risk| Notice::caution("risk", &risk)),
         sections: vec![
             figures(tiles(plan)),
             Section::notices(plan.notes.iter().map(|note| Notice::caution("note", note))),
@@ -108,6 +109,21 @@ fn answer(plan: &FromFigures) -> String {
         "Enough for {traffic}{goal}: {}. That assumes that {assumed}.{today}",
         words::order(order)
     )
+}
+
+/// Figures show how many reads a lost master passes on to the database, but not how quickly an empty one fills.
+fn node_loss_risk(plan: &FromFigures) -> Option<String> {
+    let (limit, order) = (plan.database_limit_per_s?, plan.order.as_ref()?);
+    let reads_per_s = plan.requests_per_s - plan.today.writes_per_s * plan.traffic_factor;
+    let lost_share = 1.0 / f64::from(order.masters);
+    let peak = lost_share * reads_per_s + (1.0 - lost_share) * plan.database_at_most_per_s;
+    (peak > limit).then(|| {
+        format!(
+            "While a master is down, the database gets about {}; its limit is {}.",
+            rate(peak),
+            format::limit(limit)
+        )
+    })
 }
 
 fn tiles(plan: &FromFigures) -> Vec<Tile> {

@@ -372,6 +372,18 @@ fn dumped() -> (Place, Served, String) {
 }
 
 #[test]
+fn a_plan_from_figures_tells_what_a_lost_master_costs() {
+    let risk = |limit| {
+        let line = "plan --rate 25k/s --hit-ratio 93% --maxmemory 8gb --traffic 3x";
+        let ending = Place::with("").must_end(0, &format!("{line} --database-limit {limit}"));
+        assert!(ending.stdout.contains("5 masters"), "{}", ending.stdout);
+        ending.stdout.contains("the database gets about 20k/s")
+    };
+    // A fifth of 75,000 reads, and four fifths of at most 5,775 misses, are 19,620 queries.
+    assert_eq!(["19k/s", "20k/s"].map(risk), [true, false]);
+}
+
+#[test]
 fn figures_that_contradict_a_dump_get_no_order() {
     let (place, _, rest) = dumped();
     let others = rest.split_once("% ").unwrap().1;
