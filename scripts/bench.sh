@@ -4,7 +4,7 @@
 #   job        CPU time of lru_flood.yaml, beside the last release, which is built once
 #   answers    CPU time of plans beside that job, and of the report of a long trace beside a short one
 #   build      CPU time of the first build, beside that release; only on request
-#   regressions  CPU time of every example and of the README's commands, beside that release; only on request
+#   regressions  CPU time of every example and of the main commands, beside that release; only on request
 #   long-log   memory of `simulate` and CPU time of `run` for a log of 2 million commands, beside that release; only on request
 #   floor      CPU time per request of the server and the load generator, beside programs that only make system calls
 #   names      how fast a CSV file with names is simulated, beside libCacheSim and a log of MONITOR
