@@ -4,7 +4,7 @@ use std::str::FromStr;
 
 use crate::steady::is_about_a_change;
 use cachebench_model::plan::compared::Dimension;
-use cachebench_model::plan::{Phase, Plan};
+use cachebench_model::plan::{Load, Phase, Plan};
 use cachebench_support::input::BadInput;
 use cachebench_workload::{Edit, Setting};
 
@@ -15,7 +15,8 @@ const FIND: &str = "--find";
 ///
 /// # Errors
 ///
-/// When the workload has no rate, because misses per second mean nothing at one that cachebench has assumed.
+/// When the workload has no rate, because misses per second mean nothing at one that cachebench has assumed. Also when
+/// phases read at the same time, because an objective would give each of them the whole limit.
 pub fn database_objective(plan: &Plan, limit_per_s: f64) -> Result<String, BadInput> {
     let lacks_rate = |(index, phase): (usize, &Phase)| {
         let is_closed = phase
@@ -26,6 +27,19 @@ pub fn database_objective(plan: &Plan, limit_per_s: f64) -> Result<String, BadIn
     if !plan.has_given_rate() && plan.phases.iter().enumerate().any(lacks_rate) {
         let why = "--database-limit needs the rate of the reads; add it, as in `--rate 10k/s`";
         return Err(BadInput(why.to_owned()));
+    }
+    for group in (0..plan.phases.len()).map(|index| plan.together_with(index)) {
+        let together = plan.phases.get(group).unwrap_or_default().iter();
+        let mut reading =
+            together.filter(|phase| !phase.is_warm_up && phase.load().is_some_and(Load::reads));
+        if let (Some(Phase { name: one, .. }), Some(Phase { name: other, .. })) =
+            (reading.next(), reading.next())
+        {
+            return Err(BadInput(format!(
+                "--database-limit cannot add up the misses of the parallel phases `{one}` and `{other}`. Give each its part of the limit, \
+                 as in `--objective '{one}.misses_per_second <= 500/s'`, or describe both as key spaces of one `traffic` phase"
+            )));
+        }
     }
     Ok(if is_about_a_change(plan) {
         format!("peak_misses <= {}", limit_per_s.floor())
@@ -145,5 +159,8 @@ mod tests {
             "peak_misses <= 50"
         );
         assert_eq!(objective("read"), None);
+        let beside = |other| objective(&format!("parallel: [ read: {{ rate: 9/s }}, {other} ]"));
+        assert_eq!(beside("flood: { rate: 9/s }").unwrap(), "peak_misses <= 50");
+        assert_eq!(beside("read: { name: job, rate: 9/s }"), None);
     }
 }

@@ -10,6 +10,8 @@ use crate::plan::metric::{PhaseMeasure, RunMeasure, Topic};
 const READS_FOR_A_GOAL: f64 = 2500.0;
 /// A curve is flat where it nears a goal, so the time of the crossing varies by about this share between seeds of a scaled simulation.
 const GOAL_ERROR_MIN: f64 = 0.12;
+/// A peak is the largest of hundreds of random counts, so it lies up to this many standard errors above their mean.
+const PEAK_ERRORS: f64 = 4.0;
 /// Rounded numbers of keys and the sizes of their values add an error of about this share.
 const ERROR_MIN: f64 = 0.01;
 
@@ -45,7 +47,9 @@ impl Selector<'_> {
             self.value(variant)?,
         );
         if self.definition().unit == Unit::Count {
-            return Some((2.0 * (value / share).sqrt()).round());
+            let is_peak = matches!(self, Self::Requests(_, PhaseMeasure::PeakMisses));
+            let errors = if is_peak { PEAK_ERRORS } else { 2.0 };
+            return Some((errors * (value / share).sqrt()).round());
         }
         if let Self::Requests(scope, measure) = self
             && measure.goal().is_some()
