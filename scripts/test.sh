@@ -118,8 +118,9 @@ build() {
 
 # Prints the first filter after the given line of the configuration.
 filter_after() {
-    awk -v line="$1" '$0 == line { found = 1 } found && /"""/ { quotes++; sub(/^.*= """|"""$/, ""); print; next } quotes == 1' .config/nextest.toml |
-        sed '/^)$/q'
+    awk -v line="$1" '$0 == line { found = 1 }
+        found && /"""/ { sub(/^.*= """|"""$/, ""); print; if (++quotes == 2) exit; next }
+        quotes == 1' .config/nextest.toml
 }
 names_in() { sed -n 's/^[ |]*test(\(.*\))$/\1/p'; }
 
