@@ -47,6 +47,20 @@ fn between<'a>(text: &'a str, start: &str, end: &str) -> &'a str {
     rest.split(end).next().unwrap()
 }
 
+/// A table with one column has no gap in its heading, only a figure below it.
+fn is_table(block: &str) -> bool {
+    let (heading, rows) = block.split_once('\n').unwrap_or((block, ""));
+    let is_one_figure =
+        rows.starts_with(|one: char| one.is_ascii_digit()) && rows.split_whitespace().count() <= 2;
+    heading.contains("  ") || is_one_figure && !rows.ends_with('.')
+}
+
+#[test]
+fn a_table_is_told_from_sentences() {
+    assert!(is_table("p50  p99\n1 ms  2 ms") && is_table("peak memory\n950 KiB"));
+    assert!(!is_table("The peak memory was\n950 KiB.") && !is_table("One line."));
+}
+
 pub(crate) fn answer(recording: &Recording) -> String {
     Figures::of(recording).answer
 }
@@ -79,9 +93,11 @@ pub(crate) fn must_agree(recording: &Recording) {
     let page = std::fs::read_to_string(folder.path().join(report::PAGE_FILE)).unwrap();
     let text = report::text::summary(recording, &figures, 80);
     let text = anstream::adapter::strip_str(&text).to_string();
-    let is_table = |block: &&str| block.lines().next().is_some_and(|head| head.contains("  "));
     let tables = [
-        text.split("\n\n").find(is_table).unwrap().to_owned(),
+        text.split("\n\n")
+            .find(|block| is_table(block))
+            .unwrap()
+            .to_owned(),
         between(&page, "<table", "</table>").replace(['<', '>'], "|"),
         between(&markdown.stdout, "\n|", "\n\n").to_owned(),
     ];

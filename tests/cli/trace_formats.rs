@@ -207,6 +207,14 @@ fn check_study(traces: u64, options: &str) {
     assert_eq!(first_results.len() as u64, 6 * traces);
 }
 
+fn share_read_once(rows: &[Row]) -> f64 {
+    let mut reads = BTreeMap::<u32, u32>::new();
+    for row in rows.iter().filter(|row| row.operation == "get") {
+        *reads.entry(row.key).or_default() += 1;
+    }
+    reads.values().filter(|count| **count == 1).count() as f64 / reads.len() as f64
+}
+
 fn check_reports(traces: u64) {
     let place = Place::with("");
     for seed in 0..traces {
@@ -219,7 +227,8 @@ fn check_reports(traces: u64) {
         };
         let files = write(&place, seed);
         let first = profile(&files[0]);
-        assert!(first["used_once_share"].as_f64().unwrap() > 0.1, "{first}");
+        let error = first["used_once_share"].as_f64().unwrap() - share_read_once(&draw(seed));
+        assert!(error.abs() < 1e-9, "seed {seed}: {first}");
         for file in &files[1..] {
             assert_eq!(profile(file), first, "{file}");
         }

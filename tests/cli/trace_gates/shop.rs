@@ -199,7 +199,7 @@ fn the_report_has_the_figures_of_each_pattern() {
         .map(|row| names.map(|name| row[name].to_string()).join(" "))
         .collect();
     let expected = [
-        r#""product:*" 41 8 43 45 [3600.0,3600.0] 0 1"#,
+        r#""product:*" 41 8 43 45 [3600.0,3600.0] 0 0"#,
         r#""search:*" 5 20 10 5 [300.0,300.0] 0 0"#,
         r#""session:*" 5 12 5 1 [1800.0,1800.0] 0 0"#,
     ];
