@@ -110,7 +110,7 @@ pub(crate) fn measure(rounds: usize, only: &str) {
 
 /// The main commands, and `cachebench run` for each example.
 fn lines() -> Vec<String> {
-    let mut lines = Vec::from_iter(COMMANDS.lines().map(str::to_owned));
+    let mut lines: Vec<_> = COMMANDS.lines().map(str::to_owned).collect();
     let folder = format!("{ROOT}/workloads/");
     for file in glob::glob(&format!("{folder}**/*.yaml"))
         .expect("a pattern")

@@ -165,9 +165,10 @@ impl<'a> Search<'a> {
 
     fn remark_early_end(&mut self, scanned: usize, has_pattern: bool) {
         let share = format::percent((scanned as f64 / self.capture.sample.keys as f64).min(1.0));
-        let done = match has_pattern {
-            true => format!("all keys with rare names, and {share} of the others"),
-            false => format!("{share} of the keys with rare names, and none of the others"),
+        let done = if has_pattern {
+            format!("all keys with rare names, and {share} of the others")
+        } else {
+            format!("{share} of the keys with rare names, and none of the others")
         };
         self.capture.sample.remarks.push(format!(
             "The search for large keys has measured {done}. A longer `--for` gives it more time."

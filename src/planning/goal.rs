@@ -32,12 +32,12 @@ pub fn database_objective(plan: &Plan, limit_per_s: f64) -> Result<String, BadIn
         let together = plan.phases.get(group).unwrap_or_default().iter();
         let mut reading =
             together.filter(|phase| !phase.is_warm_up && phase.load().is_some_and(Load::reads));
-        if let (Some(Phase { name: one, .. }), Some(Phase { name: other, .. })) =
+        if let (Some(Phase { name: first, .. }), Some(Phase { name: second, .. })) =
             (reading.next(), reading.next())
         {
             return Err(BadInput(format!(
-                "--database-limit cannot add up the misses of the parallel phases `{one}` and `{other}`. Give each its part of the limit, \
-                 as in `--objective '{one}.misses_per_second <= 500/s'`, or describe both as key spaces of one `traffic` phase"
+                "--database-limit cannot add up the misses of the parallel phases `{first}` and `{second}`. Give each its part of the limit, \
+                 as in `--objective '{first}.misses_per_second <= 500/s'`, or describe both as key spaces of one `traffic` phase"
             )));
         }
     }

@@ -179,9 +179,10 @@ fn configuration(plan: &Plan, settings: &[CacheSetting], share: f64) -> BTreeMap
 
 /// Without its events, a simulation does not show what the workload asks, so a gate must not pass it.
 fn with_kind(text: String) -> Warning {
-    match text.starts_with("`events`") {
-        true => Warning::new(Kind::MissedEvent, text),
-        false => text.into(),
+    if text.starts_with("`events`") {
+        Warning::new(Kind::MissedEvent, text)
+    } else {
+        text.into()
     }
 }
 
@@ -189,7 +190,7 @@ fn about_workload(plan: &Plan) -> Vec<String> {
     let mut warnings = warnings_without_server(plan);
     // Ignored options have been reported before the simulation.
     warnings.retain(|text| !unused::warnings(plan).any(|told| told == text));
-    // A simulation has no events, and so loses no writes.
+    // Only a run reads its writes back after a failover, so the warning that it cannot do so does not apply here.
     warnings.retain(|text| !text.starts_with(Plan::NO_READ_BACK));
     warnings.extend(Mode::Simulate.warnings(plan));
     warnings.extend(plan.unchecked_survival());

@@ -1,6 +1,6 @@
 //! Runs the commands that the README and the manual show with their output, each page in an empty folder.
 //!
-//! A block marked `console` has commands after `$ `, each followed by what it prints. A line with only `…` stands for any lines, and
+//! A block marked `console` has commands after `$ `, each followed by what it prints. A line with only `…` marks omitted output, and
 //! `# exit code 3` after a command gives its exit code. "Save this as `NAME`" writes the next block to that file.
 //!
 //! After an intended change, renew the output with `UPDATE_DOCS=1 cargo test --test cli manual::`, and read the difference.
@@ -63,19 +63,18 @@ fn the_commands_of_guides_to_speed_on_real_servers_print_what_they_show() {
 /// Runs the commands of a page, with `host` in the place of `HOST`.
 fn check(page: &str, host: &str) {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let (text, place) = (
-        fs::read_to_string(root.join(page)).unwrap(),
-        Place::with(""),
-    );
+    let text = fs::read_to_string(root.join(page)).unwrap();
+    let place = Place::with("");
     for (name, fixture) in INPUTS {
         let fixture = root.join("tests/fixtures").join(fixture);
         fs::copy(fixture, place.folder().join(name)).unwrap();
     }
     assert!(text.contains("```console\n$ "), "{page} shows no command");
 
-    let mut parts = Vec::from_iter(text.split("```").map(str::to_owned));
+    let mut parts: Vec<_> = text.split("```").map(str::to_owned).collect();
     for block in (1..parts.len()).step_by(2) {
-        let before = Vec::from_iter(parts[block - 1].split_whitespace()).join(" ");
+        let before: Vec<_> = parts[block - 1].split_whitespace().collect();
+        let before = before.join(" ");
         let (language, content) = parts[block].split_once('\n').unwrap();
         if let Some((_, rest)) = before.rsplit_once(SAVE) {
             let name = rest.split('`').next().unwrap();
@@ -106,9 +105,10 @@ fn run_block(block: &str, varies: bool, place: &Place, host: &str) -> String {
     for step in format!("\n{}", block.trim_end()).split("\n$ ").skip(1) {
         let (line, shown) = step.split_once('\n').unwrap_or((step, ""));
         let printed = run(&line.replace("HOST", host), place);
-        let is_right = match varies {
-            true => has_the_words_of(&printed, shown),
-            false => matches(&stable_lines(shown), &stable_lines(&printed)),
+        let is_right = if varies {
+            has_the_words_of(&printed, shown)
+        } else {
+            matches(&stable_lines(shown), &stable_lines(&printed))
         };
         let output = if is_right { shown } else { &printed };
         renewed += format!("$ {line}\n{output}").trim_end();
@@ -133,13 +133,15 @@ fn run(line: &str, place: &Place) -> String {
 
 /// Returns the lines without what differs in every run: the time of day, and the number of warnings, which a busy machine raises.
 fn stable_lines(text: &str) -> Vec<String> {
-    Vec::from_iter(text.trim_end().lines().map(|line| {
+    let lines = text.trim_end().lines().map(|line| {
         let line = line.split("--verbose adds").next().unwrap_or(line);
-        match line.contains("reports/") || line.contains(" UTC") {
-            true => line.replace(|c: char| c.is_ascii_digit() || c == '-', ""),
-            false => line.to_owned(),
+        if line.contains("reports/") || line.contains(" UTC") {
+            line.replace(|c: char| c.is_ascii_digit() || c == '-', "")
+        } else {
+            line.to_owned()
         }
-    }))
+    });
+    lines.collect()
 }
 
 fn matches(shown: &[String], printed: &[String]) -> bool {
@@ -170,7 +172,7 @@ fn words(text: &str) -> String {
         let is_figure = word.contains(|c: char| c.is_ascii_digit()) || UNITS.contains(&letters);
         !letters.is_empty() && !is_figure && !word.starts_with("reports/")
     });
-    Vec::from_iter(words).join(" ")
+    words.collect::<Vec<_>>().join(" ")
 }
 
 #[test]

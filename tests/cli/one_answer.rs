@@ -51,7 +51,7 @@ fn between<'a>(text: &'a str, start: &str, end: &str) -> &'a str {
 fn is_table(block: &str) -> bool {
     let (heading, rows) = block.split_once('\n').unwrap_or((block, ""));
     let is_one_figure =
-        rows.starts_with(|one: char| one.is_ascii_digit()) && rows.split_whitespace().count() <= 2;
+        rows.starts_with(|c: char| c.is_ascii_digit()) && rows.split_whitespace().count() <= 2;
     heading.contains("  ") || is_one_figure && !rows.ends_with('.')
 }
 

@@ -18,7 +18,8 @@ fn links_have_existing_targets() {
     report(pages().flat_map(|page| {
         let text = read(&page);
         let dead = links(&text).filter(|link| !leads_somewhere(&page, link));
-        Vec::from_iter(dead.map(|link| format!("{}: {link} is not there", page.display())))
+        dead.map(|link| format!("{}: {link} is not there", page.display()))
+            .collect::<Vec<_>>()
     }));
 }
 
@@ -46,7 +47,7 @@ fn the_pages_that_releases_name_exist() {
 fn links_to_files_are_found() {
     let text = "[a](A.md#part) ![b](c/d.svg) [web](https://example.org) [here](#there)";
     assert_eq!(
-        Vec::from_iter(links(text)),
+        links(text).collect::<Vec<_>>(),
         ["A.md#part", "c/d.svg", "#there"]
     );
 }
@@ -72,15 +73,17 @@ fn leads_somewhere(page: &Path, link: &str) -> bool {
         _ => page.with_file_name(file),
     };
     let headings = || anchors(&read(&file)).into_iter();
-    file.exists() && (anchor.is_empty() || headings().filter(|one| one == anchor).count() == 1)
+    file.exists()
+        && (anchor.is_empty() || headings().filter(|heading| heading == anchor).count() == 1)
 }
 
 fn anchors(text: &str) -> Vec<String> {
     let outside_of_code = text.split("```").step_by(2).flat_map(str::lines);
     let headings = outside_of_code.filter(|line| line.starts_with('#'));
-    Vec::from_iter(headings.map(|line| {
+    let anchors = headings.map(|line| {
         let title = line.trim_start_matches('#').trim().to_lowercase();
         let anchor = title.replace(' ', "-");
         anchor.replace(|c: char| !c.is_alphanumeric() && !"-_".contains(c), "")
-    }))
+    });
+    anchors.collect()
 }

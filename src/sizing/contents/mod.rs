@@ -255,9 +255,10 @@ impl Contents {
 
     fn count_lasting(&mut self, keys: u64, activity: Option<&Activity>) {
         let masters = activity
-            .map(|all| &all.masters)
-            .filter(|all| !all.is_empty());
-        let counted = masters.and_then(|all| all.iter().map(|one| one.keys_without_ttl).sum());
+            .map(|activity| &activity.masters)
+            .filter(|masters| !masters.is_empty());
+        let counted =
+            masters.and_then(|masters| masters.iter().map(|master| master.keys_without_ttl).sum());
         let sum = |count: fn(&PatternContents) -> u64| {
             self.patterns
                 .iter()

@@ -1,4 +1,4 @@
-//! The manual's `capture` and `plan` on each service.
+//! Runs the `capture` and `plan` commands of docs/capacity-planning.md against an emulation of each hosted service.
 
 use std::process::{Command, Stdio};
 use std::thread;
