@@ -20,7 +20,7 @@ use cachebench_model::recording::records::{
     ClusterRecord, FanOutRecord, Interval, Latency, PhaseRecord,
 };
 use cachebench_model::stats::per_second;
-use cachebench_support::system::CpuQuota;
+use cachebench_support::system::{CoreUse, CpuQuota};
 use cachebench_targets::cache_states::CacheStates;
 use cachebench_targets::{CpuTimes, RunningTarget, RunningTargetExt as _};
 
@@ -33,6 +33,7 @@ pub(super) struct Seen {
     /// The server's time in the run queue, if it shared a core with the load generator.
     pub(super) shared_delay_s: Option<f64>,
     pub(super) cpu_quota: Option<Quota>,
+    others_cpu_share: Option<f64>,
     states: Option<CacheStates>,
     pub(super) handshakes: Option<Handshakes>,
     server_cpu_s: Option<f64>,
@@ -51,6 +52,7 @@ pub(super) struct Counters {
     /// That of cachebench.
     quota: Option<Throttled>,
     server_quotas: Vec<Throttled>,
+    cores: Option<CoreUse>,
 }
 
 /// A CPU quota, and for how long it has stopped its processes up to a moment.
@@ -84,6 +86,7 @@ impl Counters {
                 .cloned()
                 .filter_map(Throttled::now)
                 .collect(),
+            cores: CoreUse::now(),
         }
     }
 
@@ -95,6 +98,7 @@ impl Counters {
     /// Returns what was seen of `server` during phases that ran together.
     pub(super) fn after_phases(self, server: &mut RunningTarget, driven: &[PhaseResult]) -> Seen {
         let cpu_quota = self.cpu_quota();
+        let others_cpu_share = self.cores.and_then(CoreUse::share_of_others_since);
         // The server's CPU time cannot be divided between parallel phases.
         let seen = match driven {
             [_] => self.until_now(server),
@@ -105,6 +109,7 @@ impl Counters {
         };
         Seen {
             cpu_quota,
+            others_cpu_share,
             states: server.end_states(driven.iter().all(has_answered)),
             ..seen
         }
@@ -205,6 +210,7 @@ pub(super) fn phase(
         client_delayed_s: delayed_s(driven, &seen, elapsed_s),
         shared_core: seen.shared_delay_s.is_some(),
         cpu_quota: seen.cpu_quota,
+        others_cpu_share: plan.application.as_ref().and(seen.others_cpu_share),
         reconnects: driven.reconnects,
         cache_timeline: seen
             .states

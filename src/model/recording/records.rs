@@ -595,6 +595,10 @@ pub struct PhaseRecord {
     /// The CPU quota of cachebench; absent without one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cpu_quota: Option<Quota>,
+    /// The share of other processes in the CPU time that was used on the cores of cachebench, from 0 to 1. It is only recorded for an
+    /// application, and only on Linux.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub others_cpu_share: Option<f64>,
     /// Whether the load generator and the server took turns on one core, so that no latency includes the time for waking another.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub shared_core: bool,

@@ -16,8 +16,6 @@ use cachebench_support::words::counted;
 const SHARE_MIN: f64 = 0.2;
 const DELAY_MIN_S: f64 = 0.2;
 
-const THREADS_PER_PHYSICAL_CORE: f64 = 2.0;
-
 /// A thread that works for more than this share of the time limits the results.
 pub const BUSY: f64 = 0.85;
 
@@ -169,36 +167,18 @@ impl Recording {
             .application
             .as_ref()
             .map(|one| &one.origin.database);
+        // If other programs took more of the cores than this whole process, its database was their victim too, and explains no waits.
+        let is_outweighed = phase.others_cpu_share.is_some_and(|share| share > 0.5);
         let query_s = match (database, &phase.application) {
+            (Some(Database::Embedded { .. }), _) if is_outweighed => 0.0,
             (Some(Database::Embedded { page_time } | Database::Spawn { page_time, .. }), _) => {
                 page_time.as_secs_f64()
             }
             (Some(Database::Postgres { .. }), Some(record)) => record.query_time.min_s,
             _ => 0.0,
         };
-        let queries = phase
-            .application
-            .as_ref()
-            .filter(|_| !self.has_starved_database(phase))
-            .map_or(0, |one| one.queries);
+        let queries = phase.application.as_ref().map_or(0, |one| one.queries);
         server_s.unwrap_or(0.0) + query_s * queries as f64
-    }
-
-    /// Whether the queries of the embedded database, which only compute, took far longer than the run's own threads explain. The database
-    /// was then a victim of other programs, and not what kept the load generator waiting.
-    fn has_starved_database(&self, phase: &PhaseRecord) -> bool {
-        let (Some(application), Some(record)) = (&self.plan.application, &phase.application) else {
-            return false;
-        };
-        let Database::Embedded { page_time } = &application.origin.database else {
-            return false;
-        };
-        // The load generator and the application servers compete with the connections, and two threads can share a physical core.
-        let connections = application.origin.connections * application.servers;
-        let threads_per_core = f64::from(connections + 1) / f64::from(self.machine.cores.max(1));
-        let explained_s =
-            page_time.as_secs_f64() * THREADS_PER_PHYSICAL_CORE * threads_per_core.max(1.0);
-        application.events.is_empty() && record.query_time.mean_s > explained_s
     }
 
     /// The delays that other programs have caused in a phase. Without a lateness, their effect is too vague to count unless it was starved.
@@ -422,13 +402,12 @@ mod tests {
         assert_eq!(cause(1, 0.1, 0.3), Competitor::Quota { cores: 2.0 });
     }
 
-    /// The figures are from one core, on which queries of 4 ms took 33 ms beside another program.
+    /// The figures are from one core, beside another program that took most of it.
     #[test]
     fn a_database_that_is_slowed_down_itself_does_not_explain_the_waiting() {
         let mut recording = crate::recording::fixture::shop();
         recording.machine.cores = 1;
         let application = recording.plan.application.as_mut().unwrap();
-        (application.servers, application.origin.connections) = (2, 1);
         application.origin.database = Database::Embedded {
             page_time: std::time::Duration::from_millis(4),
         };
@@ -444,11 +423,11 @@ mod tests {
             phase.client_threads,
             phase.server_cpu_s,
         ) = (4.0, 2.0, 1, None);
-        let shares = [0.008, 0.033].map(|mean_s| {
-            let record = phase.application.as_mut().unwrap();
-            (record.queries, record.query_time.mean_s) = (335, mean_s);
+        phase.application.as_mut().unwrap().queries = 335;
+        let shares = [None, Some(0.02), Some(0.7)].map(|others_cpu_share| {
+            phase.others_cpu_share = others_cpu_share;
             recording.starved_in(&phase, true)
         });
-        assert_eq!(shares, [None, Some(0.5)]);
+        assert_eq!(shares, [None, None, Some(0.5)]);
     }
 }

@@ -121,6 +121,24 @@ fn steal_ticks(stat: &str) -> Option<u64> {
     of_all_cores.checked_div(lines.count() as u64)
 }
 
+/// Returns for how long the cores that the calling thread may use have worked for any process since the machine was booted.
+pub(super) fn busy_time() -> Option<Duration> {
+    let ticks = busy_ticks(&fs::read_to_string("/proc/stat").ok()?, &allowed_cores());
+    Some(Duration::from_secs(ticks).div_f64(rustix::param::clock_ticks_per_second() as f64))
+}
+
+/// The first three columns of a core are its time in user mode, in user mode with a low priority, and in the kernel (proc_stat(5)).
+fn busy_ticks(stat: &str, cores: &[usize]) -> u64 {
+    let of_core = |line: &str| {
+        let (core, columns) = line.strip_prefix("cpu")?.split_once(' ')?;
+        let ticks = columns.split(' ').take(3).flat_map(str::parse::<u64>);
+        cores
+            .contains(&core.parse().ok()?)
+            .then(|| ticks.sum::<u64>())
+    };
+    stat.lines().filter_map(of_core).sum()
+}
+
 /// Lets the calling thread run only when its core is otherwise idle (`SCHED_IDLE`, see sched(7)). On a busy core it still gets about
 /// 0.3 % of the time. If the system refuses, the thread keeps its priority, and measurements are slightly less accurate.
 pub fn set_idle_priority() {
@@ -266,6 +284,12 @@ mod tests {
 ";
         assert_eq!(ports_in(table), [6379, 16_379].into());
         assert!(ports_in("").is_empty());
+    }
+
+    #[test]
+    fn only_the_work_of_the_allowed_cores_counts_as_busy() {
+        let stat = "cpu  111 222 333 9000\ncpu0 1 2 3 3000\ncpu1 10 20 30 3000\ncpu2 100 200 300 3000\nintr 9";
+        assert_eq!(busy_ticks(stat, &[0, 2]), 606);
     }
 
     #[test]

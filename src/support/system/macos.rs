@@ -135,6 +135,11 @@ pub fn set_idle_priority() {
 /// macOS has no transparent huge pages.
 pub fn decline_huge_pages() {}
 
+/// It only serves to explain waits for a core, which macOS does not report.
+pub(super) fn busy_time() -> Option<Duration> {
+    None
+}
+
 /// macOS does not report it.
 pub fn steal_time() -> Duration {
     Duration::ZERO

@@ -52,6 +52,30 @@ pub fn thread_cpu_time() -> Duration {
     Duration::try_from(clock_gettime(ClockId::ThreadCPUTime)).unwrap_or_default()
 }
 
+/// The CPU time of this process, and that of all processes on its cores, up to a moment.
+#[derive(Debug, Clone, Copy)]
+pub struct CoreUse {
+    own: Duration,
+    total: Duration,
+}
+
+impl CoreUse {
+    pub fn now() -> Option<Self> {
+        Some(Self {
+            own: os::process_cpu_time(std::process::id())?,
+            total: os::busy_time()?,
+        })
+    }
+
+    /// Returns the share of other processes in the CPU time that was used since this moment; `None` if none was counted.
+    pub fn share_of_others_since(self) -> Option<f64> {
+        let now = Self::now()?;
+        let total = now.total.saturating_sub(self.total);
+        let others = total.saturating_sub(now.own.saturating_sub(self.own));
+        (!total.is_zero()).then(|| others.div_duration_f64(total))
+    }
+}
+
 /// Returns the lower of `ulimit -v` and `ulimit -d`. An allocation beyond it fails, even if its pages are never used.
 pub fn address_space_bytes() -> Option<u64> {
     let limits = [Resource::As, Resource::Data].map(|resource| getrlimit(resource).current);
