@@ -1,6 +1,6 @@
 //! Scales a workload to the memory limit of an external server, for `capacity` with `scale: true`.
 
-use cachebench_model::PolicyKind;
+use cachebench_model::{OperationExt as _, PolicyKind};
 use cachebench_targets::CleanUpExt as _;
 use cachebench_targets::FillExt as _;
 use cachebench_targets::FreeMemoryExt as _;
@@ -68,7 +68,7 @@ fn scale(
         None => "; it may evict only keys with a TTL".to_owned(),
     };
     let ttls = match !ttls.is_empty() && plan.add_ttls(TTL) {
-        true => format!("{ttls}, so SET gives them one of 24 hours"),
+        true => format!("{ttls}, so `set` gives them one of 24 hours"),
         false => String::new(),
     };
     let fitting = fitting_keys(plan, scaling, &mut server, interrupt)?;
@@ -99,7 +99,15 @@ fn fitting_keys(
              `maxmemory`, which can evict any application's keys"
         )));
     }
-    let key_bytes = key_memory::data_bytes_per_key(plan).max(1);
+    let expires = plan.loads().any(|load| load.ttl != Ttl::None);
+    // A large collection takes several commands. The server is filled with the first of them, which writes a `share` of a key.
+    let (writes, share) = match plan.typed_set() {
+        Some((set, share)) if expires => (vec![set.clone(), Operation::pexpire()], share),
+        Some((set, share)) => (vec![set.clone()], share),
+        None => (vec![Operation::set(expires)], 1.0),
+    };
+    let key_bytes =
+        key_memory::data_bytes_per_key(plan).max(1) * u64::from(writes[0].values().max(1));
     let possible = (u128::from(limits::PROBED_KEYS) * u128::from(scaling.keys))
         / u128::from(plan.keys.count.max(scaling.keys));
     let possible = possible as u64;
@@ -117,15 +125,19 @@ fn fitting_keys(
         bytes.saturating_mul(LIMITS_WRITTEN)
     });
     let most = (bytes / key_bytes).clamp(1, possible.max(1));
-    let expires = plan.loads().any(|load| load.ttl != Ttl::None);
-    let values = ValueGenerator::of(&plan.keys, &plan.values, plan.seed);
-    let set = Encoder::new(
-        KeyNames::new(&plan.keys),
-        values,
-        Ttl::After(TTL),
-        &[Operation::set(expires)],
-    );
-    match server.count_fitting_keys(&set, most, interrupt)? {
+    let mut encoders = Vec::new();
+    for write in &writes {
+        let values = ValueGenerator::of(&plan.keys, &plan.values, plan.seed);
+        let encoder = Encoder::new(
+            KeyNames::new(&plan.keys),
+            values,
+            Ttl::After(TTL),
+            std::slice::from_ref(write),
+        );
+        encoders.push((write.command(), encoder));
+    }
+    let fitting = server.count_fitting_keys(&encoders, most, interrupt)?;
+    match fitting.map(|keys| (keys as f64 * share) as u64) {
         Some(0) => Err(TargetError::NotAllowed(format!(
             "{name} kept no key of this workload; use smaller values, or an empty server"
         ))),

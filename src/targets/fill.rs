@@ -1,6 +1,6 @@
 //! Finds out how many keys fit into a server with its own memory limit, by writing keys until it evicts or rejects some.
 //!
-//! That needs only SET, EXISTS and DEL, and is also right where INFO hides the limit or a part of the memory is reserved.
+//! That needs only the writes, EXISTS and DEL, and is also right where INFO hides the limit or a part of the memory is reserved.
 
 use super::{KeyNumbers, RunningTarget, TargetError};
 use crate::clean_up::CleanUpExt as _;
@@ -18,11 +18,11 @@ fn is_full(reply: &str) -> bool {
 
 #[easy_ext::ext(FillExt)]
 pub impl RunningTarget {
-    /// Writes keys with `set` until the server is full, and deletes them. Returns how many it held then, or none if it has room
+    /// Sends all `writes`, which are commands with their names, for each key until the server is full, and deletes them. Returns how many it held then, or none if it has room
     /// for `most` keys.
     fn count_fitting_keys(
         &mut self,
-        set: &Encoder,
+        writes: &[(&str, Encoder)],
         most: u64,
         interrupt: &StopFlag,
     ) -> Result<Option<u64>, TargetError> {
@@ -35,18 +35,21 @@ pub impl RunningTarget {
             for server in &mut self.shards.servers {
                 server.keys.count = self.keys.count;
             }
-            let sent = run_for_keys(&self.access, set, written..end, limit, interrupt);
+            let sent = writes.iter().try_for_each(|(command, write)| {
+                let sent = run_for_keys(&self.access, write, written..end, limit, interrupt);
+                sent.map(drop).map_err(|fault| (*command, fault))
+            });
             written = end;
             match sent {
-                Err(LoadError::KeyCommand(reply)) if is_full(&reply) => break true,
-                Err(LoadError::KeyCommand(reply)) => {
-                    let command = "SET".to_owned();
+                Err((_, LoadError::KeyCommand(reply))) if is_full(&reply) => break true,
+                Err((command, LoadError::KeyCommand(reply))) => {
+                    let command = command.to_owned();
                     return Err(TargetError::Command { command, reply });
                 }
-                Err(fault) => return Err(fault.into()),
+                Err((_, fault)) => return Err(fault.into()),
                 // One more step follows the first evictions, so that the other shards of the server are full too.
-                Ok(_) if has_evicted => break true,
-                Ok(_) => {}
+                Ok(()) if has_evicted => break true,
+                Ok(()) => {}
             }
             let exists = Encoder::without_values(&self.keys, &Operation::exists());
             let sample = (0..SAMPLE).map(|place| place * written / SAMPLE);

@@ -394,6 +394,19 @@ pub impl Operation {
         }
     }
 
+    /// The operation `pexpire`, which gives a key the time to live of the phase.
+    fn pexpire() -> Self {
+        let mut pexpire = Self::on_key("pexpire", "PEXPIRE", Effect::Alter);
+        pexpire.words.push(Argument::One(vec![ArgumentPart::TtlMs]));
+        pexpire
+    }
+
+    /// Whether this is the operation `set` for keys of another type than string, such as HSET with all fields of a hash.
+    fn is_typed_set(&self) -> bool {
+        let plain = Self::set(false);
+        self.name == plain.name && self.command() != plain.command() && self.keys() == 1
+    }
+
     /// Adds the option `PX` with the time to live of the phase to a SET command.
     fn expire(&mut self) {
         self.words.extend(Self::ttl_option());

@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::time::Duration;
 
-use super::{Operation, Phase, PhaseEnd, Plan, Ttl};
+use super::{FollowUp, FollowUpCondition, Operation, Phase, PhaseEnd, Plan, Ttl};
 use crate::OperationExt as _;
 
 /// What `capacity` with `scale: true` asks for.
@@ -43,12 +43,42 @@ impl Plan {
         }
     }
 
-    /// Gives the TTL `ttl` to every plain SET in phases without one. Returns whether there was such a SET.
+    /// Returns the command with which `set` writes a key that is no string, and the share of the key's elements that one command writes.
+    pub fn typed_set(&self) -> Option<(&Operation, f64)> {
+        self.loads().find_map(|load| {
+            let index = load.operations.iter().position(Operation::is_typed_set)?;
+            let set = &load.operations[index];
+            let elements = load.options.command(index).handling.elements;
+            let share = elements.map_or(1.0, |all| f64::from(set.values()) / f64::from(all));
+            Some((set, share))
+        })
+    }
+
+    /// Gives the TTL `ttl` to every `set` in phases without one. Returns whether there was such a `set`.
     pub fn add_ttls(&mut self, ttl: Duration) -> bool {
-        let (plain, mut has_added) = (Operation::set(false).words, false);
+        let plain = Operation::set(false).words;
+        let mut has_added = false;
         for load in self.loads_mut().filter(|load| load.ttl == Ttl::None) {
-            for set in load.operations.iter_mut().filter(|one| one.words == plain) {
-                set.expire();
+            for index in 0..load.operations.len() {
+                let end = load.operations.len();
+                let set = &mut load.operations[index];
+                if set.words == plain {
+                    set.expire();
+                } else if set.is_typed_set() && !load.options.command(index).joins_next {
+                    // Only SET has an option for the TTL. A further command would cut a transaction in two, so those stay as they are.
+                    let follow = set.follow.replace(FollowUp {
+                        when: FollowUpCondition::Always,
+                        operation: end,
+                    });
+                    load.operations.push(Operation {
+                        name: "set-ttl".to_owned(),
+                        share: 0.0,
+                        follow,
+                        ..Operation::pexpire()
+                    });
+                } else {
+                    continue;
+                }
                 (load.ttl, has_added) = (Ttl::After(ttl), true);
             }
         }

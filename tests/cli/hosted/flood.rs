@@ -94,6 +94,36 @@ fn the_flood_fits_each_service() {
     });
 }
 
+/// The server has room for half of the keys, whatever their type. Each case has about 2,000 bytes in a key, or 20,000 in the large list.
+#[test]
+fn a_flood_of_collections_is_scaled_by_their_own_size_and_gets_a_ttl() {
+    let Some(server) = redis(SMALL) else { return };
+    for (keys, values) in [
+        ("type: hash, elements: 10", "200b"),
+        ("type: zset, elements: 40, ttl: 1h", "50b"),
+        ("type: list, elements: 2000", "10b"),
+    ] {
+        let place = Place::with(&format!(
+            "keys: {{ count: 1000, {keys} }}\nvalues: {values}\ncapacity: {{ keys: 500, scale: true }}\nphases: [ flood ]\nsurvival: {{}}"
+        ));
+        place.must_end(
+            0,
+            &format!(
+                "run workload.yaml --out out --quiet --target {}",
+                server.url()
+            ),
+        );
+        let recording = place.recording();
+        assert!(phases(&recording)[0].errors.is_empty(), "{keys}");
+        let survival = recording.variants[0].repetitions[0]
+            .survival
+            .as_ref()
+            .unwrap();
+        let left = survival.present as f64 / survival.written as f64;
+        assert!((0.4..0.65).contains(&left), "{keys}: {survival:?}");
+    }
+}
+
 #[test]
 fn the_error_of_lru_flood_names_the_example_that_runs_there() {
     for service in [Service::Nodes, Service::RedisCloud] {
