@@ -213,6 +213,23 @@ phases: [ mix: {{ name: warm, warm_up: true, {mix} }}, mix: {{ name: day, {mix} 
     }
 }
 
+/// No session expires for half an hour. The expired ones that Redis has yet to find then take about five minutes to pile up.
+#[test]
+fn a_cache_is_not_warm_before_its_expired_keys_have_piled_up() {
+    let plan = cachebench_workload::parse(
+        "keys: { sessions: { new: 400/s, lifetime: 5m, rate: 4000/s, values: 500b, ttl: 30m, sliding: true } }
+phases: [ traffic: { for: 30m } ]",
+    )
+    .unwrap();
+    let (settings, server) = redis_with(8 << 30);
+    let recording = computed::recording(Caches::new(&plan, &settings, server)).unwrap();
+    let steady = recording.variants[0].repetitions[0].phases[0]
+        .steady_state
+        .as_ref();
+    let minutes = steady.unwrap().warm_up_s.unwrap() / 60.0;
+    assert!((33.0..38.0).contains(&minutes), "{minutes}");
+}
+
 #[test]
 fn a_steady_state_says_when_the_replies_to_many_clients_would_evict_keys() {
     let warnings = |clients: u32| {

@@ -229,6 +229,12 @@ impl Miniature<'_> {
         }) {
             return Err(NeverSteady::Grows);
         } else {
+            let bytes = self.bytes(&keys);
+            for ((own, pattern), keys) in steady.patterns.iter_mut().zip(self.patterns).zip(&keys) {
+                let expired_s = warming::expired_keys_s(pattern, *keys, bytes);
+                own.warm_s = own.warm_s.max(expired_s);
+                steady.warm_s = steady.warm_s.max(expired_s);
+            }
             steady.is_full = self.add_unused(&mut keys);
         }
         for ((own, pattern), keys) in steady.patterns.iter_mut().zip(self.patterns).zip(&keys) {

@@ -82,7 +82,18 @@ pub(super) fn fill_s(patterns: &[Pattern], age_s: f64) -> f64 {
     })
 }
 
-/// The time until that cache is full, has nearly its hit ratio, and has seen the TTLs that matter end.
+/// The time until a pattern has all its `keys`, if so many of them are expired that this matters for a cache of `cache_bytes`; otherwise 0.
+/// Expired keys pile up only after the first TTL, about as fast as the living ones did.
+pub(super) fn expired_keys_s(pattern: &Pattern, keys: f64, cache_bytes: f64) -> f64 {
+    let living = pattern.stored_keys(FOREVER_S);
+    if (keys - living) * pattern.shape.memory_bytes > (1.0 - FILLED) * cache_bytes {
+        pattern.usage.ttl_s * keys / living
+    } else {
+        0.0
+    }
+}
+
+/// The time until a cache in which LRU evicts after `age_s` is full, has nearly its hit ratio, and has seen the TTLs that matter end.
 pub(super) fn warm_s(patterns: &[Pattern], age_s: f64) -> f64 {
     let near_per_s = NEAR * patterns.iter().map(Pattern::reads_per_s).sum::<f64>();
     let misses_per_s: f64 = patterns
