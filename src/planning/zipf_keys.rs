@@ -9,6 +9,7 @@ use cachebench_model::stats::format;
 use cachebench_simulator::miniature::{EXACT, ROUGH};
 use cachebench_simulator::variants;
 use cachebench_support::input::BadInput;
+use cachebench_traffic::KeyNames;
 use cachebench_workload::{Changes, Edit, Resolved, Setting, unused};
 
 /// The options give the key space its settings.
@@ -46,6 +47,7 @@ pub fn describe<E: From<BadInput>>(
         ))
         .into());
     }
+    let has_key_size = is_given(Setting::KeySize);
     // Beside today's hit ratio, --policy asks what another policy would give.
     let is_todays = today.precedes_plan || today.hit_ratio.is_some() || today.policy.is_some();
     let has_policy = today.policy.is_some() || !is_todays && is_given(Setting::Policy);
@@ -93,6 +95,13 @@ pub fn describe<E: From<BadInput>>(
         .map(|(option, _, value)| format!("{option} {value}"))
         .collect();
     assumptions.extend((!used.is_empty()).then(|| format!("Defaults: `{}`.", used.join(" "))));
+    if !has_key_size {
+        let keys = &resolved.plan.keys;
+        let bytes = KeyNames::new(keys).length(keys.count - 1);
+        assumptions.push(format!(
+            "Key names have up to {bytes} bytes (`--key-size`)."
+        ));
+    }
     Ok((resolved, assumptions))
 }
 

@@ -13,6 +13,7 @@ use cachebench_model::stats::format;
 use cachebench_plot::plan::over_time;
 use cachebench_sizing::advice::ServerKind;
 use cachebench_sizing::contents::{Contents, Counters, PatternContents};
+use cachebench_sizing::sample::account::Use;
 use cachebench_support::words::counted;
 use cachebench_traces::usage::table::{KeyTable, PatternRow};
 
@@ -374,9 +375,17 @@ fn largest(contents: &Contents) -> Section {
         })
         .column("memory", |key| bytes(key.memory_bytes))
         .column("TTL left", |key| key.ttl_s.map(format::long_seconds));
+    // A capture searches for large keys only if the margin of its sample cannot explain the missing memory.
+    let account = &contents.account;
+    let hidden =
+        if !contents.is_of_dump && account.bytes(Use::Unexplained) > account.total_bytes / 20 {
+            " Larger ones may be in the unexplained memory."
+        } else {
+            ""
+        };
     let gist = keys.first().map(|key| {
         format!(
-            "The {heading} has {}: `{}`.",
+            "The {heading} has {}: `{}`.{hidden}",
             bytes(key.memory_bytes),
             key.name.as_ref().unwrap_or(&key.pattern)
         )
@@ -589,4 +598,37 @@ fn next_step(contents: &Contents) -> Option<String> {
         }
         Some(_) => return None,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use cachebench_sizing::contents::LargeKey;
+    use cachebench_sizing::sample::account::Item;
+
+    #[test]
+    fn unexplained_memory_may_hide_larger_keys_unless_a_dump_shows_all_keys() {
+        let doubts = |unexplained_bytes, is_of_dump| {
+            let mut contents = Contents {
+                is_of_dump,
+                ..Contents::default()
+            };
+            contents.largest_keys.push(LargeKey {
+                name: None,
+                pattern: "page:*".to_owned(),
+                memory_bytes: 9,
+                ttl_s: None,
+            });
+            contents.account.total_bytes = 1000;
+            contents.account.items.push(Item {
+                used_for: Use::Unexplained,
+                pattern: None,
+                bytes: unexplained_bytes,
+            });
+            format!("{:?}", largest(&contents)).contains("Larger ones may be")
+        };
+        assert!(doubts(120, false));
+        assert!(!doubts(20, false));
+        assert!(!doubts(120, true));
+    }
 }

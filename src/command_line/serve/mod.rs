@@ -29,12 +29,12 @@ Runs the embedded server until SIGTERM, Ctrl-C or SHUTDOWN. The directives are t
 
 Unknown directives, and those without an effect, cause a warning. The embedded server also has directives that redis-server lacks:
 
-    --memory-like SERVER                  count memory as redis-7.0, redis-7.4, redis-8.8 or valkey-9.1 does
+    --memory-like SERVER                  count memory as redis-7.0, redis-7.4, redis-8.2, redis-8.8 or valkey-9.1 does
     --lru-clock-resolution MILLISECONDS   precision of the last access time of keys
     --reported-version VERSION            version that clients are told, such as 7.4 or valkey-9.1
     --seed NUMBER                         seed of all random choices
     --cluster-quick-failover yes          replicas start a failover after a tenth of the usual delay
-    --maxmemory-policy allkeys-lru-exact  LRU without sampling";
+    --maxmemory-policy allkeys-lru-exact  LRU without sampling; allkeys-sieve and allkeys-s3fifo are further policies";
 
 /// The environment variable with directives that the configuration file and the arguments can change. The container image uses it to
 /// listen on all addresses and to save the data.

@@ -132,7 +132,7 @@ fn tell_computed(run: &Run<'_>, first: &SteadyState, draft: &mut Draft) {
         plan.operations().any(Operation::expires) || spaces.any(|space| space.mean_ttl().is_some())
     };
     let expiry = if run.variants.iter().any(has_ttl) {
-        ", including the first waves of expiry"
+        ", including any waves of expiry"
     } else {
         ""
     };

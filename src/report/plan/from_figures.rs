@@ -29,7 +29,7 @@ pub fn describe(plan: &FromFigures) -> Document {
         title: detail(&title),
         name: title,
         answer: prose(&answer(plan)),
-        risk: node_loss_risk(plan).map(|risk| Notice::caution("risk", &risk)),
+        risk: cold_cache_risk(plan).map(|risk| Notice::caution("risk", &risk)),
         sections: vec![
             figures(tiles(plan)),
             Section::notices(plan.notes.iter().map(|note| Notice::caution("note", note))),
@@ -111,19 +111,24 @@ fn answer(plan: &FromFigures) -> String {
     )
 }
 
-/// Figures show how many reads a lost master passes on to the database, but not how quickly an empty one fills.
-fn node_loss_risk(plan: &FromFigures) -> Option<String> {
+/// Figures show how many reads a cache without their keys passes on to the database, but not how quickly it fills.
+fn cold_cache_risk(plan: &FromFigures) -> Option<String> {
     let (limit, order) = (plan.database_limit_per_s?, plan.order.as_ref()?);
     let reads_per_s = plan.requests_per_s - plan.today.writes_per_s * plan.traffic_factor;
+    let new_share = (1.0 - 1.0 / plan.traffic_factor).max(0.0);
+    let at_start = new_share * reads_per_s + plan.today.database_per_s;
     let lost_share = 1.0 / f64::from(order.masters);
-    let peak = lost_share * reads_per_s + (1.0 - lost_share) * plan.database_at_most_per_s;
-    (peak > limit).then(|| {
-        format!(
-            "While a master is down, the database gets about {}; its limit is {}.",
-            rate(peak),
-            format::limit(limit)
-        )
-    })
+    let after_loss = lost_share * reads_per_s + (1.0 - lost_share) * plan.database_at_most_per_s;
+    let peaks = [
+        (at_start, "at a sudden start"),
+        (after_loss, "if a master fails"),
+    ];
+    let too_high: Vec<_> = peaks
+        .iter()
+        .filter(|(peak, _)| *peak > limit)
+        .map(|(peak, when)| format!("{} {when}", rate(*peak)))
+        .collect();
+    (!too_high.is_empty()).then(|| format!("The database may get {}.", too_high.join(", or ")))
 }
 
 fn tiles(plan: &FromFigures) -> Vec<Tile> {
@@ -153,7 +158,7 @@ fn tiles(plan: &FromFigures) -> Vec<Tile> {
             "database, at most",
             rate(plan.database_at_most_per_s),
             format!(
-                "{} today{}",
+                "once warm; {} today{}",
                 rate(today.database_per_s),
                 limit.unwrap_or_default()
             ),
