@@ -84,6 +84,17 @@ fn scale(
     Ok(remark)
 }
 
+/// Returns the commands that fill the server, and the share of a key that they write. A large collection takes several commands, of
+/// which only the first is sent.
+fn filling_writes(plan: &Plan) -> (Vec<Operation>, f64) {
+    let expires = plan.loads().any(|load| load.ttl != Ttl::None);
+    match plan.typed_set() {
+        Some((set, share)) if expires => (vec![set.clone(), Operation::pexpire()], share),
+        Some((set, share)) => (vec![set.clone()], share),
+        None => (vec![Operation::set(expires)], 1.0),
+    }
+}
+
 fn fitting_keys(
     plan: &Plan,
     scaling: Scaling,
@@ -99,13 +110,7 @@ fn fitting_keys(
              `maxmemory`, which can evict any application's keys"
         )));
     }
-    let expires = plan.loads().any(|load| load.ttl != Ttl::None);
-    // A large collection takes several commands. The server is filled with the first of them, which writes a `share` of a key.
-    let (writes, share) = match plan.typed_set() {
-        Some((set, share)) if expires => (vec![set.clone(), Operation::pexpire()], share),
-        Some((set, share)) => (vec![set.clone()], share),
-        None => (vec![Operation::set(expires)], 1.0),
-    };
+    let (writes, share) = filling_writes(plan);
     let key_bytes =
         key_memory::data_bytes_per_key(plan).max(1) * u64::from(writes[0].values().max(1));
     let possible = (u128::from(limits::PROBED_KEYS) * u128::from(scaling.keys))

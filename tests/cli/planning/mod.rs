@@ -372,15 +372,18 @@ fn dumped() -> (Place, Served, String) {
 }
 
 #[test]
-fn a_plan_from_figures_tells_what_a_lost_master_costs() {
+fn a_plan_from_figures_tells_what_a_sudden_start_and_a_lost_master_cost() {
     let risk = |limit| {
         let line = "plan --rate 25k/s --hit-ratio 93% --maxmemory 8gb --traffic 3x";
         let ending = Place::with("").must_end(0, &format!("{line} --database-limit {limit}"));
         assert!(ending.stdout.contains("5 masters"), "{}", ending.stdout);
-        ending.stdout.contains("the database gets about 20k/s")
+        ["52k/s at a sudden start", "20k/s if a master fails"]
+            .map(|risk| ending.stdout.contains(risk))
     };
     // A fifth of 75,000 reads, and four fifths of at most 5,775 misses, are 19,620 queries.
-    assert_eq!(["19k/s", "20k/s"].map(risk), [true, false]);
+    // At the start, the 50,000 new reads miss in addition to today's 1,750.
+    let told = ["19k/s", "20k/s", "52k/s"].map(risk);
+    assert_eq!(told, [[true, true], [true, false], [false, false]]);
 }
 
 #[test]

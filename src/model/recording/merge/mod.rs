@@ -96,10 +96,9 @@ fn add_phase(mine: &mut PhaseRecord, theirs: &PhaseRecord) -> Result<(), Damaged
         verified, fan_out, applied, latency, service_time, lateness, queued, client_threads, client_cpu_s, client_spin_s,
         client_delayed_s, client_stall_ns, reconnects, cluster, warm_start,
         // See `add_methods`.
-        shared_core: _, unix_socket: _, steady_state: _, staggered: _, concurrent: _, batched: _, requests_by_worker: _, coalesced: _,
+        shared_core: _, unix_socket: _, steady_state: _, staggered: _, concurrent: _, batched: _, requests_by_worker: _, coalesced: _, others_cpu_share: _,
         peak_misses: _, peak_errors: _, peak_queries: _, lengths: _, replies: _, blocked: _, outages: _, cpu_quota: _, cache_timeline: _, has_real_clock: _,
         unspecific_error: _, stalls: _, latency_by_node: _, network: _, // See `add_details` and `add_stalls`.
-        others_cpu_share: _, // It describes one machine.
         // These follow from the sums.
         throughput: _, offered_rate: _,
         // The first part of a run has these for all. For separate runs, `leave_out` removes them.
