@@ -375,7 +375,7 @@ fn largest(contents: &Contents) -> Section {
         })
         .column("memory", |key| bytes(key.memory_bytes))
         .column("TTL left", |key| key.ttl_s.map(format::long_seconds));
-    // A capture searches for large keys only if the margin of its sample cannot explain the missing memory.
+    // `capture` skips its SCAN for large keys if sampling error could account for the unexplained memory, so some may be unknown.
     let account = &contents.account;
     let hidden =
         if !contents.is_of_dump && account.bytes(Use::Unexplained) > account.total_bytes / 20 {

@@ -67,9 +67,10 @@ fn scale(
         Some(_) => String::new(),
         None => "; it may evict only keys with a TTL".to_owned(),
     };
-    let ttls = match !ttls.is_empty() && plan.add_ttls(TTL) {
-        true => format!("{ttls}, so `set` gives them one of 24 hours"),
-        false => String::new(),
+    let ttls = if !ttls.is_empty() && plan.add_ttls(TTL) {
+        format!("{ttls}, so `set` gives them one of 24 hours")
+    } else {
+        String::new()
     };
     let fitting = fitting_keys(plan, scaling, &mut server, interrupt)?;
     // With three digits, most runs on one server have the same workload, so that they can be compared.
@@ -84,8 +85,7 @@ fn scale(
     Ok(remark)
 }
 
-/// Returns the commands that fill the server, and the share of a key that they write. A large collection takes several commands, of
-/// which only the first is sent.
+/// Returns the commands that write one key when the server is filled, and the share of the key's elements that they write.
 fn filling_writes(plan: &Plan) -> (Vec<Operation>, f64) {
     let expires = plan.loads().any(|load| load.ttl != Ttl::None);
     match plan.typed_set() {

@@ -18,8 +18,8 @@ fn is_full(reply: &str) -> bool {
 
 #[easy_ext::ext(FillExt)]
 pub impl RunningTarget {
-    /// Sends all `writes`, which are commands with their names, for each key until the server is full, and deletes them. Returns how many it held then, or none if it has room
-    /// for `most` keys.
+    /// Writes keys until the server is full, and deletes them again. Each key gets every command in `writes`, whose names appear in
+    /// errors. Returns how many keys the full server held, or `None` if it has room for `most` keys.
     fn count_fitting_keys(
         &mut self,
         writes: &[(&str, Encoder)],

@@ -394,7 +394,7 @@ pub impl Operation {
         }
     }
 
-    /// The operation `pexpire`, which gives a key the time to live of the phase.
+    /// The operation `pexpire`, which sends `PEXPIRE key milliseconds` with the TTL of the phase.
     fn pexpire() -> Self {
         let mut pexpire = Self::on_key("pexpire", "PEXPIRE", Effect::Alter);
         pexpire.words.push(Argument::One(vec![ArgumentPart::TtlMs]));

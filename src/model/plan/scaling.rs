@@ -43,7 +43,8 @@ impl Plan {
         }
     }
 
-    /// Returns the command with which `set` writes a key that is no string, and the share of the key's elements that one command writes.
+    /// Returns the command that `set` sends for a type other than string, such as HSET, and the share of a key's elements that it writes.
+    /// The share is below 1 if a collection is too large for one command.
     pub fn typed_set(&self) -> Option<(&Operation, f64)> {
         self.loads().find_map(|load| {
             let index = load.operations.iter().position(Operation::is_typed_set)?;
@@ -65,7 +66,7 @@ impl Plan {
                 if set.words == plain {
                     set.expire();
                 } else if set.is_typed_set() && !load.options.command(index).joins_next {
-                    // Only SET has an option for the TTL. A further command would cut a transaction in two, so those stay as they are.
+                    // Collections need PEXPIRE as a separate command. It would split a transaction, so writes in one get no TTL.
                     let follow = set.follow.replace(FollowUp {
                         when: FollowUpCondition::Always,
                         operation: end,

@@ -167,7 +167,7 @@ impl Recording {
             .application
             .as_ref()
             .map(|one| &one.origin.database);
-        // If other programs took more of the cores than this whole process, its database was their victim too, and explains no waits.
+        // If other processes used more CPU time than cachebench, they caused the delays, not its embedded database.
         let is_outweighed = phase.others_cpu_share.is_some_and(|share| share > 0.5);
         let query_s = match (database, &phase.application) {
             (Some(Database::Embedded { .. }), _) if is_outweighed => 0.0,
@@ -177,7 +177,10 @@ impl Recording {
             (Some(Database::Postgres { .. }), Some(record)) => record.query_time.min_s,
             _ => 0.0,
         };
-        let queries = phase.application.as_ref().map_or(0, |one| one.queries);
+        let queries = phase
+            .application
+            .as_ref()
+            .map_or(0, |record| record.queries);
         server_s.unwrap_or(0.0) + query_s * queries as f64
     }
 

@@ -93,7 +93,8 @@ pub(super) fn expired_keys_s(pattern: &Pattern, keys: f64, cache_bytes: f64) -> 
     }
 }
 
-/// The time until a cache in which LRU evicts after `age_s` is full, has nearly its hit ratio, and has seen the TTLs that matter end.
+/// The time until an LRU cache that evicts keys after `age_s` idle seconds is full and close to its steady hit ratio. If expiry affects
+/// the hit ratio, this includes the first waves of expiry.
 pub(super) fn warm_s(patterns: &[Pattern], age_s: f64) -> f64 {
     let near_per_s = NEAR * patterns.iter().map(Pattern::reads_per_s).sum::<f64>();
     let misses_per_s: f64 = patterns

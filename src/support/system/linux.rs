@@ -121,7 +121,7 @@ fn steal_ticks(stat: &str) -> Option<u64> {
     of_all_cores.checked_div(lines.count() as u64)
 }
 
-/// Returns for how long the cores that the calling thread may use have worked for any process since the machine was booted.
+/// Returns the CPU time that all processes have used since boot, on the cores that the calling thread may run on.
 pub(super) fn busy_time() -> Option<Duration> {
     let ticks = busy_ticks(&fs::read_to_string("/proc/stat").ok()?, &allowed_cores());
     Some(Duration::from_secs(ticks).div_f64(rustix::param::clock_ticks_per_second() as f64))

@@ -135,7 +135,7 @@ pub fn set_idle_priority() {
 /// macOS has no transparent huge pages.
 pub fn decline_huge_pages() {}
 
-/// It only serves to explain waits for a core, which macOS does not report.
+/// This time is only used to explain run-queue delays, and macOS does not report those.
 pub(super) fn busy_time() -> Option<Duration> {
     None
 }

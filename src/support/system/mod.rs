@@ -52,7 +52,7 @@ pub fn thread_cpu_time() -> Duration {
     Duration::try_from(clock_gettime(ClockId::ThreadCPUTime)).unwrap_or_default()
 }
 
-/// The CPU time of this process, and that of all processes on its cores, up to a moment.
+/// A snapshot of the CPU time used by this process, and by all processes on the cores that it may run on.
 #[derive(Debug, Clone, Copy)]
 pub struct CoreUse {
     own: Duration,

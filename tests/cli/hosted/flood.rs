@@ -94,7 +94,7 @@ fn the_flood_fits_each_service() {
     });
 }
 
-/// The server has room for half of the keys, whatever their type. Each case has about 2,000 bytes in a key, or 20,000 in the large list.
+/// The workload is scaled so that half of its keys fit, whatever their type. A key holds about 2,000 bytes, or 20,000 for the list.
 #[test]
 fn a_flood_of_collections_is_scaled_by_their_own_size_and_gets_a_ttl() {
     let Some(server) = redis(SMALL) else { return };
