@@ -59,10 +59,10 @@ expect: [ read_back.lost == 0 ]
     .expect("a workload without flaws");
     at_endpoint(&mut plan, &cluster);
     let keys = keys_of_first();
+    let nodes = cluster.addresses();
     let (mut before, mut after) = (Vec::new(), Vec::new());
     let recording = run(&plan, |event| match event {
         Event::PhaseBegan { phase: 1, .. } => {
-            let nodes = cluster.addresses();
             // The replica still has to receive the last keys of the first phase.
             wait_until("the replica has all keys", || {
                 ask(nodes[0], "DBSIZE") == ask(nodes[3], "DBSIZE")
@@ -75,6 +75,13 @@ expect: [ read_back.lost == 0 ]
             let takeover =
                 |node: &mut embedded_server::cluster::Cluster| node.failover(Failover::Takeover);
             cluster.administer(3, takeover).expect("takes over");
+            // The other masters report a working cluster even before they have heard of the takeover.
+            let get = format!("GET {}", name(keys[0]));
+            wait_until("the other masters redirect to the new one", || {
+                nodes[1..3]
+                    .iter()
+                    .all(|node| ask(*node, &get).contains(&nodes[3].to_string()))
+            });
             cluster.wait_until_ok().expect("the replica leads");
             after = values(&cluster, 3, &keys);
         }
@@ -91,7 +98,7 @@ expect: [ read_back.lost == 0 ]
     assert!(lost.len() > keys.len() / 2, "the cut came too late");
     let record = read_back(&recording);
     assert_eq!((record.keys, record.acknowledged), (KEYS, KEYS + 300));
-    assert_eq!(record.lost, lost.len() as u64);
+    assert_eq!(record.lost, lost.len() as u64, "{record:?}");
     assert_eq!(record.kept, KEYS - record.lost);
     let told = lost_writes::list(record, &plan.keys, usize::MAX).expect("packed by us");
     assert_eq!(told.iter().map(|one| one.key).collect::<Vec<_>>(), lost);
