@@ -104,6 +104,10 @@ pub(crate) fn measure(keys: u64) {
 fn print_row(what: &str, load: &Load, keys: u64, programs: &[Program]) {
     let cells = programs.iter().filter_map(|program| {
         let server = (program.start)()?;
+        // Redis allocates a latency histogram when a command first runs, which must not count as memory of the keys.
+        fill(&server, load, 1);
+        server.ask::<()>("FLUSHALL");
+        server.ask::<()>("INFO");
         let empty = Memory::of(&server);
         fill(&server, load, keys);
         let full = Memory::of(&server);
