@@ -14,10 +14,10 @@ use crate::release::{RELEASE, ROOT, program};
 const RATIO_MAX: f64 = 1.2;
 /// The system counts CPU time in steps of 10 ms, so shorter times are rounded up to this.
 const CPU_MIN_S: f64 = 0.1;
-/// The longest example takes about a minute, but a planned sale runs in real time.
+/// The longest example takes about a minute.
 const TIME_LIMIT: &str = "3m";
 
-/// One line for each main use of the program. Later lines read the files of earlier ones.
+/// One line for each main use of the program. Later lines read the files of earlier ones. The sale is shortened from 15 minutes.
 const COMMANDS: &str = r#"cachebench simulate --keys 100M --zipf 0.9 --values 1kb --rate 50k/s --ttl 1h --capacity 8gb,16gb --policy allkeys-lru,allkeys-lfu
 cachebench capture redis://HOST --watch --out keys.json
 cachebench simulate keys.json
@@ -33,7 +33,7 @@ cachebench gate new.trace --baseline main.trace
 cachebench plan --rate 5k/s --hit-ratio 92% --maxmemory 4gb --traffic 5x --database-limit 3k/s
 cachebench capture redis://HOST --for 60s --with-log --out keys.json
 cachebench plan keys.json keys*.monitor --traffic 6x --database-limit 3k/s --out plan
-cachebench run plan/sale.yaml --target redis://NEW_HOST"#;
+cachebench run plan/sale.yaml --target redis://NEW_HOST --set phases.start.for=6s --set phases.warm.for=6s --set phases.sale.for=6s"#;
 
 /// A cache-aside application, which stands for the user's traffic and test suite.
 const APPLICATION: &str = "name: shop
