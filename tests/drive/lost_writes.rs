@@ -1,5 +1,7 @@
 //! Tests that a run counts exactly the acknowledged writes that a cluster loses.
 
+use std::net::SocketAddr;
+
 use cachebench::recording::lost_writes;
 use cachebench::recording::lost_writes::FoundValue;
 use cachebench::recording::model::{Outcome, ReadBackRecord, Recording};
@@ -39,6 +41,15 @@ fn values(cluster: &EmbeddedCluster, index: usize, keys: &[u64]) -> Vec<Option<V
     values.expect("values")
 }
 
+/// Waits until each of the `nodes` redirects a request for `key` to `master`.
+fn wait_for_redirection(nodes: &[SocketAddr], key: u64, master: SocketAddr) {
+    let get = format!("GET {}", name(key));
+    let redirects = |node: &SocketAddr| ask(*node, &get).ends_with(&master.to_string());
+    wait_until("the nodes redirect to the new master", || {
+        nodes.iter().all(redirects)
+    });
+}
+
 /// The replica of the first master is disconnected, misses the acknowledged writes that follow, and then becomes the
 /// master. The run must report exactly these writes as lost.
 #[test]
@@ -76,12 +87,7 @@ expect: [ read_back.lost == 0 ]
                 |node: &mut embedded_server::cluster::Cluster| node.failover(Failover::Takeover);
             cluster.administer(3, takeover).expect("takes over");
             // The other masters report a working cluster even before they have heard of the takeover.
-            let get = format!("GET {}", name(keys[0]));
-            wait_until("the other masters redirect to the new one", || {
-                nodes[1..3]
-                    .iter()
-                    .all(|node| ask(*node, &get).contains(&nodes[3].to_string()))
-            });
+            wait_for_redirection(&nodes[1..3], keys[0], nodes[3]);
             cluster.wait_until_ok().expect("the replica leads");
             after = values(&cluster, 3, &keys);
         }
