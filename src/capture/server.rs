@@ -353,7 +353,8 @@ impl<'a> Sampler<'a> {
             memory_correction: correction,
             memory,
             shared_integers,
-            lacks_sizes: self.nodes.iter().any(Node::lacks_sizes),
+            // A short capture can end before a node has rejected each form of MEMORY USAGE.
+            lacks_sizes: correction.is_none() || self.nodes.iter().any(Node::lacks_sizes),
             unreached_replicas: self.unreached_replicas,
             ..Capture::from(sample)
         })

@@ -357,7 +357,7 @@ fn whole(bytes: &[u8]) -> Option<(usize, Reply)> {
     }
 }
 
-/// Reads a line such as `$123\r\n` with 1 to 7 digits without a loop. Returns the number and the length of the line.
+/// Reads a line such as `$123\r\n` with 1 to 6 digits without a loop. Returns the number and the length of the line.
 ///
 /// The eight bytes after the type are read as one word. The carriage return is found as a zero byte after an xor. The
 /// digits are shifted to the top and combined to pairs, groups of four and the complete number by three
@@ -370,7 +370,8 @@ pub fn short_number(bytes: &[u8]) -> Option<(u64, usize)> {
     let return_is_zero = word ^ (EACH * u64::from(b'\r'));
     let marked = return_is_zero.wrapping_sub(EACH) & !return_is_zero & (EACH << 7);
     let digits = marked.trailing_zeros() / 8;
-    if digits == 0 || digits > 7 {
+    // After seven digits, the line feed would lie beyond the word, and may not have arrived yet.
+    if digits == 0 || digits > 6 {
         return None;
     }
     let shift = 64 - 8 * digits;
@@ -619,7 +620,21 @@ pub(super) mod tests {
             if let Some(found) = short_number(line.as_bytes()) {
                 prop_assert_eq!(found, (value, value.to_string().len() + 3));
             } else {
-                prop_assert!(value > 9_999_999 || line.len() < 9);
+                prop_assert!(value > 999_999 || line.len() < 9);
+            }
+        }
+    }
+
+    #[test]
+    fn an_integer_of_any_length_can_be_cut_at_any_byte() {
+        for digits in 1..=18 {
+            let stream = format!(":{}\r\n$-1\r\n", "3".repeat(digits));
+            for cut in 0..stream.len() {
+                assert_eq!(
+                    replies(stream.as_bytes(), &[cut]).unwrap(),
+                    [(Reply::Value, Vec::new()), (Reply::Nil, Vec::new())],
+                    "{stream:?} cut at {cut}"
+                );
             }
         }
     }

@@ -171,6 +171,17 @@ fn a_service_without_monitor_and_object_is_planned_with_a_recorded_trace() {
 }
 
 #[test]
+fn a_capture_of_one_group_of_keys_knows_that_it_lacks_sizes() {
+    let Some(hosted) = Hosted::start(Service::Serverless, LIMITED) else {
+        return;
+    };
+    let line = "capture redis://HOST --for 1s --rate 1 --out keys.json";
+    let (place, ending) = capture_with(&hosted.server, &hosted.url, line);
+    ending.must_be(0, &[]);
+    assert_eq!(place.json("keys.json")["lacks_sizes"], true);
+}
+
+#[test]
 fn a_backup_gives_the_idle_times_that_a_service_hides() {
     let Some((hosted, place)) = captured(Service::Memorystore, &[]) else {
         return;
