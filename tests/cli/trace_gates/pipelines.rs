@@ -124,6 +124,18 @@ fn fixtures_and_a_shared_connection_hide_no_loop() {
 }
 
 #[test]
+fn a_loop_is_named_however_evenly_its_mgets_shared_a_connection() {
+    let mgets = |together| format!("MGET{},", " item:#".repeat(10)).repeat(together) + ";";
+    let pipelines = |together| "GET item:#,".repeat(10 * together) + ";";
+    let uneven = [4, 4, 1, 1, 1, 1, 1, 2, 2, 2, 1];
+    let before = uneven.map(mgets).concat();
+    let four_loops = ("GET item:#,".repeat(4) + ";").repeat(50);
+    let sentence = "`item:*`: 10 GETs in a row where there was one MGET";
+    gate(&before, &four_loops, 3, &[sentence]);
+    gate(&before, &uneven.map(pipelines).concat(), 0, &[]);
+}
+
+#[test]
 fn a_known_error_may_not_replace_successes() {
     let suite = |wrong: usize, right: usize| {
         "INCRBY n:# x,;".repeat(wrong) + &"INCRBY n:# 1,;".repeat(right)

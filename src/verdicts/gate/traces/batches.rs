@@ -129,10 +129,11 @@ impl<'a> Batches<'a> {
         let width = usual(&surplus(self.uses.map(|one| &one.widths)).split_off(&2))?;
         let wide = self.uses.map(|one| keys_in(&one.widths, width / 2 + 1..));
         let narrow = |one: &CommandUses| keys_in(&one.widths, ..=width / 2);
-        // On a shared connection, the calls of several loops travel together, as their MGETs did.
-        let half = usual(&self.lost)? / 2;
-        let apart = self.of_alike(|one| one.alone + keys_in(&one.batches, ..=half));
-        let moved = fall(wide).min(rise(self.of_alike(narrow))).min(rise(apart));
+        // On a shared connection, the calls of several loops travel together, as their MGETs did. But if the MGETs did so unevenly,
+        // half their usual batch includes many of them, and only half of one MGET tells the two apart.
+        let up_to = |most| rise(self.of_alike(|one| one.alone + keys_in(&one.batches, ..=most)));
+        let apart = up_to(usual(&self.lost)? / 2).max(up_to(width / 2));
+        let moved = fall(wide).min(rise(self.of_alike(narrow))).min(apart);
         let is_split = moved * 2 > fall(wide)
             && self.is_beyond_polls(moved, wide[0])
             && rise(self.of_alike(|one| one.commands)) > 0
