@@ -149,8 +149,9 @@ impl Loader {
         }
     }
 
+    /// One option can have several edits, and is not ignored if one of them replaces another.
     fn warn_of_replaced(&mut self, lost: &Applied, option: &str) {
-        if !lost.edit.is_default {
+        if !lost.edit.is_default && lost.edit.option != option {
             self.warnings.push(unused::warning(
                 &lost.edit.option,
                 &unused::replaced_by(option),

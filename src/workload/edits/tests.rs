@@ -86,6 +86,20 @@ fn lists_are_compared_in_the_order_of_their_settings() {
 }
 
 #[test]
+fn an_option_with_two_edits_is_not_called_ignored() {
+    let changes = Changes {
+        edits: vec![
+            Edit::new("--capacity", Setting::Capacity, Vec::new()),
+            Edit::at("--capacity", "capacity", "as_configured"),
+        ],
+        is_simulated: true,
+        ..Changes::default()
+    };
+    let resolved = resolve("", MIX, &changes, &|_| Err(String::new()), &|_, _| Ok(None));
+    assert_eq!(resolved.unwrap().plan.warnings, [""; 0]);
+}
+
+#[test]
 fn set_changes_what_cachebench_has_written_and_an_option_changes_a_file() {
     let options = [(Setting::Ttl, "1h"), (Setting::Path, "keys.item.ttl=2h")];
     for (origin, ttl, warning) in [
