@@ -311,13 +311,16 @@ fn judge_traces(arguments: &Arguments) -> anyhow::Result<Option<Explained>> {
         let has_only_objectives = !arguments.changes.is_any()
             && arguments.tolerance.is_empty()
             && arguments.accept.is_empty();
-        // A log is replayed if a run has all metrics of the objectives.
-        let objectives = objectives.ok().filter(|objectives| {
-            has_only_objectives
-                && !objectives.is_empty()
-                && key_patterns::is_log(file)
-                && subject(arguments).is_err()
+        let mut objectives = objectives.ok().filter(|objectives| {
+            has_only_objectives && !objectives.is_empty() && key_patterns::is_log(file)
         });
+        // Scripts rely on the replay of a log if a run has all metrics of the objectives too.
+        if objectives.take_if(|_| subject(arguments).is_ok()).is_some() {
+            terminal::warning(&format!(
+                "the objectives apply to a replay on an empty server; to check what was recorded, add --baseline {}",
+                file.display()
+            ));
+        }
         return Ok(objectives
             .map(|objectives| traces::without_baseline(file, &objectives, *arguments.quiet))
             .transpose()?);

@@ -335,6 +335,22 @@ fn objectives_for_a_trace_need_no_baseline() {
 }
 
 #[test]
+fn a_gate_warns_if_it_judges_a_replay_instead_of_the_trace() {
+    let place = place(&suite(), "");
+    let warning =
+        "apply to a replay on an empty server; to check what was recorded, add --baseline main.log";
+    for (more, warns) in [
+        ("", true),
+        ("--baseline main.log", false),
+        ("--objective round_trips<=160", false),
+    ] {
+        let line = format!("gate main.log --objective misses<=160 {more}");
+        let said = place.must_end(0, &line).stderr;
+        assert_eq!(said.contains(warning), warns, "{line}: {said}");
+    }
+}
+
+#[test]
 fn an_empty_or_missing_trace_is_refused() {
     for commands in ["", "PING; SELECT 1"] {
         let place = place(&suite(), commands);
