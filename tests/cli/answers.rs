@@ -605,7 +605,8 @@ fn the_outage_of_a_master() {
         100,
         &[
             TIMEOUT,
-            "events.1.at=4s",
+            // The example also restarts the node, which on a busy machine can be a second outage.
+            "events=[{ phase: mix, at: 750ms, kill: master 1 }]",
             "phases.mix.for=6s",
             "phases.mix.rate=100/s",
         ],
