@@ -353,7 +353,7 @@ impl<'a> Sampler<'a> {
             memory_correction: correction,
             memory,
             shared_integers,
-            // A short capture can end before a node has rejected each form of MEMORY USAGE.
+            // Without `correction`, no key has a size: the capture may have ended before trying MEMORY USAGE without SAMPLES.
             lacks_sizes: correction.is_none() || self.nodes.iter().any(Node::lacks_sizes),
             unreached_replicas: self.unreached_replicas,
             ..Capture::from(sample)

@@ -314,7 +314,7 @@ fn judge_traces(arguments: &Arguments) -> anyhow::Result<Option<Explained>> {
         let mut objectives = objectives.ok().filter(|objectives| {
             has_only_objectives && !objectives.is_empty() && key_patterns::is_log(file)
         });
-        // Scripts rely on the replay of a log if a run has all metrics of the objectives too.
+        // If the objectives are also valid for a run, the log is replayed, as in earlier releases.
         if objectives.take_if(|_| subject(arguments).is_ok()).is_some() {
             terminal::warning(&format!(
                 "the objectives apply to a replay on an empty server; to check what was recorded, add --baseline {}",

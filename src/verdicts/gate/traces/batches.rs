@@ -119,6 +119,11 @@ impl<'a> Batches<'a> {
         fall(batched).saturating_sub(removed).min(more_alone)
     }
 
+    /// How many more keys are now sent in round trips of at most `keys_max` keys.
+    fn rise_in_small_round_trips(&self, keys_max: u64) -> u64 {
+        rise(self.of_alike(|uses| uses.alone + keys_in(&uses.batches, ..=keys_max)))
+    }
+
     /// One run can have fewer polls in batches than another, and more single ones.
     fn is_beyond_polls(&self, moved: u64, all: u64) -> bool {
         !self.pair.is_polled() || moved * 4 > all * 3
@@ -129,10 +134,10 @@ impl<'a> Batches<'a> {
         let width = usual(&surplus(self.uses.map(|one| &one.widths)).split_off(&2))?;
         let wide = self.uses.map(|one| keys_in(&one.widths, width / 2 + 1..));
         let narrow = |one: &CommandUses| keys_in(&one.widths, ..=width / 2);
-        // On a shared connection, the calls of several loops travel together, as their MGETs did. But if the MGETs did so unevenly,
-        // half their usual batch includes many of them, and only half of one MGET tells the two apart.
-        let up_to = |most| rise(self.of_alike(|one| one.alone + keys_in(&one.batches, ..=most)));
-        let apart = up_to(usual(&self.lost)? / 2).max(up_to(width / 2));
+        // On a shared connection, the GETs of concurrent loops share round trips, as their MGETs did. So a round trip counts as small
+        // at half the keys of the baseline's usual one. If the baseline has many that are this small too, half of one MGET is the limit.
+        let apart = self.rise_in_small_round_trips(usual(&self.lost)? / 2);
+        let apart = apart.max(self.rise_in_small_round_trips(width / 2));
         let moved = fall(wide).min(rise(self.of_alike(narrow))).min(apart);
         let is_split = moved * 2 > fall(wide)
             && self.is_beyond_polls(moved, wide[0])
