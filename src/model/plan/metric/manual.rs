@@ -90,7 +90,8 @@ mod tests {
 
     fn prometheus() -> String {
         let mut text = "\n## Prometheus\n\n\
-            `run --metrics HOST:PORT` serves these series, with the labels `workload`, `cell` and `phase`. They add up all repetitions.\n\n\
+            `run --metrics HOST:PORT` serves the series below. Each has the labels `workload`, `phase` and `cell`, which names the variant. \
+            Their values are sums\nover all repetitions.\n\n\
             | series | metric | meaning |\n| --- | --- | --- |\n"
             .to_owned();
         for one in [
